@@ -117,7 +117,7 @@ impl fmt::Display for InputError {
             Reason::Ambiguous { what, readings: [left, right] } => {
                 write!(f, "{what} is ambiguous; write {left:?} or {right:?}")?
             }
-            Reason::OverLimit { limit, unit } => write!(f, "exceeds the limit of {limit} {unit}")?,
+            Reason::OverLimit { limit, unit } => write!(f, "the input exceeds the limit of {limit} {unit}")?,
             Reason::Unknown { kind, name } => write!(f, "unknown {kind} {name:?}")?,
             Reason::Other(text) => f.write_str(text)?,
         }
@@ -161,7 +161,10 @@ mod tests {
 
     #[test]
     fn omits_unset_parts() {
-        assert_eq!(InputError::over_limit(9, "lines").in_file("a").to_string(), "a: exceeds the limit of 9 lines");
+        assert_eq!(
+            InputError::over_limit(9, "lines").in_file("a").to_string(),
+            "a: the input exceeds the limit of 9 lines"
+        );
         assert_eq!(InputError::unknown("node", "n9", ["n1"]).to_string(), "unknown node \"n9\"; did you mean `n1`?");
     }
 }

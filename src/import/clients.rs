@@ -58,7 +58,7 @@ pub(super) fn write(
         "clients.0.mix",
         json!({ "get": to_json(&reads), "put": to_json(&(((1.0 - reads) * 1e9).round() / 1e9)) }),
     );
-    writer.report_given_or_assumed(options.reads.is_some(), "read fraction", "clients.app.mix", reads, "--reads");
+    writer.report_given_or_assumed(options.reads.is_some(), "share of reads", "clients.app.mix", reads, "--reads");
     let size = options.value_size.as_deref().unwrap_or(DEFAULT_VALUE_SIZE);
     writer.set_unless_default("clients.0.value_size", json!(size));
     writer.report_given_or_assumed(

@@ -210,21 +210,21 @@ impl<'a> Schema<'a> {
                 }
                 _ => Replication::PerDataCentre(count),
             };
-            writer.report_taken("replicas", resolved.describe(), "--copies");
+            writer.report_taken("copies", resolved.describe(), "--copies");
             return Ok(resolved);
         }
         if let Some((resolved, location)) = declared {
-            writer.report_taken("replicas", resolved.describe(), location);
+            writer.report_taken("copies", resolved.describe(), location);
             return Ok(resolved);
         }
         if let Some((resolved, location)) = topology.infer_replication() {
             if topology.may_show_system_shares() {
                 let text =
                     format!("{}, inferred from the ownership percentages of nearly empty nodes", resolved.describe());
-                writer.report_assumed_field("replicas", "cluster.replication.n", text, "--copies, or the schema");
+                writer.report_assumed_field("copies", "cluster.replication.n", text, "--copies, or the schema");
             } else {
                 writer.report_taken(
-                    "replicas",
+                    "copies",
                     format!("{}, inferred from the sum of the ownership percentages", resolved.describe()),
                     location,
                 );
@@ -233,12 +233,7 @@ impl<'a> Schema<'a> {
         }
         let fewest = topology.min_member_count().or(options.nodes).unwrap_or(3);
         let resolved = Replication::PerDataCentre(fewest.clamp(1, 3));
-        writer.report_assumed_field(
-            "replicas",
-            "cluster.replication.n",
-            resolved.describe(),
-            "--copies, or the schema",
-        );
+        writer.report_assumed_field("copies", "cluster.replication.n", resolved.describe(), "--copies, or the schema");
         Ok(resolved)
     }
 
@@ -256,7 +251,12 @@ impl<'a> Schema<'a> {
                     let seconds: u32 =
                         parse_unambiguous_count(&text).ok_or_else(|| invalid("a whole number of seconds"))?;
                     let grace = duration_json(Span(u64::from(seconds) * 1_000_000_000));
-                    writer.set_and_report("GC grace period", "cluster.deletes.tombstone.keep", grace.clone(), location);
+                    writer.set_and_report(
+                        "grace of tombstones",
+                        "cluster.deletes.tombstone.keep",
+                        grace.clone(),
+                        location,
+                    );
                     // The grace period also limits the lifetime of hints.
                     if seconds == 0 {
                         writer.set("cluster.hints", json!("off"))
@@ -302,7 +302,7 @@ impl<'a> Schema<'a> {
                     known.len().abs_diff(name.len()) <= 2 && (1..=2).contains(&strsim::osa_distance(known, name))
                 }) =>
                 {
-                    writer.report_not_simulated("not recognised", format!("option {name}"), location);
+                    writer.report_not_simulated("not understood", format!("option {name}"), location);
                 }
                 _ => {}
             }
@@ -373,7 +373,7 @@ fn parse_replication(
                     "{key} has replicas only in {}, but the simulation uses all of its racks",
                     format_list(&racks)
                 );
-                writer.report_not_simulated("rack list", text, location);
+                writer.report_not_simulated("list of racks", text, location);
             }
             named.push((key.clone(), racks.len() as u32));
             continue;
@@ -384,7 +384,7 @@ fn parse_replication(
         if transient.trim() != "0" {
             writer.report_not_simulated(
                 "transient replicas",
-                format!("all {count} replicas in {key} are simulated as full replicas"),
+                format!("{key}: all {count} replicas are simulated as full replicas"),
                 location,
             );
         }

@@ -23,8 +23,8 @@ const SETTING_FIELDS: [(&str, &str, &str); 10] = [
     ("dynamic_snitch_reset_interval", "snitch reset", "cluster.reads.order.latency.reset"),
     ("phi_convict_threshold", "phi threshold", "cluster.detector.phi.threshold"),
     ("concurrent_reads", "read workers", "cluster.storage.workers"),
-    ("native_transport_max_threads", "concurrent requests", "cluster.coordination.admission.limit"),
-    ("native_transport_timeout", "transport timeout", "cluster.coordination.admission.timeout"),
+    ("native_transport_max_threads", "requests at a time", "cluster.coordination.admission.limit"),
+    ("native_transport_timeout", "timeout from arrival", "cluster.coordination.admission.timeout"),
 ];
 
 /// Returns whether a setting is for a mechanism that the ScyllaDB model does not have.
@@ -52,15 +52,16 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         writer.set_and_report("joining nodes", "cluster.transfer.joins", json!("empty"), &found.location);
     }
     if let Some(policy) = is_word("disk_failure_policy", "best_effort") {
-        let text = "a real node stops using a failed disk and responds without its data; a simulated node stops";
+        let text = "a real node stops using a failed disk and responds without that disk's data, but a simulated node \
+             stops entirely";
         writer.report_not_simulated("best_effort", text, &policy.location);
     }
     if let Some(found) = is_word("disk_failure_policy", "ignore") {
-        writer.set_and_report("stop on disk error", "cluster.storage.stops_on_error", json!(false), &found.location);
+        writer.set_and_report("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &found.location);
     }
     if let Some(found) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };
-        writer.set_and_report("replica order", "cluster.reads.order", json!(order), &found.location);
+        writer.set_and_report("order of replicas", "cluster.reads.order", json!(order), &found.location);
     } else if let Some(found) = simple_snitch {
         let text = "this snitch ranks replicas in ring order, but a simulated coordinator prefers itself and its rack";
         writer.report_not_simulated("SimpleSnitch", text, &found.location);
@@ -98,7 +99,7 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         if let Some(found) = group {
             writer.report_not_simulated(
                 "group commit",
-                "the wait for the group's sync is simulated only if the storage latencies include it",
+                "the wait for a group commit is simulated only if the storage latencies include it",
                 &found.location,
             );
         }
@@ -109,7 +110,7 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         && !is_scylladb
     {
         writer.set_and_report(
-            "replica deadlines",
+            "deadlines at replicas",
             "cluster.coordination.propagates_deadline",
             json!(false),
             &found.location,
@@ -154,7 +155,7 @@ fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
         writer.set_unless_default(PATH, json!("never"));
         let text =
             format!("none, as before Cassandra 4.1.6, because the configuration uses the old name {}", found.key);
-        writer.report_assumed_field("transport timeout", PATH, text, &format!("--set {PATH}=12s"));
+        writer.report_assumed_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));
     }
 }
 
@@ -169,7 +170,7 @@ fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
                 "the ScyllaDB model ignores {}",
                 format_list(cassandra_only.iter().map(|setting| &setting.key))
             );
-            writer.report_not_simulated("Cassandra settings", text, &first.location);
+            writer.report_not_simulated("Cassandra's settings", text, &first.location);
         }
         for (name, found) in &settings.values {
             if let Some(first) = find_setting(contents, name).filter(|first| first.value != found.value) {

@@ -196,7 +196,7 @@ fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
         let lines =
             format_list(locations.iter().map(|location| location.line).collect::<std::collections::BTreeSet<_>>());
         writer.report_not_simulated(
-            "not recognised",
+            "not understood",
             format!("these lines may affect the model: {lines}"),
             &locations[0],
         );

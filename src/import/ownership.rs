@@ -180,7 +180,7 @@ impl<'a> Ownership<'a> {
             self.config.initial_members.iter().zip(&shares).map(|(node, share)| format!("{} {share:.2}%", name(node))),
         );
         if self.matches_printed(&shares, if are_fitted { 2.0 * ROUNDING_ERROR } else { ROUNDING_ERROR }) {
-            writer.report_taken("ownership", format!("{text}, matching the nodetool output"), location);
+            writer.report_taken("shares", format!("{text}, matching the ownership in the nodetool output"), location);
         } else {
             let hint = if are_fitted {
                 "add `nodetool ring` output"
@@ -188,8 +188,8 @@ impl<'a> Ownership<'a> {
                 "check whether that output is for another keyspace or replication strategy, or lacks rows"
             };
             writer.report_not_simulated(
-                "ownership",
-                format!("the simulated ring has {text}, which differs from the nodetool output; {hint}"),
+                "shares",
+                format!("the simulated ownership ({text}) differs from the nodetool output; {hint}"),
                 location,
             );
         }

@@ -85,7 +85,7 @@ impl<'a> Topology<'a> {
         match contents.manifest_nodes.first() {
             Some(_) if nodes.is_empty() => nodes = self::collect_nodes(&contents.manifest_nodes, false, writer)?,
             Some(table) => writer.report_not_simulated(
-                "manifest nodes",
+                "nodes of the manifest",
                 "the nodes listed by nodetool are used instead",
                 &table.location,
             ),
@@ -372,8 +372,8 @@ impl<'a> Topology<'a> {
                 writer.set_unless_default(PATH, json!(count));
                 if self.token_counts.iter().any(|tokens| u64::from(*tokens) != count) {
                     writer.report_not_simulated(
-                        "unequal token counts",
-                        "all nodes get the highest count; add `nodetool ring` output",
+                        "unequal tokens",
+                        "all simulated nodes get the highest token count; add `nodetool ring` output",
                         location,
                     );
                 }
@@ -397,7 +397,7 @@ impl<'a> Topology<'a> {
         } else {
             "random"
         };
-        writer.report_assumed_field("token positions", "cluster.ring", description, "nodetool ring");
+        writer.report_assumed_field("positions of tokens", "cluster.ring", description, "nodetool ring");
         let unsupported = match token_allocation(contents) {
             Allocation::Configured(found) if !matches!(found.value, SettingValue::Count(3)) => Some(found),
             Allocation::Configured(_) if writer.store_default(TOKEN_PLACEMENT_PATH) == "allocated" => None,
@@ -517,7 +517,7 @@ fn collect_nodes<'a>(
                 let location = SourceLine { line: row.line, ..table.location.clone() };
                 writer.report_not_simulated(
                     "node without tokens",
-                    "omitted from the scenario, because it holds no data",
+                    "omitted from the scenario, because the node owns no data",
                     location,
                 );
                 continue;

@@ -110,7 +110,7 @@ impl<'a> WorkloadImporter<'a> {
             let error = self.by_name["scanproportion"].error("scans are not simulated");
             return Err(error.hint("set it to 0; a client group's `fan_out` can read several keys, but not a range"));
         }
-        if !self.writer.retract_assumption("read fraction", "clients.app.mix") {
+        if !self.writer.retract_assumption("share of reads", "clients.app.mix") {
             return Ok(());
         }
         let mut weights = [0.95, 0.05, 0.0, 0.0];
@@ -147,7 +147,7 @@ impl<'a> WorkloadImporter<'a> {
         if update + read_modify_write > 0.0 && insert > 0.0 && is_latest {
             let text = "YCSB updates the newest keys, but each simulated write overwrites the oldest key, which \
                 becomes the newest";
-            self.report_not_simulated("updated keys", text, &["requestdistribution"]);
+            self.report_not_simulated("keys of updates", text, &["requestdistribution"]);
         }
         if self.value_equals("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
             self.report_not_simulated(
@@ -176,7 +176,7 @@ impl<'a> WorkloadImporter<'a> {
             self.writer.report_assumed_field("number of keys", "clients.app.keys", count, "recordcount");
         } else if records != Some(count) {
             self.report_not_simulated(
-                "excess records",
+                "further records",
                 &format!("only {} are simulated", pluralize(count, "key")),
                 &["recordcount", "insertcount"],
             );
@@ -311,7 +311,7 @@ impl<'a> WorkloadImporter<'a> {
         for file_properties in properties.chunk_by(|left, right| left.location.file == right.location.file) {
             let (replaced, mut unused): (Vec<_>, Vec<_>) = file_properties.iter().partition(is_replaced);
             unused.retain(|property| !self.used.contains(property.name.as_str()));
-            for (subject, list) in [("overridden properties", replaced), ("unused properties", unused)] {
+            for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {
                     let names =
                         humanize::truncated_list(list.iter().map(|property| property.name.as_str()), MAX_LISTED);

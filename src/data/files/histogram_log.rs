@@ -115,7 +115,7 @@ impl<'a> Log<'a> {
             histogram.count = histogram
                 .count
                 .checked_add(count)
-                .ok_or_else(|| InputError::new("the counts add up to more than 2^64"))?;
+                .ok_or_else(|| InputError::new("the histogram's counts add up to more than 2^64"))?;
             let bucket_total = histogram.counts.entry(histogram.buckets.midpoint(value)).or_insert(0);
             self.bucket_count += usize::from(*bucket_total == 0);
             *bucket_total += count;
@@ -346,7 +346,10 @@ mod tests {
         let entry = encode_log([(Some("put"), &histogram)]);
         let log = |tags: usize| (0..tags).map(|tag| entry.replace("put", &tag.to_string())).collect::<String>();
         assert_eq!(read(&log(200)).expect("a log").by_tag(Some("199")).map(SampleSet::expanded), Ok(vec![7]));
-        assert_eq!(read(&log(1_025)).expect_err("too many").render("a"), "a:1025: exceeds the limit of 1024 tags");
+        assert_eq!(
+            read(&log(1_025)).expect_err("too many").render("a"),
+            "a:1025: the input exceeds the limit of 1024 tags"
+        );
     }
 
     #[test]

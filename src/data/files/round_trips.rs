@@ -84,7 +84,7 @@ fn kind_notice(title: Option<DelayKind>, heading: Option<DelayKind>) -> Option<S
     if kind.is_ambiguous {
         return Some(format!(
             "cannot tell whether the table contains one-way delays or round-trip times, so its entries are treated \
-             as {reading}. Write either `one_way` or `rtt` in the column header or the top-left cell"
+             as {reading}; write either `one_way` or `rtt` in the column header or the top-left cell"
         ));
     }
 
@@ -435,7 +435,12 @@ mod tests {
                 "{text}"
             );
         }
-        assert!(read(",east_us,west\neast_us,,0.08\nwest,0.08,\n").expect("a table").1.contains("if they are seconds"));
+        assert!(
+            read(",east_us,west\neast_us,,0.08\nwest,0.08,\n")
+                .expect("a table")
+                .1
+                .contains("if the values are in seconds")
+        );
     }
 
     #[test]

@@ -96,7 +96,7 @@ impl fmt::Display for EdnError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             EdnError::TooDeep => write!(f, "nesting exceeds the limit of {MAX_DEPTH} levels"),
-            EdnError::TooManyValues => write!(f, "exceeds the limit of {MAX_VALUES} values"),
+            EdnError::TooManyValues => write!(f, "the input exceeds the limit of {MAX_VALUES} values"),
             EdnError::EofInValue => f.write_str("unexpected end of file inside a value; the last line is truncated"),
             EdnError::EofInString => f.write_str("unexpected end of file inside a string; the last line is truncated"),
             EdnError::KeyWithoutValue => f.write_str("a map has a key without a value"),

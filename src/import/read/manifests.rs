@@ -150,7 +150,7 @@ impl ManifestReader<'_> {
         }
         if let Some(map) = datacenter.get("perNodeConfigMapRef/name").or(datacenter.get("configSecret")) {
             self.report_not_simulated(
-                "external settings",
+                "further settings",
                 "stored in another Kubernetes object; pass a pod's cassandra.yaml",
                 map,
             );
@@ -300,7 +300,7 @@ impl ManifestReader<'_> {
     fn parse_name<'a>(&self, node: &'a Node) -> Result<&'a str, InputError> {
         let is_name = |text: &&str| text.chars().all(|c| c.is_alphanumeric() || "-_. ".contains(c));
         let invalid =
-            || (self.locate)(node.line).error("invalid name").allowed("only letters, digits, `-`, `_` and `.`");
+            || (self.locate)(node.line).error("invalid name").allowed("only letters, digits, spaces, `-`, `_` and `.`");
         node.as_text().filter(is_name).ok_or_else(invalid)
     }
 

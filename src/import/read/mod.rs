@@ -87,7 +87,7 @@ impl Contents {
         });
         self.unrecognised_lines.extend(unread.take(MAX_UNRECOGNISED_LINES).map(|(_, index)| paste.location(index)));
         if self.settings.len() > MAX_CONFIGURATIONS {
-            let reason = format!("more than {MAX_CONFIGURATIONS} configuration files");
+            let reason = format!("cannot import more than {MAX_CONFIGURATIONS} configuration files");
             return Err(InputError::new(reason).in_file(file).hint("one node's file is enough"));
         }
         Ok(())

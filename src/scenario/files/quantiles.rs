@@ -138,6 +138,6 @@ mod tests {
                 .render("")
                 .starts_with(":2: fraction: invalid fraction")
         );
-        assert_eq!(parse_points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().render(""), ":3: value: is missing");
+        assert_eq!(parse_points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().render(""), ":3: value: missing value");
     }
 }

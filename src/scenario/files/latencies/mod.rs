@@ -163,7 +163,7 @@ impl SeriesCollector<'_> {
         if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
             let error = InputError::new(format!("implausible latencies: the lowest percentile is {lowest}"))
                 .allowed("at most 1 hour");
-            return Err(error.hint("check whether the values are timestamps or use another unit").into());
+            return Err(error.hint("check whether the values are timestamps or are in a different unit").into());
         }
         let label = self.label;
         if let Some((actual, labeled)) =
@@ -219,7 +219,8 @@ impl SeriesCollector<'_> {
             && request_tables.is_empty()
             && self.series.is_empty()
         {
-            let hint = "pass this file to `dynamo-sim import`, and the output of `nodetool proxyhistograms` to fit";
+            let hint = "pass this file to `dynamo-sim import` instead; `dynamo-sim fit` expects `nodetool proxyhistograms` \
+                 output";
             let error =
                 first.location.error("tablehistograms measures storage latency on one replica, not whole requests");
             return Err(error.hint(hint).into());
@@ -306,7 +307,7 @@ impl SeriesCollector<'_> {
             let skip_reason = if is_partial(name) {
                 Some("it measures only part of the latency")
             } else if kind.is_none() && !is_only_operation {
-                Some("use `get,tag:TAG=FILE` to treat a tag as gets")
+                Some("its operation type is unknown (use `get,tag:TAG=FILE` to read it as get latencies)")
             } else {
                 None
             };
@@ -427,11 +428,11 @@ fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
     {
         let problem = if pair[0].fraction == pair[1].fraction {
-            "duplicates the quantile"
+            "duplicate quantile, first reported"
         } else {
-            "has a lower latency than the lower quantile"
+            "the latency is lower than that of the preceding quantile"
         };
-        let error = InputError::new(format!("this quantile {problem} on line {}", pair[0].line)).on_line(pair[1].line);
+        let error = InputError::new(format!("{problem} on line {}", pair[0].line)).on_line(pair[1].line);
         return Err(error
             .hint("if the rows come from several runs, select one run by a cell value, as in `tag:CELL=FILE`")
             .into());

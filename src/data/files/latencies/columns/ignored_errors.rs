@@ -30,7 +30,7 @@ impl Columns {
                     let is_other_operation = kind.is_some() && series.kind.is_some() && kind != series.kind;
                     if !is_other_operation && warned.insert(key) {
                         series.failure_warnings.push(format!(
-                            "ignored column {} contains {} on line {}, so failed requests may distort these \
+                            "column {} is ignored, but contains {} on line {}, so failed requests may distort these \
                              latencies; in a table of percentiles, use columns named `requests` and `errors` to \
                              supply the failure rate",
                             excerpt(&heading.text),

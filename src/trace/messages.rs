@@ -187,7 +187,7 @@ impl Trace<'_> {
             }
             Reception::Stopped if was_delayed => ("stopped", "LOST, delayed too long on its connection".to_string()),
             Reception::Taken => ("taken", "received".to_string()),
-            Reception::Stopped => ("stopped", "LOST, partitioned in flight".to_string()),
+            Reception::Stopped => ("stopped", "LOST, blocked in flight by a network partition".to_string()),
             Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),
             Reception::ReceiverPaused => ("receiver_paused", format!("queued, {to} is paused")),
         };

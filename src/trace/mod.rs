@@ -304,7 +304,7 @@ impl<'a> Trace<'a> {
             }
             ResendKind::Hedge => ("hedge", "sends a hedged get".into()),
             ResendKind::HedgeWon => ("hedge_won", "uses the response to its hedged get".into()),
-            ResendKind::Denied => ("denied", "has no retry budget left for another request".into()),
+            ResendKind::Denied => ("denied", "sends no further request: retry budget exhausted".into()),
         };
         let tags = LineTags::new(Kind::Operations, event).key(key).op(Some(op));
         let actor = self.names.session(op.session());

@@ -76,7 +76,7 @@ impl Trace<'_> {
         self.emit_node_line(site, LineTags::new(Kind::Faults, "data_lost").global(), |_| {
             let keys = state.table().len();
             let hints = state.hints().len();
-            let text = format!("has {} and {} left", pluralize(keys, "key"), pluralize(hints, "hint"));
+            let text = format!("has {} and {} left after the fault", pluralize(keys, "key"), pluralize(hints, "hint"));
             (text, vec![("keys_left", json!(keys)), ("hints_left", json!(hints))])
         });
     }

@@ -226,7 +226,8 @@ pub(in crate::campaign) fn build_answer(
     };
     if let Some(query) = undersampled_query {
         let needed = with_commas(query.metric.samples_needed());
-        answer.statement += &format!("; no winner: too few samples for {} (needs {needed})", format_query(query));
+        answer.statement +=
+            &format!("; no recommendation: too few samples for {} (needs {needed})", format_query(query));
     }
     answer.warnings.extend(fewest_measured_runs(&answer, test, evidence).and_then(few_seeds_warning));
     answer
@@ -326,7 +327,7 @@ fn format_statement(
     // `choose` confirms only one setting per load, so it cannot say how many settings meet the bounds.
     if test.is_choice() && load_varies && !answer.best.is_empty() {
         let names = truncated_list(answer.with(Fit::Meets).map(|entry| entry.name.as_str()), 4);
-        return format!("Best-ranked setting that meets {bounds}, at each load where any does: {names}");
+        return format!("Best setting that meets {bounds} at each load (omitting loads with no such setting): {names}");
     }
     if let Some(best) = answer.choice()
         && (has_order || test.is_choice())
@@ -340,7 +341,10 @@ fn format_statement(
     match (passing, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
         (0, _) if seeds < MIN_SEEDS => {
-            format!("No recommendation from {} (needs at least {MIN_SEEDS}){so_far}", pluralize(seeds, "seed"))
+            format!(
+                "No recommendation: ran only {}, but at least {MIN_SEEDS} are required{so_far}",
+                pluralize(seeds, "seed")
+            )
         }
         (0, _) => {
             format!("Undecided: {} of {total} may meet {bounds}{so_far}", with_commas(undecided as u64))

@@ -117,17 +117,17 @@ fn warn_if_recommendation_is_busy(Advice { answer, contenders, .. }: &mut Advice
         });
         let alternative = match others.find(|other| high_utilizations[other.setting].is_none()) {
             Some(other) => format!(
-                "the best-ranked setting below {} utilisation is {}",
+                "the best-ranked setting below {} utilization is {}",
                 format_whole_percent(HIGH_UTILIZATION),
                 other.name
             ),
             None => format!(
-                "no setting that may meet the bounds is below {} utilisation",
+                "no setting that could meet the bounds stays below {} utilization",
                 format_whole_percent(HIGH_UTILIZATION)
             ),
         };
         Some(format!(
-            "with {}, the busiest {resource} is at {} utilisation; {alternative}",
+            "with {}, the busiest {resource} is at {} utilization; {alternative}",
             best.name,
             format_whole_percent(utilization)
         ))

@@ -49,7 +49,7 @@ pub(super) fn add_warning(advice: &mut Advice, aggregate: &Aggregate) -> io::Res
 
     let window = outage.window;
     let query = Query { metric: Metric::Success(outage.op), narrow: Narrow { window, ..Narrow::default() } };
-    answer.warnings.insert(0, format!("no bound limits {op} failures{when}; add a bound such as '{query}>=99%'"));
+    answer.warnings.insert(0, format!("no bound covers {op} failures{when}; add a bound such as '{query}>=99%'"));
     Ok(())
 }
 

@@ -257,8 +257,9 @@ impl<'a> SequentialTest<'a> {
                 && !(CLOSE_TO_LIMIT * bound..=bound / CLOSE_TO_LIMIT).contains(&value) =>
             {
                 let (minimum, maximum) = analysis.percentile_range?;
-                let maximum = if maximum.is_finite() { format_value(maximum) } else { "infinity (failures)".into() };
-                Some(format!("{name}: runs range from {} to {maximum}", format_value(minimum)))
+                let maximum =
+                    if maximum.is_finite() { format_value(maximum) } else { "infinity (failed operations)".into() };
+                Some(format!("{name} varies across runs from {} to {maximum}", format_value(minimum)))
             }
             _ if straddles_limit && [*low, *high].contains(&Some(bound)) => {
                 Some(format!("{name} {} is too close to the limit of {limit} to decide", format_value(value)))

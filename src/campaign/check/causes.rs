@@ -42,7 +42,7 @@ impl Cause {
             Cause::Loss(LossCause::NeverStored) => {
                 "consistency level `any` acknowledged these writes before any copy was stored"
             }
-            Cause::Loss(LossCause::Unexplained) => "the cause is unknown, which is a bug in the simulator",
+            Cause::Loss(LossCause::Unexplained) => "the cause is unknown (internal error)",
             Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,
             Cause::Failure(FailureReason::TooFewReplicas) => "too few replicas were available",
             Cause::Failure(FailureReason::NoCoordinator) => "no coordinator accepted the request",

@@ -138,7 +138,7 @@ impl Check<'_> {
             experiments.best_candidate(case, changes)
         });
         for case in cases.iter_mut().filter(|case| case.is_unresolved) {
-            case.resolve(Err("none of the tested changes removes this harm"));
+            case.resolve(Err("none of the configuration changes tested removes this harm"));
         }
         experiments.results.len() as u64
     }
@@ -324,7 +324,7 @@ impl Experiments<'_> {
         for case in cases.iter_mut().filter(|case| case.is_unresolved) {
             match self.recurs(case, 0).and_then(|recurs| recurs.then(|| step(self, case)).transpose()) {
                 Err(OverBudget) => case.resolve(Err("the experiments to find the cause exhausted their run budget")),
-                Ok(None) => case.resolve(Err("too rare to isolate by experiment; try more --seeds")),
+                Ok(None) => case.resolve(Err("too rare to identify the cause by experiment; try more --seeds")),
                 Ok(Some(None)) => {}
                 Ok(Some(Some((candidate, after)))) => {
                     case.resolve(Ok(&candidate.description));

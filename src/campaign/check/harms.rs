@@ -32,7 +32,7 @@ pub struct CheckHarm {
     /// The number of operations that could have suffered the harm; `None` if the harm does not apply to operations.
     pub operations: Option<u64>,
     /// A description of the cause: the recorded mechanism, or else the kind of fault and the mechanism found by
-    /// experiments. If neither was found, it begins with "not known".
+    /// experiments. If neither was found, it begins with "unknown".
     pub cause: String,
     /// The first seed in which the harm occurred.
     pub seed: u64,

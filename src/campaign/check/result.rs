@@ -30,8 +30,8 @@ use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
 
 /// The reason given when liveness properties cannot be checked.
-const NO_QUORUM_REASON: &str =
-    "too few nodes are up at the end of the run to serve a read and a write; add `for` to their faults";
+const NO_QUORUM_REASON: &str = "too few nodes are up at the end of the run to serve a read and a write; add `for` to the faults so that the \
+     nodes recover";
 
 /// A violated property or expectation, or a script step with an unexpected result.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -172,7 +172,7 @@ pub(super) fn evaluate_seed(
 impl SeedResult {
     /// Creates the result of a run in which the simulator failed with the message `error`.
     pub fn failed(seed: u64, setting_number: u32, setting: String, error: String) -> SeedResult {
-        let what = if plugin::is_policy_failure(&error) { "a policy failure" } else { "a bug in the simulator" };
+        let what = if plugin::is_policy_failure(&error) { "policy failure" } else { "internal error" };
         SeedResult {
             seed,
             setting,

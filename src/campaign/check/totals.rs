@@ -321,7 +321,9 @@ impl Runs for Seeds {
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
         let run = self.run_values.get(&setting).and_then(|runs| runs.get(seed as usize));
-        run.and_then(|(.., findings)| findings.get(&property)).cloned().unwrap_or(Finding::NotJudged("no run"))
+        run.and_then(|(.., findings)| findings.get(&property))
+            .cloned()
+            .unwrap_or(Finding::NotJudged("no run was recorded"))
     }
 }
 

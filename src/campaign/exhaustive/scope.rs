@@ -242,7 +242,7 @@ fn uncovered_behaviours(spec: &Spec, timing: Timing, kinds: FaultKindSet, joiner
         (kinds.contains(FaultKind::Cut), "partitioned clients"),
         (kinds.contains(FaultKind::Link), "duplicated messages"),
         (joiners > 1, "a second join"),
-        (joiners > 0, "nodes leaving, other orders in which nodes learn of a join"),
+        (joiners > 0, "nodes leaving, alternative orders in which nodes learn of a join"),
         (any(|group| group.retries > 0), "client retries"),
         (any(|group| group.normalized_mix().remove > 0.0), "removals from sets"),
         (any(ClientGroup::deletes) && has_long_lived_tombstones, "outages longer than the tombstone lifetime"),

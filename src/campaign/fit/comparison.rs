@@ -164,8 +164,8 @@ impl Problem<'_> {
         let mut notes = Vec::new();
         if !self.free.is_empty() {
             notes.push(format!(
-                "the fit covers percentiles up to {}: higher percentiles are model assumptions, and the ranges \
-                 reflect only the free delays. The search took {}",
+                "the fit covers percentiles up to {}: higher percentiles are extrapolated, and the uncertainty \
+                 ranges reflect only the fitted delays. The search took {}",
                 percentile_label(self.max_common_quantile()),
                 pluralize(evaluations, "evaluation")
             ));

@@ -116,8 +116,8 @@ pub(super) fn collect_warnings(
     warnings.extend(assumptions::assumption_warnings(problem, search_result));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
-            "at level {level}, a node exceeds 95% utilisation in {count} of {} fits. Its queue may grow without \
-             bound, so actual latencies may be far above the forecast",
+            "at consistency level {level}, a node exceeds 95% utilization in {count} of {} fits. Its queue may grow \
+             without bound, so actual latencies may be far above the forecast",
             search_result.fits.len()
         );
         Warning { kind: WarningKind::Saturated, text, level: Some(level) }
@@ -266,7 +266,7 @@ fn uncertain_forecast_warning(forecasts: &[Forecast]) -> Option<Warning> {
         .max_by(|left, right| factor(left).total_cmp(&factor(right)))?;
     let Forecast { level, operation, fraction, .. } = *worst;
     let text = format!(
-        "the forecast at level {level} is uncertain, especially for {operation} {}",
+        "the forecast at consistency level {level} is uncertain, especially for {operation} {}",
         percentile_label(fraction)
     );
     Some(Warning { kind: WarningKind::Forecast, text, level: Some(level) })

@@ -95,7 +95,7 @@ harms! {
     UnreachableWrites {
         key: "unreachable_writes", label: "unreachable writes", noun: ["unreachable write", "unreachable writes"],
         metric: Metric::UnreachableWrites, related: None, denominator: Denominator::AcknowledgedWrites,
-        ruled_out_by: None, risk: "writes can end up only on nodes that are down",
+        ruled_out_by: None, risk: "writes can be stranded on nodes that are down",
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("write", "ended up only on nodes that are down or paused"),
     }
@@ -165,7 +165,7 @@ harms! {
         metric: Metric::MaskedWrites, related: None, denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost until a later write masks the loss",
         is_permanent: true, needs_settle: false, is_special_case: true,
-        sentence: ("masked write", "lost before a later write hid the loss"),
+        sentence: ("masked write", "lost, then hidden by a later write"),
     }
 }
 

@@ -8,7 +8,7 @@ use crate::cluster::notice::{Notice, NoticeKind};
 use crate::measure::Metric;
 use crate::measure::metrics::SessionGuarantee;
 
-const VIOLATED_REASON: &str = "a run violated it";
+const VIOLATED_REASON: &str = "a run violated the property";
 
 /// Returns pairs of a property and a count metric, where a count above zero proves that the property was violated. Runs
 /// record most of these counts even if the property is not checked.
@@ -49,7 +49,10 @@ pub(crate) fn wrong_rule_message(property: Property) -> String {
             "replicas still differed at the end of the run, although `settle` is usually long enough for anti-entropy"
                 .into()
         }
-        _ => format!("a run violated `{}`, which the simulator wrongly expected to hold here", property.name()),
+        _ => format!(
+            "a run violated `{}`, although the simulator had classified it as guaranteed for this configuration",
+            property.name()
+        ),
     }
 }
 

@@ -18,9 +18,9 @@ use crate::scenario::build::failures::{FailureClass, YEAR};
 /// 20 %. The protocol's timers, which are not compressed, add a few seconds of error.
 const SCALED_REPAIR_BASE_NS: f64 = 60e9;
 
-pub const NOTHING_TO_CHECK: &str = "precision and budget have no effect: episodes only cross-check losses caused by `failures.disk`, and there are \
-     no such losses";
-const EPISODES_EXCEED_SUM: &str = "the simulated episodes lose more data than the analytic estimate predicts";
+pub const NOTHING_TO_CHECK: &str = "the precision and budget options have no effect: they apply only to simulating data loss caused by \
+     `failures.disk`, which the scenario does not set";
+const EPISODES_EXCEED_SUM: &str = "the simulation loses more data than the analytic estimate predicts";
 
 /// The loss risks estimated from simulated episodes, and their analytic counterparts.
 #[derive(Clone, Debug, Default)]
@@ -92,19 +92,20 @@ pub fn record_results(estimator: &RateEstimator, analytic: [f64; 2], options: &E
         rates.iter().map(|rate| rate.map_or(0.0, |rate| rate.effective_samples)).fold(f64::INFINITY, f64::min);
     let inconclusive_reason = if unfinished > 0 {
         Some(format!(
-            "{unfinished} of {episodes} episodes did not end within {MAX_REPAIR_TIMES} repair times or {MAX_FAILURES} failures: \
-             repairs stall, or disks fail faster than they are repaired"
+            "{unfinished} of {episodes} simulated failure episodes did not end within {MAX_REPAIR_TIMES} times the \
+             repair time or {MAX_FAILURES} failures; either repairs stall or disks fail faster than they are repaired"
         ))
     } else if effective == 0.0 {
-        Some(format!("no loss occurred in {episodes} episodes; {BUDGET_HINT}"))
+        Some(format!("no data was lost in {episodes} simulated failure episodes; {BUDGET_HINT}"))
     } else if effective < MIN_EFFECTIVE_SAMPLES {
         Some(format!(
-            "the effective sample size is below {MIN_EFFECTIVE_SAMPLES} because there are too few episodes or their \
-             sampling weights are too uneven; {BUDGET_HINT}"
+            "the effective sample size is below {MIN_EFFECTIVE_SAMPLES} because too few failure episodes were \
+             simulated or their sampling weights are too uneven; {BUDGET_HINT}"
         ))
     } else if !estimator.has_unit_mean_weight() {
         Some(format!(
-            "the sampling weights of the episodes are too uneven: their mean is {mean:.2} instead of 1; {BUDGET_HINT}"
+            "the sampling weights of the simulated failure episodes are too uneven: their mean is {mean:.2} instead \
+             of 1; {BUDGET_HINT}"
         ))
     } else {
         None

@@ -30,8 +30,8 @@ const NEVER_CATCHES_UP: &str = "hints do not fully cover some outages and no rep
      may be lost far more often; see `cluster.hints` and `cluster.anti_entropy.every`";
 const BUFFERED_WRITES: &str =
     "a node that goes down loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
-const TOO_MANY_SEQUENCES: &str =
-    "with this many replicas, racks or regions, too many failure sequences can lose a write to enumerate them";
+const TOO_MANY_SEQUENCES: &str = "with this many replicas, racks or regions, the failure sequences that can lose a write are too numerous to \
+     enumerate";
 const PROMPT_REPAIRS: &str = "the estimate of lost writes assumes that hints have no backlog and that a repair follows each replacement; \
      otherwise losses are more likely";
 

@@ -273,17 +273,17 @@ impl<'a> RiskAnalysis<'a> {
             (loses_disks && has_data && model::refill_rate(spec).is_none(), unthrottled.as_str()),
             (
                 loses_disks && has_data && has_limits,
-                "only the throttle and `failures.receiver_limit` limit the repair speed here; bandwidth, message \
-                 loss and storage service times are ignored",
+                "repair speed is limited only by the throttle and `failures.receiver_limit` in this estimate; \
+                 bandwidth, message loss and storage service times are ignored",
             ),
             (
                 has_stand_ins,
-                "only a key's owners are counted towards quorums here; with this sloppy quorum, stand-ins respond \
-                 in their place, so requests succeed but reads may miss data",
+                "this estimate counts only a key's owners towards quorums; with a sloppy quorum, stand-ins respond \
+                 for unavailable owners, so requests succeed but reads may miss data",
             ),
             (
                 spec.chaos.is_some() || spec.script.iter().any(|step| step.action.is_fault()),
-                "the nines exclude the faults in `script` and `chaos`",
+                "the durability and availability estimates ignore the faults in `script` and `chaos`",
             ),
         ];
         let notes = notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note);
@@ -293,8 +293,8 @@ impl<'a> RiskAnalysis<'a> {
 
 fn too_many_cut_sets_error() -> InputError {
     let reason = format!(
-        "too many failure combinations (`nines` supports at most {MAX_OWNERS} replicas and {MAX_CUT_SETS} cut \
-             sets)"
+        "too many failure combinations: `nines` supports at most {MAX_OWNERS} replicas per key and {MAX_CUT_SETS} \
+         combinations of failed nodes, racks or regions"
     );
     InputError::new(reason)
         .field("cluster.replication.n")

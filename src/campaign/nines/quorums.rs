@@ -42,7 +42,7 @@ impl QuorumRequirements {
     pub fn new(spec: &Spec, config: &RunConfig, ranges: &RangeTable) -> Result<QuorumRequirements, InputError> {
         if let Some(group) = spec.clients.iter().find(|group| group.levels.is_some()) {
             let reason = format!(
-                "clients.{}.levels: nines require a fixed R and W, but these clients choose them with a policy",
+                "clients.{}.levels: `nines` requires a fixed R and W, but these clients choose them with a policy",
                 group.name
             );
             return Err(InputError::new(reason));
@@ -101,7 +101,8 @@ fn unsatisfiable_level_error(group: Option<&ClientGroup>, for_writes: bool) -> I
     let parent_path = group
         .filter(|group| overrides_quorum(for_writes, group))
         .map_or("cluster.replication".into(), |group| format!("clients.{}", group.name));
-    let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot estimate its availability";
+    let reason = "some keys have too few owners for this consistency level even when all nodes are up, so `nines` cannot \
+         estimate availability";
     InputError::new(reason).field(format!("{parent_path}.{}", if for_writes { "w" } else { "r" }))
 }
 

@@ -76,9 +76,9 @@ impl std::fmt::Display for RepairError {
             RepairError::RefillStalls => {
                 write!(f, "{STALLS}; refilling an empty node requires `cluster.anti_entropy.every`")
             }
-            RepairError::FailuresTooFrequent => {
-                f.write_str("disks fail faster than the cluster can replace them one at a time")
-            }
+            RepairError::FailuresTooFrequent => f.write_str(
+                "disks fail faster than the cluster can replace them, because replacements run one at a time",
+            ),
         }
     }
 }

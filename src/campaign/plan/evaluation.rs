@@ -100,8 +100,8 @@ impl Campaign {
 
     /// Builds the checklist for the runs that produced these judgements.
     pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
-        const NO_BOUND: &str = "`choose` supports only limits and properties that apply to every setting and seed; use `sweep` to \
-             check it";
+        const NO_BOUND: &str = "`choose` supports only bounds and properties that apply to every setting and seed; use `sweep` to \
+             check this expectation";
         let is_choice = self.sampling == Sampling::Choice;
         let sweep_handling = handling_from_judgements(judgements);
         let handling = |index: usize, setting: u32| match &self.expectations[index].subject {

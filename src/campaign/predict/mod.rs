@@ -90,7 +90,7 @@ pub(crate) fn predict_settings(
         }
     }
     if rows.is_empty() {
-        return Err("there are no `clients`, so there is nothing to predict".into());
+        return Err("the scenario has no `clients`, so there is nothing to predict".into());
     }
     if let Some(reason) = rows[0].notes.first()
         && rows.iter().all(|row| row.predicted.is_none())

@@ -118,7 +118,7 @@ impl Runs for RunSummaries {
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
         let findings = self.for_setting(setting).get(seed as usize).map(|run| &run.findings);
         let finding = findings.zip(self.properties.binary_search(&property).ok());
-        finding.map_or(Finding::NotJudged("no run"), |(findings, index)| findings[index].clone())
+        finding.map_or(Finding::NotJudged("no run was recorded"), |(findings, index)| findings[index].clone())
     }
 }
 

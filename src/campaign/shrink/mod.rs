@@ -281,7 +281,8 @@ fn is_named(step: &Step, name: &str) -> bool {
 fn expectation_from_result(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepExpect, InputError> {
     let result = case::step_result(&run.candidate, &run.outcome.end, name)
         .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the step"))?;
-    let outcome = result.outcome.ok_or_else(|| InputError::new("the result of an `inspect` cannot be shrunk"))?;
+    let outcome =
+        result.outcome.ok_or_else(|| InputError::new("cannot shrink a failed expectation of an `inspect` step"))?;
     let node = |node: crate::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
     let old_expect = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;
@@ -358,7 +359,7 @@ pub(crate) fn find_violation(
         return Ok(try_property(property));
     }
     let mut reasons = Vec::new();
-    let run = case::run_spec(files, &single).ok_or("this setting cannot be run")?;
+    let run = case::run_spec(files, &single).ok_or("cannot run the scenario with this setting")?;
     let expectations = super::verdicts::expect::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));

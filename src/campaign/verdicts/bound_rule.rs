@@ -271,7 +271,7 @@ impl ClientRuns<'_> {
             // These judgements are on a mean or median over the runs, so there is no single run whose values would
             // supply the reason.
             if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.query).is_some() {
-                judgement.because = "the percentile falls among failed operations".into();
+                judgement.because = "so many operations failed that this percentile has no finite latency".into();
             };
         }
         judgements
@@ -330,7 +330,7 @@ impl Runs for ClientRuns<'_> {
             let needed = pluralize(needed, "read");
             let reads = with_commas(reads);
             return format!(
-                "too few samples: the limit needs {needed} at that delay after a write, but one run had only \
+                "too few samples: the bound needs {needed} at the given delay after a write, but one run had only \
                  {reads}; {}",
                 self.query.narrow.advice_for_more_samples()
             );
@@ -356,7 +356,7 @@ impl Runs for ClientRuns<'_> {
                 )
             }),
             (MetricValue::Never, Some(failed)) => failed_percentile_reason(&percentile, failed, ""),
-            (MetricValue::Never, None) => "the percentile falls among failed operations".into(),
+            (MetricValue::Never, None) => "so many operations failed that this percentile has no finite latency".into(),
             (MetricValue::Number(_), Some(failed)) => {
                 format!("{reason}, counting the {} that failed as slowest", precise_percent(failed))
             }

@@ -134,7 +134,7 @@ impl Checklist {
             ));
         }
         if checklist.has_verdict || !checklist.omissions.is_empty() {
-            let reason = "the command leaves it out";
+            let reason = "an override removed this value from the sweep";
             checklist.omissions.extend(
                 loaded.dropped_points.iter().map(|point| Omission::new(point, reason, OmissionKind::ExcludedByUser)),
             );
@@ -206,7 +206,7 @@ impl Checklist {
 const RING_CHANGED_REASON: &str = "the ring has changed, so the test's keys may have different replicas; regenerate the test, or remove \
      `regression.ring` to accept this ring";
 
-const NO_RULE_REASON: &str = "no rule produced a verdict, which is a bug in the simulator";
+const NO_RULE_REASON: &str = "no rule produced a verdict (internal error)";
 
 /// Returns the handling function of a command that supports every expectation and produced these judgements.
 pub(crate) fn handling_from_judgements(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
@@ -249,15 +249,15 @@ impl ExpectationEntries<'_> {
     fn inapplicable_reason(&self, setting: &Setting) -> Option<&'static str> {
         let Some(index) = self.setting_index(setting) else {
             return (case_name(self.loaded, setting.number) == BASELINE)
-                .then_some("it applies only to cases with a fault");
+                .then_some("the expectation applies only to cases with a fault");
         };
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
         match versus {
             _ if bounds.iter().all(|bound| self.expectation.bound_at(bound, index).is_none()) => {
-                Some("it has no bound for any of the settings being run")
+                Some("the expectation has no bound for any of the settings being run")
             }
             Some(versus) if versus.settings[index] == Some(setting.number) && versus.query == *query => {
-                Some("it would compare a setting with itself")
+                Some("the expectation would compare a setting with itself")
             }
             _ => None,
         }
@@ -282,7 +282,7 @@ impl ExpectationEntries<'_> {
             Subject::Property { is_all: true, .. } => Some("no property is guaranteed".into()),
             Subject::Property { .. } => {
                 match setting.spec.guarantee(Property::from_name(self.declared.property.as_deref()?)?) {
-                    Guarantee::CannotHold(reason) => Some(format!("it cannot hold: {reason}")),
+                    Guarantee::CannotHold(reason) => Some(format!("the property cannot hold: {reason}")),
                     _ => None,
                 }
             }

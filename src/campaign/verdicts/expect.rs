@@ -118,7 +118,7 @@ pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &R
         if !asserted.contains(&property) {
             not_asserted = Some(match guarantees.as_ref().map(|guarantee| guarantee(property)) {
                 Some(Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason)) => reason,
-                Some(Guarantee::Guaranteed) | None => "no expectation asserts it here",
+                Some(Guarantee::Guaranteed) | None => "no expectation asserts this property",
             });
         }
         inspections.push(Inspection { property, finding: finding.clone(), not_asserted });

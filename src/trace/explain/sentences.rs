@@ -235,7 +235,7 @@ impl WriteTracker<'_> {
         let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {
             let description = self.names.action(&self.names.config.steps[skew.step as usize].action);
             if skew.has_ended {
-                format!("{description} until shortly before, and that clock's timestamps never decrease")
+                format!("{description} until shortly before that write, and timestamps from one clock never decrease")
             } else {
                 description
             }
@@ -265,7 +265,10 @@ impl WriteTracker<'_> {
                 )
             }
             Scheme::Dotted => {
-                format!("{winner} had not seen {loser}, but its clock contains the same dot from another write")
+                format!(
+                    "{winner} had not seen {loser} but appears to supersede it, because another write reused the \
+                     same version ID (dot)"
+                )
             }
         }
     }

@@ -394,7 +394,7 @@ impl Requirement {
         let needed = self.query().map_or(1, |query| query.metric.samples_needed());
         let is_undecided = |minimum: f64| !fails && (self.bound.is_upper || !self.allows(minimum));
         let reason = readings.iter().find_map(|reading| match *reading {
-            Reading::Impossible => Some("cannot hold with this configuration".into()),
+            Reading::Impossible => Some("cannot be met with this configuration".into()),
             Reading::TooFewSamples if !estimate.pools_samples => {
                 Some(format!("too few samples: each run needs {}", humanize::with_commas(needed)))
             }

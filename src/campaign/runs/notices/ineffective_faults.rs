@@ -37,8 +37,8 @@ pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunEnd) -> Option<Not
         None => r#"set "duration": { "after_recovery": "1s", "at_most": "1h" } to keep the load running"#,
     };
     let text = format!(
-        "{} of {total} began after the load had ended, starting with `{first}`, which waits for an earlier step; \
-         {remedy}",
+        "{} of {total} began after the client load had ended, starting with `{first}`, which waits for an earlier \
+         step; {remedy}",
         with_commas(late.len() as u64)
     );
     Some(Notice::new(NoticeKind::Untested, text))

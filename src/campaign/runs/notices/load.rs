@@ -165,7 +165,7 @@ fn utilization_notice(
     text += &format!(": {}", describe_saturation(resource, utilization));
     if windows.len() > 1 {
         text += &format!(
-            "; utilisation also exceeded {} {}",
+            "; utilization also exceeded {} {}",
             format_whole_percent(threshold),
             format_windows(&windows[1..])
         );
@@ -231,7 +231,7 @@ fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<Str
         let is_full = utilizations.any(|(_, utilization)| utilization >= HIGH_UTILIZATION);
         return is_full.then(|| {
             format!(
-                "at full load, requests would wait for admission or be refused, which a sampled run does not show: \
+                "at full load, requests would wait for admission or be refused (a sampled run does not show this): \
                  {cause}"
             )
         });

@@ -38,7 +38,7 @@ _TASKS_MIN = 128
 _WARN_AFTER = 5.0
 _WARN_EVERY = 300.0
 
-_RESUME = "Start it again; a sweep continues with the runs in its output directory"
+_RESUME = "Retry the call; a sweep resumes from the runs in its output directory"
 
 
 class _Input(NamedTuple):
@@ -61,15 +61,15 @@ def _plan(wanted: _Input) -> Plan:
     """Loads the scenario on a worker, which must see what the client sees."""
     if build() != wanted.build:
         raise WorkerMismatchError(
-            f"{_worker_name()} has {build()}, and the client {wanted.build}: install the same build everywhere"
+            f"{_worker_name()} has {build()}, but the client has {wanted.build}; install the same build everywhere"
         )
-    advice = "every worker needs the client's data files under the same path, unchanged until the last run"
+    advice = "every worker needs the client's data files at the same path, and they must not change during the runs"
     try:
         planned = wanted.work.plan()
     except ScenarioError as wrong:
-        raise WorkerMismatchError(f"{_worker_name()} cannot load the scenario: {advice}\n{wrong}") from None
+        raise WorkerMismatchError(f"{_worker_name()} cannot load the scenario; {advice}\n{wrong}") from None
     if other := sorted({name for name, _ in set(planned.data) ^ set(wanted.data)}):
-        raise WorkerMismatchError(f"{_worker_name()} sees other data in {', '.join(other)} than the client: {advice}")
+        raise WorkerMismatchError(f"{_worker_name()} and the client have different data in {', '.join(other)}; {advice}")
     return planned
 
 
@@ -86,7 +86,7 @@ def _play(wanted: _Input, jobs: list[tuple[int, int]]) -> tuple[float, list[Any]
 
 
 def _lost_scheduler() -> ClusterError:
-    return ClusterError(f"the connection to the Dask scheduler was lost, or the work was cancelled there. {_RESUME}")
+    return ClusterError(f"the connection to the Dask scheduler was lost, or the tasks were cancelled. {_RESUME}")
 
 
 class _Tasks:
@@ -118,8 +118,8 @@ class _Tasks:
             elif now >= self._warn_at:
                 self._warn_at = now + _WARN_EVERY
                 _log.warning(
-                    "the Dask cluster has no worker; the runs wait for one. Batch jobs may still be queued, or have "
-                    "reached their walltime: `cluster.adapt` replaces those, `cluster.scale` does not"
+                    "the Dask cluster has no workers; waiting for one to start. Batch jobs may still be queued, or may "
+                    "have reached their walltime; `cluster.adapt` replaces expired jobs, but `cluster.scale` does not"
                 )
         return sum(self._workers.values())
 
@@ -187,9 +187,9 @@ def _runs(tasks: _Tasks, left: list[tuple[int, int]]) -> Generator[str, None, No
         if name and name not in played:
             played[name] = runs
         elif name and played.pop(name) != runs:
-            why = "one of the machines may be faulty, and a sweep has kept its runs: start that over with `force`"
+            why = "one of the machines may be faulty; a sweep has already stored its runs, so restart it with `force`"
             if tasks.has_policies:
-                why = f"a policy is not deterministic or imports other code there, or {why}"
+                why = f"a policy is not deterministic or imports different code on each worker, or {why}"
             raise ClusterError(f"two workers disagree about task {name}: {why}")
         else:
             yield from runs
@@ -214,8 +214,8 @@ def played_by(
     except (ClusterError, PolicyError, ScenarioError):
         raise
     except KilledWorker as killed:
-        why = "workers died on the same runs too often, perhaps at their memory limit or walltime"
-        raise ClusterError(f"{why}; the last was {killed.last_worker.address}. {_RESUME}") from killed
+        why = "workers repeatedly died on the same runs, possibly by exceeding their memory limit or walltime"
+        raise ClusterError(f"{why}; the last worker was {killed.last_worker.address}. {_RESUME}") from killed
     except Exception as wrong:
         # Dask reports a lost scheduler in many ways, depending on the call that notices it.
         if isinstance(wrong, CancelledError) or client.status != "running":

@@ -95,12 +95,12 @@ class Figure(_Picture):
         """
         ending, drawing = Path(path).suffix[1:].lower(), self._drawing
         if ending not in _FORMATS:
-            raise ValueError(f"{path}: the name must end in one of .{', .'.join(_FORMATS)}")
+            raise ValueError(f"{path}: the file name must end in one of .{', .'.join(_FORMATS)}")
         if drawing is None:
-            raise ValueError("a copied or pickled figure cannot be drawn again; take it from its results")
+            raise ValueError("a copied or pickled figure cannot be redrawn; get the figure from its results instead")
         if where or percentile is not None:
             if self._redraw is None:
-                raise ValueError("`where` and `percentile` need a figure of a sweep")
+                raise ValueError("`where` and `percentile` apply only to figures of a sweep")
             drawing = self._redraw(where, percentile)
         options = {
             "width": width,
@@ -134,4 +134,4 @@ class Figures(dict[str, Figure]):
         if self._by_name is not None:
             with suppress(KeyError):
                 return self._by_name(name)
-        raise KeyError(f"there is no figure {name}; these results have {', '.join(self)}")
+        raise KeyError(f"these results have no figure {name}; available: {', '.join(self)}")

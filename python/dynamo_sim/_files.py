@@ -68,5 +68,5 @@ def written(contents: Mapping[str, bytes]) -> tempfile.TemporaryDirectory[str]:
 def _within(directory: Path, name: str) -> Path:
     """The place of a file. The rules of Windows cover both kinds of slashes, and drives."""
     if name in ("", "..") or PureWindowsPath(name).name != name:
-        raise OutputError(f"{directory}: the results name a file {name!r}, which is a path")
+        raise OutputError(f"{directory}: invalid file name in the results: {name!r} is a path")
     return directory / name

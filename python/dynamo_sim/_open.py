@@ -36,10 +36,10 @@ def open(directory: str | os.PathLike[str]) -> Run | Sweep:
 
 def _why_not(path: Path) -> str:
     if not path.is_dir():
-        return "there is no such directory"
+        return "no such directory"
     if (path / "journal.partial").exists():
-        return "the sweep is not finished; resume it, or let `dynamo-sim merge --partial` write its finished runs"
+        return "the sweep is not finished; resume it, or use `dynamo-sim merge --partial` to write results for its finished runs"
     if (path / "nines.json").exists():
-        return "holds estimates of `nines`, and no runs; read nines.json or nines.csv directly"
+        return "contains `nines` estimates, not runs; read nines.json or nines.csv directly"
     below = sorted(str(found.parent) for found in path.glob(f"*/{MANIFEST}") if not found.match("shard-*/*"))
-    return "holds no results of a run or a sweep" + (f"; did you mean {' or '.join(below[:3])}?" if below else "")
+    return "contains no run or sweep results" + (f"; did you mean {' or '.join(below[:3])}?" if below else "")

@@ -46,7 +46,7 @@ def _read(scenario: Source | None) -> tuple[str, str | bytes, str]:
 def _seeds(seeds: Seeds) -> str | None:
     if isinstance(seeds, range):
         if seeds.step != 1 or not seeds:
-            raise ValueError("seeds must be a range without gaps")
+            raise ValueError("seeds must be a non-empty range with step 1")
         return f"{seeds.start}..{seeds.stop - 1}"
     return None if seeds is None else str(seeds)
 
@@ -124,7 +124,7 @@ def run(
     """
     planned = _plan(_what(scenario, overrides, _of(seed), max_memory, policies=policies))
     if len(planned.jobs()) != 1:
-        raise ValueError(f"the scenario has {len(planned.jobs())} runs: `sweep` runs them, or `seed` and `overrides` pick one")
+        raise ValueError(f"expected a single run, got {len(planned.jobs())}; use `sweep`, or select one with `seed` and `overrides`")
     status, digests, pairs = _stoppable(lambda stop: reproducible(policies_in(planned), lambda: planned.single(stop, history)))
     files = dict(pairs)
     return Run(files.pop(MANIFEST), status, digests, files)
@@ -195,7 +195,7 @@ def choose(
     source = scenario.directory if isinstance(scenario, Sweep) else scenario
     if isinstance(source, str | os.PathLike) and os.path.isfile(os.path.join(source, MANIFEST)):
         if budget is not None or seeds is not None or overrides:
-            raise ValueError("budget, seeds and overrides need a scenario: nothing is simulated for a finished sweep")
+            raise ValueError("budget, seeds and overrides require a scenario, because a finished sweep is not simulated again")
         return _choose_stored(Path(source), _bounds(require), by, policies, out, force)
     what = _what(source, overrides, _seeds(seeds), max_memory, policies=policies)
     return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)
@@ -214,7 +214,7 @@ def _choose_stored(
         temporary = tempfile.TemporaryDirectory(prefix="dynamo-sim-")
         out = temporary.name
     if Path(out).resolve() == directory.resolve():
-        raise ValueError(f"out: {out} holds the sweep itself; name another directory")
+        raise ValueError(f"out: {out} contains the input sweep; choose another directory")
     code = None if policies is None else read(policies)
     status = _native.choose(directory, bounds, by, code, Path(out), force)
     return Sweep(status, Path(out), temporary)
@@ -287,7 +287,7 @@ def _swept(
     swept = Sweep(status, directory, place)
     if what[4] and (failed := swept.summary.get("failed")):
         first = "setting {setting}, seed {seed}: {because}".format(**failed[0])
-        warnings.warn(f"{len(failed)} of the runs failed and have no numbers; {first}", stacklevel=3)
+        warnings.warn(f"{len(failed)} of the runs failed and have no metrics; first failure: {first}", stacklevel=3)
     return swept
 
 

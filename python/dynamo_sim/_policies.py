@@ -40,14 +40,14 @@ class WrongResult(Exception):
     def __init__(self, policy: object, method: str, returned: object, wanted: str) -> None:
         code = getattr(getattr(policy, method), "__code__", None)
         place = f" ({Path(code.co_filename).name}:{code.co_firstlineno})" if code else ""
-        super().__init__(f"returned {returned!r:.200} from `{method}`{place}, and not {wanted}")
+        super().__init__(f"returned {returned!r:.200} from `{method}`{place}; expected {wanted}")
 
 
 def read(policies: str | os.PathLike[str]) -> Code:
     """Reads a file, or takes a text of several lines. Raises `ScenarioError` unless it executes and has a policy."""
     if not isinstance(policies, str | os.PathLike):
         raise TypeError(
-            "`policies` is the path of a file or its text, because workers need the source and results record its "
+            "`policies` must be a file path or source code, because workers need the source and results record its "
             'hash. In a notebook, begin the cell with `%%writefile mine.py`, and pass policies="mine.py"'
         )
     given = os.fspath(policies)
@@ -64,7 +64,7 @@ def read(policies: str | os.PathLike[str]) -> Code:
     classes = [key for key in members if isinstance(members[key], type) and re.fullmatch(r"(?a)[A-Za-z]\w{0,63}", key)]
     levels, selections = (tuple(key for key in classes if hasattr(members[key], method)) for method in _HOOKS)
     if not levels and not selections:
-        message = "has no class with a method `level` or `rank`"
+        message = "defines no class with a `level` or `rank` method"
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)])
     return Code(str(directory), sources, f"dynamo-sim --policies {shlex.quote(path)}", levels, selections)
 
@@ -76,7 +76,7 @@ def constructed(module: ModuleType, name: str, parameters: str) -> object:
     # A policy with a misspelled method would run, and never learn anything.
     for method in dir(kind):
         if method.startswith("on_") and method not in known and callable(getattr(kind, method)):
-            raise TypeError(f"the simulator never calls `{method}`, only `{'` and `'.join(known)}`")
+            raise TypeError(f"the simulator never calls `{method}`; it only calls `{'` and `'.join(known)}`")
     return kind(**json.loads(parameters))
 
 

@@ -109,8 +109,8 @@ class _Worker:
             answer = pickle.load(self._answers)
         except (EOFError, OSError, pickle.UnpicklingError):
             setting = "" if work.is_check else f"setting {job[0]}, "
-            ended = f"the process of {setting}seed {job[1]} ended with status {self._process.wait()}"
-            raise PolicyError(f"{ended}: a policy has ended it, or it ran out of memory") from None
+            ended = f"the worker process for {setting}seed {job[1]} ended with status {self._process.wait()}"
+            raise PolicyError(f"{ended}; either a policy terminated the process, or it ran out of memory") from None
         if isinstance(answer, Exception):
             raise answer
         return answer

@@ -130,11 +130,11 @@ class Result:
         if name is None and (y is not None or kind == "table"):
             numbers = [y] if isinstance(y, str) else list(y or [])
             return self._figure((numbers, x, by, tail, kind, pairs(baseline)), where, percentile, window, medians)
-        raise ValueError("give either the name of a figure, or `y` with its options")
+        raise ValueError("specify either a figure name, or `y` with its options")
 
     def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None, medians: bool) -> Figure:
         if where or percentile is not None or medians:
-            raise ValueError("`medians`, `where` and `percentile` need a figure of a sweep")
+            raise ValueError("`medians`, `where` and `percentile` apply only to figures of a sweep")
         with self._saved() as directory:
             return Figure._of(_Request(self.files, directory, choice, window=window).draw())
 
@@ -271,13 +271,13 @@ class _Request(NamedTuple):
         only = pairs({**(self.where or {}), **(where or {})})
         percentile = self.percentile if percentile is None else percentile
         if percentile is not None and not isinstance(self.choice, str):
-            raise ValueError("`percentile` does not go with `y`, which names its own")
+            raise ValueError("`percentile` cannot be combined with `y`; include the percentile in the metric name")
         digits = None if percentile is None else str(percentile)
         found = _native.drawings(str(self.directory), self.choice, only, digits, self.window, self.medians)
         if not found:
             raise KeyError(f"these settings have no figure {self.choice}")
         if len(found) > 1:
-            raise KeyError(f"choose one of {', '.join(drawing.name() for drawing in found)}")
+            raise KeyError(f"multiple figures match; choose one of {', '.join(drawing.name() for drawing in found)}")
         return found[0]
 
     def figure(self) -> Figure:
@@ -380,7 +380,7 @@ class Sweep(Result):
         from pyarrow import compute, csv, parquet
 
         if Path(path).is_symlink():
-            raise OutputError(f"{path}: is a link, whose target would be overwritten")
+            raise OutputError(f"{path}: is a link; refusing to overwrite its target")
         file = f"{'summary' if table == 'settings' else table}.csv"
         self.files.stored.verify(file)
         source = self.directory / file
@@ -472,7 +472,7 @@ class ExhaustiveCheck(_Verdict):
 
     def __repr__(self) -> str:
         stories = self.summary["stories"]["count"]
-        return f"<ExhaustiveCheck of {self.summary['scenario']}: {stories} stories, {self.status}>"
+        return f"<ExhaustiveCheck of {self.summary['scenario']}: {stories} executions, {self.status}>"
 
 
 class Prediction:

@@ -46,8 +46,8 @@ def policies_in(plan: Plan) -> list[str]:
 
 def not_deterministic(policies: Iterable[str], evidence: str) -> str:
     return (
-        f"policy `{'` or `'.join(policies)}` is not deterministic: {evidence}. Take time and random draws from `cx`, "
-        "keep no state in libraries, and do not depend on the order of a set"
+        f"policy `{'` or `'.join(policies)}` is not deterministic: {evidence}. Get time and randomness from `cx`, "
+        "keep no state in libraries, and do not depend on set iteration order"
     )
 
 
@@ -58,7 +58,7 @@ def reproducible(policies: list[str], act: Callable[[], T]) -> T:
     before, result = _generators(), act()
     # A draw alone proves nothing: the policy may have set a seed, or another thread may have drawn.
     if _generators() != before and act() != result:
-        raise PolicyError(not_deterministic(policies, "a run drew from `random` or `numpy.random`, and did not repeat"))
+        raise PolicyError(not_deterministic(policies, "a run used `random` or `numpy.random` and was not reproducible"))
     return result
 
 

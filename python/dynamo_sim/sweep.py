@@ -14,7 +14,7 @@ from pathlib import Path
 
 if __name__ == "dynamo_sim.sweep":
     # It would take the place of the function.
-    raise ImportError("`dynamo_sim.sweep` is a function; `python -m dynamo_sim.sweep` is this command")
+    raise ImportError("`dynamo_sim.sweep` is a function, not a module; to use the command, run `python -m dynamo_sim.sweep`")
 
 import dynamo_sim as ds
 from dynamo_sim._native import Plan
@@ -29,7 +29,7 @@ CLUSTER_FAILED = 5
 def assignment(text: str) -> tuple[str, str]:
     path, equals, value = text.partition("=")
     if not equals:
-        raise argparse.ArgumentTypeError("needs the form PATH=VALUE")
+        raise argparse.ArgumentTypeError("expected PATH=VALUE")
     return path, value
 
 
@@ -39,19 +39,19 @@ def main() -> int:
     where = parser.add_mutually_exclusive_group(required=True)
     where.add_argument("--local", type=int, metavar="N", help="run with N processes on this machine")
     where.add_argument("--scheduler", metavar="ADDRESS", help="run on the workers of this Dask scheduler")
-    parser.add_argument("--seeds", metavar="A..B", help="seeds, instead of the scenario's")
+    parser.add_argument("--seeds", metavar="A..B", help="seeds to run, overriding the scenario's")
     parser.add_argument("--set", type=assignment, action="append", default=[], metavar="PATH=VALUE", help="override a field")
-    parser.add_argument("--policies", metavar="FILE", help="Python file with the policies that the scenario names")
-    parser.add_argument("-o", "--out", metavar="DIR", help="output directory, instead of results/NAME/sweep")
+    parser.add_argument("--policies", metavar="FILE", help="Python file defining the policies that the scenario uses")
+    parser.add_argument("-o", "--out", metavar="DIR", help="output directory; the default is results/NAME/sweep")
     parser.add_argument("--parquet", action="store_true", help="write DIR-runs.parquet as well")
     parser.add_argument("--force", action="store_true", help="start over and overwrite existing results")
     given = parser.parse_args()
     if given.parquet and importlib.util.find_spec("pyarrow") is None:
-        parser.error("--parquet needs pyarrow: pip install './python[parquet]'")
+        parser.error("--parquet requires pyarrow; run: pip install './python[parquet]'")
     if importlib.util.find_spec("distributed") is None:
-        parser.error("a cluster needs Dask: pip install './python[dask]'")
+        parser.error("this command requires Dask; run: pip install './python[dask]'")
     if given.local is not None and given.local < 1:
-        parser.error("--local needs at least 1 process")
+        parser.error("--local must be at least 1")
     try:
         sweep = play(given)
         if given.parquet:
@@ -68,7 +68,7 @@ def main() -> int:
         # Python's own status 1 would say that an expectation is violated.
         traceback.print_exc()
         return STATUS["failed"]
-    print(f"{sweep!r}\nresults in {sweep.directory}")
+    print(f"{sweep!r}\nresults written to {sweep.directory}")
     return STATUS[sweep.status]
 
 
@@ -88,7 +88,7 @@ def play(given: argparse.Namespace) -> ds.Sweep:
                 address = entered.enter_context(local)
             client = entered.enter_context(Client(address))
         except (OSError, RuntimeError) as wrong:
-            raise ds.ClusterError(f"no connection to the Dask scheduler: {wrong}") from wrong
+            raise ds.ClusterError(f"cannot connect to the Dask scheduler: {wrong}") from wrong
         return ds.sweep(
             given.file,
             seeds=given.seeds,

@@ -153,8 +153,8 @@ mod tests {
         assert_eq!(
             report,
             "h: register, 2 operations on 1 key\n  not linearizable, not regular\n    \
-             cannot be ordered: line 3, returned in line 4: process 0 read 2\n    \
-             related:           line 1, returned in line 2: process 0 wrote 1\n"
+             cannot be ordered: line 3, returned on line 4: process 0 read 2\n    \
+             related:           line 1, returned on line 2: process 0 wrote 1\n"
         );
     }
 }

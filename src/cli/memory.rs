@@ -91,8 +91,8 @@ impl MemoryLimit {
 pub(super) fn out_of_memory_message(summary: &str, advice: &str) -> String {
     format!(
         "{summary}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` shows what uses the \
-         most memory. Hints for a down node, requests in an overloaded cluster, sets and siblings also grow with the \
-         run's duration"
+         most memory. Memory use also grows with the run's duration if hints for a down node, requests in an \
+         overloaded cluster, set items or siblings accumulate"
     )
 }
 

@@ -191,7 +191,7 @@ pub(super) fn simulate_unsharded(
     check_policy_determinism(&plan, &host, &mut destination)?;
     let sweep = host.finish(plan.sweep_into(destination))?;
     if sweep.reused_runs() > 0 && !common.results.quiet {
-        print_message(&format!("note: {} runs were taken from the earlier results in {path}", sweep.reused_runs()));
+        print_message(&format!("note: reused {} runs from the earlier results in {path}", sweep.reused_runs()));
     }
     Ok(sweep)
 }

@@ -131,7 +131,7 @@ fn describe_difference(local: &str, remote: &str) -> String {
         Some(printed) => printed.describe_line(index),
         None => "the run ended early".into(),
     });
-    format!("the runs first differ at event {event}\n  here:  {here}\n  there: {there}\n")
+    format!("the runs first differ at event {event}\n  this process:  {here}\n  other process: {there}\n")
 }
 
 /// An event parsed from a line of the stream.
@@ -169,12 +169,13 @@ mod tests {
         let text = describe_difference("7\tab\tone\u{1e}two\u{1e}three", "7\tcd\tone\u{1e}other");
         assert_eq!(
             text,
-            "the runs first differ at event 7\n  here:  event 7, digest ab\n    two\n  there: event 7, digest cd\n    other\n"
+            "the runs first differ at event 7\n  this process:  event 7, digest ab\n    two\n  \
+             other process: event 7, digest cd\n    other\n"
         );
         let text = describe_difference("7\tab\tone", "7\tcd\tone");
         assert!(text.contains("digest ab\n    one") && text.contains("digest cd\n    one"), "{text}");
         let text = describe_difference("8\tab\tone\u{1e}two", "8\tab\tone");
         assert!(text.contains("no more output for this event"), "{text}");
-        assert!(describe_difference("8\tab\tone", "").contains("there: the run ended early"));
+        assert!(describe_difference("8\tab\tone", "").contains("other process: the run ended early"));
     }
 }

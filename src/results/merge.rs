@@ -102,7 +102,7 @@ pub(crate) fn merge_journals(
         notices.push(format!("these results are partial: {} of the sweep's {planned} runs", aggregate.count()));
     }
     if provenance.build() != Build::current() {
-        notices.push(format!("{} simulated these runs; {} merged them", provenance.build(), Build::current()));
+        notices.push(format!("these runs were simulated by {} and merged by {}", provenance.build(), Build::current()));
     }
     if first.provenance.data.is_none() && !campaign.loaded.files.hashes.is_empty() {
         provenance.data = None;

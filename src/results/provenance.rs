@@ -109,7 +109,7 @@ impl Header {
     /// Returns the reason, if any, why these runs cannot be merged with those of `other`. Ignores the shard.
     pub fn differs(&self, other: &Header) -> Option<String> {
         if self.program != other.program {
-            return Some(format!("was written by {}, but this is {}", self.program, other.program));
+            return Some(format!("was written by {}, but you are running {}", self.program, other.program));
         }
         if self.scenario_hash != other.scenario_hash {
             return Some(
@@ -200,7 +200,7 @@ impl Provenance {
     /// Returns the reason, if any, why these runs cannot be merged with `expected`. Ignores the shard.
     pub fn differs(&self, expected: &Provenance) -> Option<String> {
         if self.build() != expected.build() {
-            return Some(format!("was written by {}, but this is {}", self.build(), expected.build()));
+            return Some(format!("was written by {}, but you are running {}", self.build(), expected.build()));
         }
         if self.sampling != expected.sampling {
             return Some(format!(
@@ -215,7 +215,10 @@ impl Provenance {
             .differs(&expected.header)
             .or_else(|| Some(format!("was produced with {}", files()?)))
             .or_else(|| {
-                Some(format!("its runs did not record {}; pass it to `--show` when starting the runs", missing?))
+                Some(format!(
+                    "the stored runs did not record {}; pass this metric to `--show` when starting the runs",
+                    missing?
+                ))
             })
     }
 }

@@ -25,8 +25,8 @@ const NOUNS: [(&str, &str, &str); 14] = [
     ("leave", "leave", "leaves"),
     ("disk", "disk failure", "disk failures"),
     ("machine", "machine failure", "machine failures"),
-    ("rack", "node down with its rack", "nodes down with their rack"),
-    ("region", "node down with its region", "nodes down with their region"),
+    ("rack", "node down in a rack outage", "nodes down in rack outages"),
+    ("region", "node down in a region outage", "nodes down in region outages"),
     ("burst", "node down in a burst", "nodes down in bursts"),
 ];
 

@@ -59,7 +59,7 @@ pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Re
     let provenance = reevaluated_provenance(origin, campaign, aggregate.count());
     let mut notices = Vec::new();
     if provenance.build() != Build::current() {
-        notices.push(format!("{} simulated these runs", provenance.build()));
+        notices.push(format!("these runs were simulated by {}", provenance.build()));
     }
     if provenance.partial.is_some() {
         notices.push("the settings have different numbers of seeds; each verdict uses the seeds that were run".into());

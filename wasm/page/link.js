@@ -45,6 +45,6 @@ export const clusterLink = (current) => ({ ...current, seeds: ["1", "1"], tab: "
 /** Whether a run has the digest that a link expects, and words for it. */
 export function comparedWithLink(shared, digest, program) {
   if (shared.digest === digest) return { isSame: true, text: "the same as in the link" };
-  const by = shared.program === program ? "" : `; the link was made by ${shared.program}, this is ${program}`;
-  return { isSame: false, text: `the link says digest ${shared.digest}${by}` };
+  const by = shared.program === program ? "" : `; the link was created by ${shared.program}, but this page runs ${program}`;
+  return { isSame: false, text: `the link has digest ${shared.digest}${by}` };
 }

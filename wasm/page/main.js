@@ -14,7 +14,7 @@ const tell = (text, kind = "") => Object.assign($("told"), { textContent: text, 
 // It stands at the end of the page, which is shown before all of it is read. On the site, embed.js has it for all pages.
 const packed = new Promise((resolve) => { addEventListener("DOMContentLoaded", () => resolve($("module")?.textContent ?? globalThis.dynamoSimModule)); });
 const module = packed.then((text) => compiled(DATA.worker, text));
-module.catch((error) => tell(`The simulator does not start in this browser: ${error.message}`, "bad"));
+module.catch((error) => tell(`The simulator failed to start in this browser: ${error.message}`, "bad"));
 
 const recorder = new Hand(module, DATA.worker);
 const cluster = new Cluster($("cluster"), (request) => recorder.ask(request));
@@ -69,7 +69,7 @@ $("to-cluster").onclick = async () => {
   showTab("cluster");
   if (!workbench?.hasCluster || workbench.text === (await cluster.current()).text) return;
   const edited = recognized(workbench.text, CHALLENGES);
-  if (!edited) return tell("The editor's changes go beyond these controls, and stay in the editor.");
+  if (!edited) return tell("The live cluster cannot show your edits, so they apply only in the editor.");
   workbench.release();
   await cluster.load(edited);
   handedOver = (await cluster.current()).text;
@@ -106,8 +106,8 @@ $("download").onclick = async () => {
   if (!$("cluster").hidden) return download(await cluster.current());
   const current = workbench.current();
   download({ ...current, ofExample: workbench.source.ofExample });
-  const check = current.isCheck && `This verdict is that of "dynamo-sim check ${workbench.request.name} --seeds ${current.seeds[1]}". To get one failing run, play it first.`;
-  tell([check, hasOpenedFiles() && "Put it where its paths lead to the files that you opened with it."].filter(Boolean).join(" "));
+  const check = current.isCheck && `This verdict comes from "dynamo-sim check ${workbench.request.name} --seeds ${current.seeds[1]}". To download one failing run, play it first.`;
+  tell([check, hasOpenedFiles() && "Save the scenario where its paths resolve to the files that you opened with it."].filter(Boolean).join(" "));
 };
 $("cluster").addEventListener("click", () => {
   hasUsedCluster = true;
@@ -125,7 +125,7 @@ async function openLink(hash) {
     showTab("workbench");
     linked = undefined;
     const opening = workbench.openLink(shared);
-    if (workbench.own.length > 0) tell("This is the scenario of the link. Your own texts are in the menu of scenarios.");
+    if (workbench.own.length > 0) tell("This scenario comes from the link. Your own scenarios are in the Scenario menu.");
     await opening;
     linked = workbench.isEdited ? "" : workbench.text;
     return dropOutdatedLink(workbench.text);
@@ -138,7 +138,7 @@ async function openLink(hash) {
     const { text, isSame } = comparedWithLink(shared, (await cluster.current()).digest, DATA.program);
     tell(isSame ? "This run is the same as in the link." : `This run differs: ${text}.`, isSame ? "good" : "bad");
   } else if (challenge) await cluster.begin(challenge);
-  else if (hash.length > 1) tell("This link is damaged or cut short, so its scenario cannot be opened. Ask for the whole link.", "bad");
+  else if (hash.length > 1) tell("This link is corrupt or truncated, so its scenario cannot be opened. Ask for the whole link.", "bad");
 }
 
 addEventListener("hashchange", () => openLink(location.hash));

@@ -22,14 +22,14 @@ function packed(bytes) {
  */
 export async function opened(chosen, current) {
   const large = chosen.find((file) => file.size > BYTES_MAX);
-  if (large) throw new Error(`${large.name} is larger than the limit of 64 MiB.`);
+  if (large) throw new Error(`${large.name} exceeds the size limit of 64 MiB.`);
   const twin = chosen.find((file, at) => chosen.findIndex(({ name }) => name === file.name) < at);
-  if (twin) throw new Error(`Two files are called ${twin.name}, and the page knows files by their names alone. Rename one.`);
+  if (twin) throw new Error(`Two files are named ${twin.name}, but the page identifies files by name only. Rename one of them.`);
   const all = await Promise.all(chosen.map(async (file) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) })));
   const texts = all.filter(({ name }) => /\.jsonc?$/i.test(name)).map((file) => ({ ...file, text: textOf(file.bytes) }));
   const bases = [current, ...texts.map(({ text }) => text)].map((text) => String(parse(text)?.extends).split(/[/\\]/).at(-1));
   const scenarios = texts.filter(({ name }) => !bases.includes(name));
-  if (scenarios.length > 1) throw new Error(`Choose one scenario with its files; these are several: ${scenarios.map(({ name }) => name).join(", ")}.`);
+  if (scenarios.length > 1) throw new Error(`Select only one scenario and its files. Found several scenarios: ${scenarios.map(({ name }) => name).join(", ")}.`);
   const [scenario] = scenarios;
   const files = Object.fromEntries(all.filter(({ name }) => name !== scenario?.name).map(({ name, bytes }) => [name, packed(bytes)]));
   return { scenario: scenario && { name: scenario.name.replace(/\.jsonc?$/i, ""), text: scenario.text }, files };

@@ -26,8 +26,8 @@ const SKELETON = `{ "version": 2, "duration": "10s",
   "expect": [ "lost.writes = 0", "get.latency.p50 < 10ms" ]
 }`;
 const UNKEPT = {
-  text: "This browser does not keep your text: its storage is full or forbidden. Download it before you leave the page.",
-  files: "This browser keeps your text, but has no room for its files. Open them again next time.",
+  text: "This browser cannot save your scenario because its storage is full or blocked. Download the scenario before you leave the page.",
+  files: "This browser saved your scenario, but has no room for its files. Open them again next time.",
 };
 const axesOf = (text) => JSON.stringify(parse(text)?.sweep?.axes);
 
@@ -51,7 +51,7 @@ function fillMenu() {
   const first = FIRST.map((name) => DATA.examples.find((example) => example.name === name));
   refill($("example"), el("option", { value: CLUSTER }, "the live cluster, with your steps"),
     el("option", { value: "", hidden: true }, "a new scenario"),
-    el("optgroup", { label: "Yours, kept in this browser", id: "own", hidden: true }),
+    el("optgroup", { label: "Yours, saved in this browser", id: "own", hidden: true }),
     el("optgroup", { label: "Start here" }, first.map(option)),
     el("optgroup", { label: "All examples" }, DATA.examples.filter((example) => !first.includes(example)).map(option)));
 }
@@ -313,7 +313,7 @@ export class Workbench {
     if (!answer) this.say("stopped");
     else if (answer.panic !== undefined) {
       const seed = request.do === "play" ? `seed ${request.seeds[0]}` : "the seeds";
-      this.say(`The program has a bug and stopped, with ${seed} of this scenario. Please report the scenario and the seed. The error: ${answer.panic}`, "bad");
+      this.say(`Internal error while running ${seed} of this scenario. Please report this bug with the scenario and the seed. Details: ${answer.panic}`, "bad");
     } else if (answer.errors) this.say(answer.errors[0].text ?? answer.errors[0].message, "bad");
     else return { ...answer, seconds: plain((performance.now() - begin) / 1000) };
     return undefined;
@@ -356,8 +356,8 @@ export class Workbench {
     const answer = await this.ask({ do: "run", ...request }, activity);
     if (!answer) return undefined;
     const { parts, digest, violated } = ofRun(answer);
-    if (drawsFaults) parts[1] += " with the faults of Check";
-    if (violated.length > 0) parts[1] += ` breaks ${violated.join(", ")}`;
+    if (drawsFaults) parts[1] += " with random faults";
+    if (violated.length > 0) parts[1] += ` violates ${violated.join(", ")}`;
     return { name, text, request, seeds, digest, parts, kind: kindOf(parts) };
   }
 

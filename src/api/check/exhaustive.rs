@@ -96,7 +96,9 @@ impl Scenario {
         self.reject_setting_selection()?;
         let swarm = Swarm::read(self.sharing_source(), &self.set, Additions::Chaos)?;
         if swarm.is_built_in() {
-            return Err(self.input_error("the built-in profile has no fixed cluster; specify a scenario".into()));
+            return Err(self.input_error(
+                "an exhaustive check requires a scenario, because the built-in profile has no fixed cluster".into(),
+            ));
         } else if self.seeds.is_some() {
             return Err(self.input_error("an exhaustive check uses no randomness, so it does not accept seeds".into()));
         }

@@ -301,7 +301,7 @@ impl Results {
             let names =
                 drawn.iter().map(Figure::name).filter(|name| !figures::SINGLE_SIDE_CURVES.contains(name)).take(count);
             notes.push(format!(
-                "start with {}",
+                "look at these figures first: {}",
                 names.map(|name| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
             ));
         }

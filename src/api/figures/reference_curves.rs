@@ -79,7 +79,10 @@ fn add_curves(
     let mut notices = Vec::new();
     let omitted = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
     if omitted > 0 {
-        notices.push(format!("no panel matches the {names} of {}", pluralize(omitted, "point")));
+        notices.push(format!(
+            "{} not drawn, because no panel matches the given values of {names}",
+            pluralize(omitted, "point")
+        ));
     }
     if axes.is_empty() && area.panels.len() > 1 && !settings.is_empty() {
         notices.push(

@@ -76,7 +76,7 @@ impl Results {
                 drift.add(&escape_control_chars(&name), metric, stored.metric(&column), current.metric(&column));
             }
         }
-        let method = if self.manifest.seeds.len() > 1 { " These are medians over the seeds." } else { "" };
+        let method = if self.manifest.seeds.len() > 1 { " The values are medians across seeds." } else { "" };
         drift.summary() + method
     }
 

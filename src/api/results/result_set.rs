@@ -49,7 +49,7 @@ impl ResultSet {
         }
         if has_own_results {
             for nested in finished.split_off(1) {
-                let reason = "it contains separate results, nested in the specified directory";
+                let reason = "it is a separate results directory nested inside the specified one";
                 omissions.push(Omission::new(&nested.display().to_string(), reason, OmissionKind::ExcludedByUser));
             }
         }

@@ -109,7 +109,7 @@ impl Results {
         let stored = self.manifest.provenance().build();
         let current = Build::current();
         let build = if stored != current {
-            Some(format!("The results were produced by {stored}, but this is {current}."))
+            Some(format!("The results were produced by {stored}, but you are running {current}."))
         } else {
             None
         };

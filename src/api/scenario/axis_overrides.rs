@@ -127,7 +127,7 @@ impl Scenario {
         let file = self.cli_argument();
         let dropped = pluralize(original - remaining, "expectation");
         if remaining < original {
-            Some(format!("{file}: note: {option} drops {dropped} for other settings"))
+            Some(format!("{file}: note: {option} drops {dropped} for settings that are not run"))
         } else {
             None
         }

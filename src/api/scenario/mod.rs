@@ -360,7 +360,9 @@ impl Scenario {
     pub(super) fn seed_bounds(&self, default_seed: u64) -> Result<Option<(u64, u64)>, Error> {
         match self.seeds {
             Some(Seeds::Count(0)) => Err(self.input_error("at least one seed is required".into())),
-            Some(Seeds::Range(first, last)) if first > last => Err(self.input_error("the seed range is empty".into())),
+            Some(Seeds::Range(first, last)) if first > last => {
+                Err(self.input_error(format!("the seed range {first}..{last} is empty")))
+            }
             seeds => Ok(seeds.map(|seeds| seeds.bounds(default_seed))),
         }
     }

@@ -24,7 +24,7 @@ impl Scenario {
             if is_sla(expectation) {
                 self.omissions.push(Omission::new(
                     &expectation.text(0),
-                    "--skip-sla skips SLA limits; use `run` to check them",
+                    "--skip-sla was given; use `run` to check SLA limits",
                     OmissionKind::ExcludedByUser,
                 ));
             } else {

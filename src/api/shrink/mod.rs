@@ -328,7 +328,7 @@ impl Counterexample {
             let _ = writeln!(text, "  {label:<11}{before:>10} -> {after}");
         }
         if spec.digest.is_some() && !self.is_interrupted {
-            text += "the failure depends on random values that another build may not reproduce; the file records the \
+            text += "the failure depends on random values that another build may not reproduce, so the file records the \
                  run's digest\n";
         }
         if self.has_base

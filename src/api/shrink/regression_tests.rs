@@ -188,7 +188,7 @@ pub(in crate::api) fn test_caveats(extension: Option<&RegressionTest>) -> Option
     let settings = test.overridden_settings();
     if !settings.is_empty() {
         caveats.push(format!(
-            "the test overrides {} regardless of its base file",
+            "the test overrides {}, so it is unaffected by changes to these values in the base file",
             truncated_list(settings.iter().map(String::as_str), 4)
         ));
     }

@@ -117,7 +117,7 @@ impl Scenario {
         match (axes.iter().position(|axis| Some(&*axis.name) == axis_name), nearest(text, names.iter().copied())) {
             (Some(index), _) if axes[index].cases => invalid("this axis lists test cases, all of which must pass"),
             (Some(index), _) if Role::from_axis(&axes[index]) == Role::Load => {
-                invalid("this axis varies the load; omit --by to see between which loads a bound starts to fail")
+                invalid("this axis varies the load; omit --by to see the load range in which a bound starts to fail")
             }
             (Some(index), _) => Ok(Some(RankBy::from_axis(&loaded, index))),
             (None, Some(suggestion)) => invalid(&format!("unknown metric or axis; did you mean `{suggestion}`?")),
@@ -193,8 +193,8 @@ impl Scenario {
         let scenario = self.clone().with_candidates()?;
         let mut campaign = scenario.build_campaign()?;
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path.ends_with(FIT_AXIS)) {
-            let notice =
-                "only the best fit is used; to test the other fits, run `sweep --require` with the chosen setting";
+            let notice = "only the best-fitting model is used; to test the alternative fits, run `sweep --require` with the \
+                 chosen setting";
             campaign.loaded.notices.push(format!("sweep.axes.{FIT_AXIS}: {notice}"));
         }
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path == AXES) {
@@ -292,7 +292,7 @@ impl Scenario {
         };
         if !(1e-6..=1.0).contains(&target) {
             return Err(self.input_error(format!(
-                "precision must be a fraction between 0.000001 and 1, such as 0.02, got {target}"
+                "precision must be a fraction between 0.000001 and 1 (for example 0.02), got {target}"
             )));
         }
         let first = campaign.budget().max(FIRST_ANALYSIS_SEEDS) as u64;
@@ -356,7 +356,8 @@ fn fixed_quorum_notices(loaded: &Loaded) -> Vec<String> {
         let names = truncated_list(groups.iter().copied(), 4);
         let options: Vec<_> = groups.iter().map(|group| format!("--set clients.{group}.{field}=null")).collect();
         format!(
-            "clients {names} keep their own `{field}` in every candidate setting; use `{}` to let it vary",
+            "clients {names} set their own `{field}`, so it is the same in every candidate setting; use `{}` to let \
+             it vary",
             options.join(" ")
         )
     };

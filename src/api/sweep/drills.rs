@@ -71,8 +71,8 @@ impl Scenario {
         let is_replaced = |path: &str| REPLACED_FIELDS.iter().any(|field| path.split('.').next() == Some(field));
         if let Some((path, _)) = self.set.iter().find(|(path, _)| is_replaced(path)) {
             return Err(self.input_error(format!(
-                "{path}: cannot be overridden because drills replace this field; use NAME=10min to set a \
-                     drill's length"
+                "{path}: cannot be overridden because drills replace this field; to set a drill's length, append it \
+                 to the drill's name, as in NAME=10min"
             )));
         }
         // Set aside the bounds from `--require`. They apply to the drills, so they must not be validated against the

@@ -227,8 +227,8 @@ impl Plan {
         match self.campaign.sampling {
             Sampling::Fixed => Ok(()),
             _ => Err(self.scenario.input_error(
-                "sharding requires a fixed set of seeds, because a shard cannot tell when the other shards have \
-                     run enough"
+                "sharding requires a fixed set of seeds, because a shard cannot tell when the other shards have run \
+                 enough seeds"
                     .into(),
             )),
         }

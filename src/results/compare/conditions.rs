@@ -116,7 +116,7 @@ impl TestConditions {
                         && measurement.has_no_more_events =>
                 {
                     measurement.row.verdict = NoChangeSeen;
-                    measurement.row.reason = "lower only because of higher load".into();
+                    measurement.row.reason = "rate fell only because the load is higher".into();
                     measurement.row.reason_is_size = false;
                     continue;
                 }
@@ -146,7 +146,7 @@ impl TestConditions {
                 }
                 // A cluster that repairs less, such as one without hints, appears to recover sooner.
                 (Better, _) if measurement.subject == MeasureKind::RecoveryTime && repairs_less => {
-                    "may reflect less repair".into()
+                    "possibly because less data is repaired".into()
                 }
                 _ => continue,
             };

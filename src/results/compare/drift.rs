@@ -17,7 +17,7 @@ const MAIN_METRICS: [&str; 9] = [
     "lost.writes",
 ];
 
-const MAIN_METRICS_LABEL: &str = "latency percentiles, success, stale reads and lost writes";
+const MAIN_METRICS_LABEL: &str = "latency percentiles, success rate, stale reads and lost writes";
 
 pub(crate) fn main_metrics() -> Vec<Metric> {
     MAIN_METRICS.iter().map(|path| Metric::from_path(path).expect("it is in the table of metrics")).collect()
@@ -72,11 +72,11 @@ impl Drift {
     pub fn summary(&self) -> String {
         let main_metrics = main_metrics();
         if let Some(shift) = self.largest_change(|metric| main_metrics.contains(metric)) {
-            return format!("The largest change among {MAIN_METRICS_LABEL}: {}.", shift.describe());
+            return format!("Largest change among {MAIN_METRICS_LABEL}: {}.", shift.describe());
         }
         let unchanged = format!("The {MAIN_METRICS_LABEL} are unchanged wherever both results have them.");
         match self.largest_change(|_| true) {
-            Some(shift) => format!("{unchanged} The largest change among other metrics: {}.", shift.describe()),
+            Some(shift) => format!("{unchanged} Largest change among other metrics: {}.", shift.describe()),
             None => unchanged,
         }
     }

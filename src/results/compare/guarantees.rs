@@ -205,7 +205,7 @@ pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     let threats = Property::NoLostAcknowledgedWrites.threats().filter(is_new);
     threats
         .map(|threat| {
-            let prefix = if old_long_run.has(threat) { "sooner in new" } else { "only in new" };
+            let prefix = if old_long_run.has(threat) { "triggered sooner in new" } else { "only in new" };
             format!(
                 "{prefix}: {}; these runs are too short to trigger this, but longer runs would lose guarantees",
                 threat.reason()

@@ -253,7 +253,10 @@ impl Changes {
         let caveat = match self.seeds.0 {
             _ if self.is_identical() => "The runs may differ with other seeds.".into(),
             ..MIN_SEEDS => {
-                format!("Comparing metrics requires {MIN_SEEDS} seeds on both sides, and 80 for rare harms.")
+                format!(
+                    "Comparing metrics requires at least {MIN_SEEDS} seeds on both sides, and 80 to detect rare \
+                     harms."
+                )
             }
             seeds => few_seeds_warning(seeds)
                 .map_or(more_seeds_hint.trim_start().into(), |warning| format!("{warning}.{more_seeds_hint}")),
@@ -295,7 +298,7 @@ impl Changes {
         let warnings = BTreeSet::from_iter(comparisons.iter().flat_map(|comparison| comparison.warnings.clone()));
         let left_out = only_new
             .into_iter()
-            .map(|name| Omission::new(name, "it exists only in the new results", OmissionKind::ExcludedByUser));
+            .map(|name| Omission::new(name, "the old results have no matching setting", OmissionKind::ExcludedByUser));
         let mut changes = Changes {
             old,
             new,

@@ -120,7 +120,8 @@ impl<'a> SettingComparison<'a> {
         comparison.notes.extend(stranded_note);
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDE_NAMES[index]) {
             comparison.notes.push(format!(
-                "{side} has more seeds; unpaired runs count only if many of them show a harm, or if they lose data"
+                "the {side} results have more seeds; runs with unmatched seeds affect the verdict only if they lose \
+                 data or many of them show a harm"
             ));
         }
 
@@ -208,7 +209,10 @@ impl<'a> SettingComparison<'a> {
         if !too_few.is_empty() {
             self.notes.push(format!("too few operations to compare {}", too_few.join(", ")));
         } else if self.rows.len() == initial_rows {
-            self.notes.push("no latencies to compare: the runs are sampled, or have too few responses".into());
+            self.notes.push(
+                "no latencies to compare: the runs simulate only a sample of operations, or have too few responses"
+                    .into(),
+            );
         }
     }
 
@@ -322,7 +326,7 @@ impl<'a> SettingComparison<'a> {
             self.rows.push(measurement);
         };
         if let Some(copies @ [old, new]) = reduced_write_quorum(old, new) {
-            let reason = format!("writes are acknowledged by fewer replicas, {new} instead of {old}");
+            let reason = format!("fewer replicas must acknowledge each write, {new} instead of {old}");
             add_loss("copies waited for", copies, reason);
         }
         if let Some((measure, counts @ [old, new])) = reduced_replication(old, new) {
@@ -399,7 +403,7 @@ impl<'a> SettingComparison<'a> {
                     "the runs need a `settle` of at least 1s"
                 }
                 _ if row.old.is_none() && is_older_format => {
-                    "the old results use an earlier format that does not include it"
+                    "the old results use an earlier format that does not include this metric"
                 }
                 _ if row.old == row.new => return true,
                 MeasureKind::Harm(_) | MeasureKind::Unrecovered | MeasureKind::ReplicaRestoreTime
@@ -428,7 +432,7 @@ impl<'a> SettingComparison<'a> {
         {
             if has_unmatched_old {
                 self.not_compared
-                    .push(undecided_group_row(name, "no old group has the same name, or the same keys and load"))
+                    .push(undecided_group_row(name, "no old client group has the same name, or the same keys and load"))
             } else {
                 self.notes.push(format!("not compared separately: client group {name}"))
             }
@@ -444,7 +448,7 @@ impl<'a> SettingComparison<'a> {
         let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
         if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
             let explanation =
-                "sweeps store per-group metrics since version 0.7, and for more than 32 groups since version 0.9";
+                "sweeps have stored per-group metrics since version 0.7 (for more than 32 groups, since version 0.9)";
             let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| match_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
             self.not_compared.extend(

@@ -161,9 +161,10 @@ impl Measurement {
                 (Identical, String::new())
             }
             _ if self.row.seeds < MIN_SEEDS => (Undecided, format!("only {}", pluralize(self.row.seeds, "seed"))),
-            (Some(old), Some(new)) if self.differences.is_empty() => {
-                (if new > old * (1.0 + tolerance) { Undecided } else { NoChangeSeen }, "no histograms to test".into())
-            }
+            (Some(old), Some(new)) if self.differences.is_empty() => (
+                if new > old * (1.0 + tolerance) { Undecided } else { NoChangeSeen },
+                "no histograms for a significance test".into(),
+            ),
             (Some(old), Some(new)) => self.run_t_test([old, new], alpha, tolerance),
         }
     }
@@ -258,7 +259,7 @@ impl Measurement {
         } else if failures_reach && has_more_failures && mean > 0.0 {
             "too many failures to measure".into()
         } else if !failures_reach && has_fewer_failures && mean <= 0.0 {
-            "no longer too many failures".into()
+            "fewer failures, now measurable".into()
         } else {
             format!(
                 "failure rate went from {} to {}",

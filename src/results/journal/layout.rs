@@ -15,8 +15,9 @@ use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
 use crate::measure::{Metric, MetricValue};
 
-const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check it");
-const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, and the journal does not record which");
+const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check this property");
+const NOT_NAMED: Finding =
+    Finding::NotJudged("a property did not pass, but the journal does not record which property");
 
 /// A journal's schema, resolved against this build's metrics.
 #[derive(Clone, Debug)]

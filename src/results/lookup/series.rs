@@ -181,7 +181,7 @@ pub(crate) fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
         _ => "the runs have too few samples to fill two buckets; increase `duration` or the rate".into(),
     };
     Some(format!(
-        "{} needs {} samples per bucket: {advice}",
+        "{} needs {} samples per time bucket; {advice}",
         query.metric,
         crate::measure::humanize::with_commas(*needed)
     ))

@@ -40,7 +40,7 @@ export class Cluster {
   build() {
     const button = (label, title, onclick, name) => el("button", { type: "button", class: name, title, "aria-label": label.length < 3 ? title : null, onclick }, label);
     this.playButton = button("▶ Play", "Play or stop simulated time", () => this.play(!this.isPlaying), "play");
-    this.undoButton = button("Undo", "Take back the last change", () => this.undo());
+    this.undoButton = button("Undo", "Undo the last change", () => this.undo());
     this.slider = el("input", { type: "range", min: 0, max: 1000, step: 5, "aria-label": "Time", oninput: () => this.rewindToShare(this.slider.value / 1000) });
     this.note = el("p", { class: "note", role: "status" }, "Starting the simulator …");
     const legend = el("ul", { class: "legend", "aria-hidden": "true" }, LEGEND.map(([kind, text]) => el("li", { style: `--line: var(--${kind})` }, text)));
@@ -109,7 +109,7 @@ export class Cluster {
     const challenge = CHALLENGES.find(({ name }) => name === scenario.name);
     const view = VIEWS[challenge.rules.view];
     const answer = await this.ask({ do: view.request, name: scenario.name, text: textOf(scenario) });
-    if (answer.panic !== undefined) throw new Error(`The program has a bug and stopped. Please report the steps that led to it. The error: ${answer.panic}`);
+    if (answer.panic !== undefined) throw new Error(`Internal error. Please report this bug with the steps that led to it. Details: ${answer.panic}`);
     if (answer.errors) throw new Error(answer.errors[0].message);
     const recording = await view.open(scenario, answer);
     this.showView(challenge);
@@ -137,7 +137,7 @@ export class Cluster {
     return this.rerun(() => {
       const at = Math.ceil(this.recording.ms(this.nextTime));
       const past = this.recording.actions.filter((other) => other.at < at);
-      if (past.length >= this.rules.actionsMax) throw new Error(`This view takes ${this.rules.actionsMax} steps. Start over, or go on in the editor.`);
+      if (past.length >= this.rules.actionsMax) throw new Error(`This view is limited to ${this.rules.actionsMax} steps. Start over, or continue in the editor.`);
       // The click may have come before the buttons knew of a new challenge or fault.
       const timed = { at, ...action };
       if (!this.rules.isClickable(timed) || !this.rules.allows(past, timed) || isForbidden(this.challenge, timed)) return undefined;
@@ -151,7 +151,7 @@ export class Cluster {
       const actions = this.recording.actions.filter((other) => other.at !== at || other.kind !== kind);
       const scenario = this.changed({ actions });
       const idleCount = actions.length - this.rules.actionsOf(scenario).length;
-      if (idleCount > 0) this.message = `${idleCount === 1 ? "One more step" : `${idleCount} more steps`} depended on that one, and went with it. Undo brings all back.`;
+      if (idleCount > 0) this.message = `${idleCount === 1 ? "One more step" : `${idleCount} more steps`} depended on the deleted step and had to be removed too. Undo restores everything.`;
       return { scenario };
     });
   }

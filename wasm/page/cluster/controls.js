@@ -3,7 +3,7 @@
 import { cutAfter, isForbidden, isSide } from "./scenario.js";
 
 export const LOCKED = "Locked in this challenge";
-const SPLIT_BUTTON = [["split", "Split", "No message passes between the two sides. Clients still reach every node"], ["heal", "Heal", "All nodes reach each other again"]];
+const SPLIT_BUTTON = [["split", "Split", "No message passes between the two sides. Clients still reach every node"], ["heal", "Heal", "All nodes can reach each other again"]];
 
 /** Radio buttons or check boxes that look like a row of keys. `options` are `[value, text]`. */
 class Keys {

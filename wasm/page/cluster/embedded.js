@@ -29,5 +29,5 @@ const openPlayground = async (event) => {
   event.preventDefault();
   parent.location.href = playground.split("#")[0] + await toLink({ ...clusterLink(await cluster.current()), program: DATA.program });
 };
-document.body.append(el("p", { class: "onward" }, el("a", { href: playground, onclick: openPlayground }, "Go on in the playground"), ", which has all challenges, and can share and download your steps."));
+document.body.append(el("p", { class: "onward" }, el("a", { href: playground, onclick: openPlayground }, "Continue in the playground"), ", which has all the challenges and lets you share and download your steps."));
 new ResizeObserver(() => { frameElement.style.height = `${Math.ceil(document.documentElement.getBoundingClientRect().height)}px`; }).observe(document.documentElement);

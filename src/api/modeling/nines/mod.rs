@@ -88,7 +88,7 @@ impl Scenario {
         let budget = self.goal.budget.unwrap_or(DEFAULT_BUDGET);
         if !(MIN_PRECISION..=1.0).contains(&precision) {
             return Err(
-                self.input_error(format!("precision must be between 0.1% and 100%, such as 20%, got {precision}"))
+                self.input_error(format!("precision must be between 0.1% and 100% (for example 20%), got {precision}"))
             );
         }
         if !(2..=MAX_EPISODES).contains(&budget) {

@@ -16,7 +16,7 @@ export function described({ kind, client, via, item, node, side }) {
     add: `${who} adds ${item} via ${via}`, remove: `${who} removes ${item} via ${via}`,
     crash: `${node} crashes`, restart: `${node} restarts`, pause: `${node} is paused`, resume: `${node} resumes`, wipe: `${node}’s disk is wiped`,
     slow: `${node} becomes ${SLOW_FACTOR} times slower`, hasten: `${node} is fast again`,
-    skew: `${node}’s clock jumps ${SKEW_SECONDS} s ahead`, unskew: `${node}’s clock is right again`,
+    skew: `${node}’s clock jumps ${SKEW_SECONDS} s ahead`, unskew: `${node}’s clock is correct again`,
     split: side && `The network splits: ${side.join(" ")} | ${NODES.filter((other) => !side.includes(other)).join(" ")}`, heal: "The network heals",
   }[kind];
 }
@@ -46,7 +46,7 @@ export class Notes {
   /** "Alice’s write of [book]". */
   write(version) {
     const operation = this.run.versions.operation[version] - 1;
-    return operation < 0 ? `the first cart ${this.words.value(version)}` : `${this.words.client(operation)}’s write of ${this.words.value(version)}`;
+    return operation < 0 ? `the initial cart ${this.words.value(version)}` : `${this.words.client(operation)}’s write of ${this.words.value(version)}`;
   }
 
   quorum(operation) {
@@ -75,7 +75,7 @@ export class Notes {
     const requests = ["forward", "read request", "write request"].flatMap((leg) => this.sent(operation, leg));
     const isReplaced = (message) => requests.some((later) => from[later] === from[message] && sent[later] > sent[message]);
     const silent = requests.filter((message) => fate[message] !== TAKEN && isReplaced(message)).map((message) => to[message]);
-    if (silent.length > 0) return ` The coordinator first waited in vain for ${this.names(silent)}.`;
+    if (silent.length > 0) return ` The coordinator first waited for ${this.names(silent)} but got no response.`;
     const involved = [...run.operations.counted.of(operation), ...this.sent(operation, "client request").map((message) => to[message])];
     const slow = recording.having("slow", involved, run.operations.begins[operation]);
     return slow.length > 0 ? ` That includes the wait for slow ${this.names(slow)}.` : "";
@@ -86,7 +86,7 @@ export class Notes {
     const version = versions.operation.indexOf(operation + 1);
     if (version < 0 || this.sent(operation, "forward").length === 0) return [];
     const coordinator = actors[versions.actor[version]];
-    return [{ text: coordinator === via ? `${via} is no replica, but reached none, and coordinated the write itself.` : `${via} is no replica, so it forwarded the write, and ${coordinator} coordinated it.` }];
+    return [{ text: coordinator === via ? `${via} is not a replica, but could not reach one, so it coordinated the write itself.` : `${via} is not a replica, so it forwarded the write, and ${coordinator} coordinated it.` }];
   }
 
   /** How far an operation that timed out came towards its quorum. */
@@ -95,12 +95,12 @@ export class Notes {
     const { from, fate, arrives } = run.messages;
     const isRead = run.operations.kind[operation] === GET;
     const [request] = this.sent(operation, isRead ? "read request" : "write request");
-    if (this.sent(operation, "client response").length === 0) return `: ${via} did not answer`;
+    if (this.sent(operation, "client response").length === 0) return `: ${via} did not respond`;
     const answers = this.sent(operation, isRead ? "read response" : "write ack").filter((message) => fate[message] === TAKEN && arrives[message] <= run.endOf(operation));
     // A replica that coordinates answers itself without a message.
     const heard = new Set([...answers.map((message) => from[message]), ...recording.owners.filter((lane) => lane === from[request])]);
     const isKnown = request !== undefined && (heard.has(from[request]) || recording.scenario.cluster.replication.quorum === "strict");
-    return isKnown && heard.size < needed ? `: only ${heard.size} of ${needed} ${isRead ? "answered" : "acknowledged"}${heard.size > 0 ? ` (${this.names(heard)})` : ""}` : ": too few nodes answered in time";
+    return isKnown && heard.size < needed ? `: only ${heard.size} of ${needed} ${isRead ? "responded" : "acknowledged"}${heard.size > 0 ? ` (${this.names(heard)})` : ""}` : ": too few nodes responded in time";
   }
 
   /** An update is a get and then a put, which the run lists as parts with the same step. */
@@ -123,7 +123,7 @@ export class Notes {
     }
     const read = run.read(operation);
     const what = read.length > 1 ? `${read.length} siblings, ${this.values(read)}` : this.values(read) || "no cart";
-    const note = { text: `${who} read ${what}; ${this.quorum(operation)} answered in ${this.took(operation)}.${this.delay(operation)}` };
+    const note = { text: `${who} read ${what}; ${this.quorum(operation)} responded in ${this.took(operation)}.${this.delay(operation)}` };
     const returns = this.returns.filter((one) => one.operation === operation).map(({ item, removal }) => (
       `The ${item} came back in this read: ${this.write(removal)} had removed it, but ${this.values(read.filter((version) => this.recording.items(version).includes(item)))} still had it.`));
     return [note, ...[...(run.operations.missed[operation] ? [this.staleness(operation)] : []), ...returns].map((text) => ({ text, isBad: true }))];
@@ -148,7 +148,7 @@ export class Notes {
     const { operations, versions } = this.run;
     const ago = operations.missedFor[read];
     const missed = versions.at.findIndex((at, version) => versions.acked[version] && at + versions.acked[version] - 1 === operations.begins[read] - ago);
-    if (ago === operations.begins[read]) return `Stale: it misses even the first cart, ${this.words.value(0)}.`;
+    if (ago === operations.begins[read]) return `Stale: it misses even the initial cart, ${this.words.value(0)}.`;
     const ms = this.run.ms(ago);
     return `Stale: ${missed < 0 ? "a newer write" : this.write(missed)} was acknowledged ${ms < 1000 ? `${Math.round(ms)} ms` : `${Number((ms / 1000).toPrecision(ms < 1e5 ? 2 : 3))} s`} earlier.`;
   }
@@ -159,9 +159,9 @@ export class Notes {
     const [what, quorum] = kind[operation] === GET ? ["read", `R = ${r}`] : ["write", `W = ${w}`];
     const isDown = this.sent(operation, "client request").every((message) => this.run.messages.fate[message] !== TAKEN);
     const reason = {
-      [TIMEOUT]: `timed out after ${this.took(operation)}${this.shortfall(operation, kind[operation] === GET ? r : w, via)}.${kind[operation] === GET ? "" : " It may have been stored all the same."}`,
+      [TIMEOUT]: `timed out after ${this.took(operation)}${this.shortfall(operation, kind[operation] === GET ? r : w, via)}.${kind[operation] === GET ? "" : " It may have been stored anyway."}`,
       [TOO_FEW_REPLICAS]: `failed: too few replicas can be reached for ${quorum}.`,
-      [NO_COORDINATOR]: `failed: ${via} ${isDown ? "is down" : "reaches no node that may coordinate it"}.`,
+      [NO_COORDINATOR]: `failed: ${via} ${isDown ? "is down" : "cannot reach a node that can coordinate it"}.`,
     }[outcome[operation]];
     return `The ${what} ${reason ?? "was refused."}`;
   }
@@ -184,7 +184,7 @@ export class Notes {
   onCopies() {
     return this.recording.copies.filter(({ by }) => by > BY_WRITE).flatMap(({ lane, from, versions, before, by }) => {
       const fresh = versions.filter((version) => !before.includes(version));
-      const siblings = versions.length > 1 ? ` It now holds ${versions.length} siblings.` : "";
+      const siblings = versions.length > 1 ? ` It now has ${versions.length} siblings.` : "";
       return fresh.length ? [{ at: from, text: `${this.words.lane(lane)} gets ${this.values(fresh)}${BROUGHT_BY[by].slice(1)}.${siblings}` }] : [];
     });
   }
@@ -197,11 +197,11 @@ export class Notes {
       const isStranded = this.recording.summary.metrics["lost.stranded"] > 0
         && this.recording.copies.some(({ to, versions }) => to > at + 1 && versions.includes(version));
       if (isStranded) return { at, text: `Lost: ${this.write(version)} never reaches an owner.`, isBad: true };
-      return { at, text: `Lost: no node keeps ${this.write(version)}.${this.causeOfLoss(version, at)}`, isBad: true };
+      return { at, text: `Lost: no node stores ${this.write(version)}.${this.causeOfLoss(version, at)}`, isBad: true };
     });
     if (lost[0] || !this.recording.summary.metrics["lost.initial_values"]) return writes;
     const at = Math.max(...this.recording.copies.filter(({ versions }) => versions.includes(0)).map(({ to }) => to));
-    return [...writes, { at, text: `Lost: no node keeps ${this.write(0)}.${this.causeOfLoss(0, at)}`, isBad: true }];
+    return [...writes, { at, text: `Lost: no node stores ${this.write(0)}.${this.causeOfLoss(0, at)}`, isBad: true }];
   }
 
   causeOfLoss(version, at) {

@@ -6,21 +6,21 @@ import { capitalized } from "./recording.js";
 import { CLIENTS, COUNTS, ITEMS, NODES, QUORUMS, SKEW_SECONDS, SLOW_FACTOR } from "./scenario.js";
 
 const OPERATION_TITLES = {
-  get: "Read the cart", put: "Replace the cart by this item alone, without reading it first",
+  get: "Read the cart", put: "Replace the cart with only this item, without reading it first",
   add: "Read the cart, merge its siblings, add this item, and write it back", remove: "Read the cart, merge its siblings, remove this item, and write it back",
 };
 /** Each button begins a fault, and ends it while it is in force: `[kind, label, title]` for both. */
 const NODE_BUTTONS = [
   [["crash", "Crash", "The process stops, and its disk is kept"], ["restart", "Restart", "The process starts again"]],
-  [["pause", "Pause", "The process freezes, as in a long garbage collection"], ["resume", "Resume", "The process goes on"]],
+  [["pause", "Pause", "The process freezes, as in a long garbage collection"], ["resume", "Resume", "The process resumes"]],
   [["slow", "Slow", `Its messages take ${SLOW_FACTOR} times as long`], ["hasten", "Fast", "Its messages take their usual time again"]],
   [["wipe", "Wipe disk", "The node loses all its data"]],
-  [["skew", `Clock +${SKEW_SECONDS} s`, "Its clock runs ahead, which matters to timestamps"], ["unskew", "Reset clock", "Its clock is right again"]],
+  [["skew", `Clock +${SKEW_SECONDS} s`, "Its clock runs ahead, which affects timestamps"], ["unskew", "Reset clock", "Its clock is correct again"]],
 ];
 const REPLICATION = [["n", "N", "Replicas of the cart"], ["r", "R", "Responses that a read waits for"], ["w", "W", "Acknowledgements that a write waits for"]];
 const MECHANISMS = [
-  ["hints", "hints", "A stand-in keeps a write for a replica that it cannot reach, and hands it over later"],
-  ["readRepair", "read repair", "A read sends the newest versions to the replicas that answered with older ones"],
+  ["hints", "hints", "A stand-in stores a write for an unreachable replica and delivers it later"],
+  ["readRepair", "read repair", "A read sends the newest versions to the replicas that responded with older ones"],
   ["antiEntropy", "anti-entropy", "Replicas compare their Merkle trees every few seconds"],
 ];
 

@@ -77,7 +77,7 @@ export class Picture {
     const classes = ["node", state, rank > 0 && "replica", name === this.panel.node && "chosen"].filter(Boolean).join(" ");
     const shown = chips.length > CHIP.most ? [...chips.slice(0, CHIP.most - 1), { text: `${chips.length - CHIP.most + 1} more` }] : chips;
     return moved(placeOf(name), { class: classes, "data-node": name, onclick: () => this.panel.choose(name) },
-      svg("title", {}, `${name} is ${rank ? `replica ${rank} of the cart` : "no replica of the cart, but can stand in for one"}`),
+      svg("title", {}, `${name} is ${rank ? `replica ${rank} of the cart` : "not a replica of the cart, but can stand in for one"}`),
       svg("circle", { class: "halo", r: DISC + 5 }), svg("circle", { class: "disc", r: DISC }),
       svg("text", { class: "name", y: state ? 1 : 6 }, name), state && svg("text", { class: "state", y: 13 }, state),
       rank > 0 && moved([DISC - 3, 5 - DISC], { class: "rank" }, svg("circle", { r: 8.5 }), svg("text", { y: 4 }, String(rank))),

@@ -9,7 +9,7 @@ import { lostCount } from "./states.js";
 
 function findings(recording) {
   const count = (name) => recording?.summary.metrics[name] ?? 0;
-  if (count("ops.count") === 0) return "The checker judges every read and write.";
+  if (count("ops.count") === 0) return "The checker verifies every read and write.";
   const failed = ["timeout", "too_few_replicas", "no_coordinator", "refused"].reduce((sum, reason) => sum + count(`ops.failures.${reason}`), 0);
   const counts = [
     [count("stale.reads"), "stale read"], [lostCount(recording.summary.metrics), "lost write"],
@@ -23,7 +23,7 @@ export const VIEW = {
   notes: (recording) => new Notes(recording).all(),
   firstSteps: ["Split the network.", "Let Alice add the dvd.", "Let Bob get the cart: it is stale."],
   explanations: [
-    "N nodes are the replicas of the cart. A read waits for R answers, and a write for W.",
-    "The timeline shows each node’s cart with its vector clock, such as {A: 1}. Grey columns are quiet time, which is skipped.",
+    "N nodes are the replicas of the cart. A read waits for R responses, and a write for W.",
+    "The timeline shows each node’s cart with its vector clock, such as {A: 1}. Grey columns are idle time, which is skipped.",
   ],
 };

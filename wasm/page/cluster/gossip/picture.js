@@ -30,8 +30,8 @@ export class Picture extends StillPicture {
     const row = (node) => el("tr", { style: colourOf(node) }, el("th", { scope: "row" }, node.name),
       news.map((one) => (node.knows.includes(one) ? el("td", { class: "known" }, "✓") : el("td", { class: "unknown" }, "–"))));
     return [
-      svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their calls" }, cut && walls(cut), past.length > 0 && this.calls(past.at(-1), at), nodes.map(disc)),
-      news.length === 0 ? el("p", {}, "A to E are the members, and all of them know it. F, G and H can join.") : el("table", {},
+      svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their gossip exchanges" }, cut && walls(cut), past.length > 0 && this.calls(past.at(-1), at), nodes.map(disc)),
+      news.length === 0 ? el("p", {}, "A to E are members and all know each other. F, G and H can join.") : el("table", {},
         el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`))), nodes.filter(({ isMember }) => isMember).map(row)),
     ];
   }

@@ -93,9 +93,9 @@ export const CHALLENGES = [
   challenge({
     name: "rumours", title: "Two rumours", open: ["mode"],
     goal: "Make two members each know of a change that the other does not. Then make all agree.",
-    conditions: [["Each of two members knows what the other does not", firstDivergence], ["Afterwards, all members know everything", agreeAgain]],
+    conditions: [["Two members each know a change that the other does not", firstDivergence], ["Afterwards, all members know every change", agreeAgain]],
     hint: "Tell A that F joins, and tell another node that G joins before it hears of F. Then step through the rounds.",
     solution: [{ kind: "join", node: "F", via: "A" }, { kind: "join", node: "G", via: "D" }, ...Array(4).fill({ kind: "round" })],
-    lesson: "Neither view wins: nodes merge what they know, so changes that are made in different places all arrive everywhere.",
+    lesson: "Neither view wins: nodes merge what they know, so changes made on different nodes eventually reach every node.",
   }),
 ];

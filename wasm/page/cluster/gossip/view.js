@@ -15,7 +15,7 @@ class Panel extends Controls {
     const news = (node) => this.button([["join", `${node} joins`, "Tell the chosen node of this change"]], () => ({ node, via: this.via }));
     const round = this.button([["round", "Next round", "Every node calls one random peer"]], () => ({}));
     this.actions = [row("Tell", "", via, SPARES.map(news), round), this.networkRow(NODES)];
-    this.settings = el("div", { class: "row" }, this.setting("mode", "Callers", MODES, "Push: the caller tells what it knows. Pull: it asks what its peer knows"));
+    this.settings = el("div", { class: "row" }, this.setting("mode", "Callers", MODES, "Push: the caller sends its state. Pull: the caller requests its peer’s state"));
   }
 
   resetChoices() {
@@ -34,11 +34,11 @@ const names = (nodes) => AND.format(nodes.map(({ name }) => name));
 function spread(recording, action) {
   const past = recording.actionsBefore(action.at + 1);
   const last = past.findLast(isNews);
-  if (!last) return "There is no news yet.";
+  if (!last) return "There are no membership changes yet.";
   const agreed = past.find((other) => other.at >= last.at && allAgreeAfter(recording, other));
   const unaware = past.filter(isNews).map(({ node }) => node).filter((node) => membersAfter(recording, action).every(({ name }) => name !== node));
-  if (agreed) return `All members agree. That took ${counted(roundOf(agreed.at) - roundOf(last.at), "round")} from the last change.${unaware.length > 0 ? ` Nobody has reached the new ${AND.format(unaware)} yet.` : ""}`;
-  return `News has still to reach ${AND.format([...membersAfter(recording, action).filter(({ knowsAll }) => !knowsAll).map(({ name }) => name), ...unaware])}.`;
+  if (agreed) return `All members agree. That took ${counted(roundOf(agreed.at) - roundOf(last.at), "round")} from the last change.${unaware.length > 0 ? ` No member has contacted newly joined ${AND.format(unaware)} yet.` : ""}`;
+  return `The changes have not yet reached ${AND.format([...membersAfter(recording, action).filter(({ knowsAll }) => !knowsAll).map(({ name }) => name), ...unaware])}.`;
 }
 
 function textsOn(recording, action) {
@@ -46,12 +46,12 @@ function textsOn(recording, action) {
   const learners = (news) => after.filter(({ knows }, node) => knows.includes(news) && !before[node].knows.includes(news));
   if (isNews(action)) {
     const [call] = recording.after(action, "gossip");
-    return [`Known only to ${names(learners(action))}${call ? `: ${action.via} calls the new node${call.arrives ? "" : ", but the split stops that"}` : ""}.`];
+    return [`Known only to ${names(learners(action))}${call ? `: ${action.via} calls the new node${call.arrives ? "" : ", but the split blocks the call"}` : ""}.`];
   }
   if (action.kind !== "round") return [];
   const learnt = recording.actions.filter((news) => isNews(news) && learners(news).length > 0).map((news) => `${names(learners(news))} learnt that ${news.node} joins.`);
   const isStuck = learnt.length === 0 && !allAgreeAfter(recording, action);
-  const reason = cutAfter(recording.actionsBefore(action.at)) ? "peers are chosen at random, and no call crosses the split" : "peers are chosen at random, and no call brought news to a node without it";
+  const reason = cutAfter(recording.actionsBefore(action.at)) ? "peers are chosen at random, and no call crosses the split" : "peers are chosen at random, and no call carried new information";
   return [...learnt, ...(isStuck ? [`Nobody learnt anything: ${reason}.`] : []), spread(recording, action)];
 }
 
@@ -61,5 +61,5 @@ export const VIEW = {
   notes: (recording) => recording.actions.flatMap((action) => textsOn(recording, action).map((text) => ({ action, at: recording.endOf(action), text }))),
   findings: (recording) => (recording ? spread(recording, recording.actions.at(-1) ?? { at: 0 }) : "…"),
   firstSteps: ["Tell A that F joins.", "Step through the rounds.", "Split the network, and let G join."],
-  explanations: ["In each round, every node calls one random member that it knows of. An arrow is a call, and a bold one brought news.", "Nodes that know the same have the same colour."],
+  explanations: ["In each round, every node calls one random member that it knows of. An arrow is a call, and a bold arrow carried new information.", "Nodes with the same view have the same colour."],
 };

@@ -62,6 +62,6 @@ export const CHALLENGES = [
     conditions: [["A node joins", ({ actions }) => actions.length > 0], ["Every other member gives up a key to it", takesFromAll]],
     hint: "A token takes keys only from the N nodes that follow it on the ring. Give each node more tokens.",
     solvedWith: { tokens: 16 }, solution: [{ kind: "join", node: "F" }],
-    lesson: "With many tokens (virtual nodes), a new node has many neighbours, so it relieves them all.",
+    lesson: "With many tokens (virtual nodes), a new node has many neighbours, so it takes load from all of them.",
   }),
 ];

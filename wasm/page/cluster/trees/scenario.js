@@ -45,8 +45,8 @@ export const CHALLENGES = [
     name: "hashes", title: "Fewest hashes",
     goal: "Damage two keys so that one exchange finds both with the fewest hashes.",
     conditions: [["One exchange repairs two keys", repairsTwo(Infinity)], ["It compares no more hashes than for one key", repairsTwo(2 * DEPTH)]],
-    hint: "Below each hash that differs, two more are compared. Choose two keys whose paths from the root part as late as possible.",
+    hint: "Below each hash that differs, two more are compared. Choose two keys whose paths from the root diverge as late as possible.",
     solution: [{ kind: "damage", node: "B", key: "k3" }, { kind: "damage", node: "B", key: "k4" }, { kind: "exchange" }],
-    lesson: "Two keys under one parent share their whole path. The cost of an exchange follows the branches that differ, not all the data.",
+    lesson: "Two keys under one parent share their whole path. The cost of an exchange depends on the branches that differ, not on the total amount of data.",
   }),
 ];

@@ -134,7 +134,7 @@ fn format_recovery(row: &CaseRow) -> String {
         )
     };
     match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
-        (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
+        (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still streaming".into(),
         (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => unfinished_text,
         (Some(duration), None) => format_transfer(duration),
         // Omit the time spent delivering hints if it is under a second, or both under a minute and shorter than the
@@ -143,7 +143,7 @@ fn format_recovery(row: &CaseRow) -> String {
         (Some(duration), Some(_)) if row.recovered_is_rough => format!("{}, then hints", format_transfer(duration)),
         (Some(duration), Some(f64::INFINITY)) => format!("{}, hints {unfinished_text}", format_transfer(duration)),
         (Some(duration), Some(hint_time)) => {
-            format!("{}, hints {} more", format_transfer(duration), format_duration(hint_time))
+            format!("{}, +{} for hints", format_transfer(duration), format_duration(hint_time))
         }
         (None, Some(..1.0)) => "<1 s".into(),
         (None, Some(duration)) if row.recovered_is_rough => format!("≈{}", format_duration(duration)),

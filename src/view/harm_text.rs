@@ -28,8 +28,8 @@ pub(super) fn loss_cause_phrase(cause: LossCause) -> &'static str {
         LossCause::Unflushed => " in a crash before being flushed",
         LossCause::Tombstone => " due to a tombstone",
         LossCause::Cleanup => " in a cleanup",
-        LossCause::Banned => " when their node was replaced and banned",
-        LossCause::Stranded => " on non-owners that never hand them off",
+        LossCause::Banned => " on a node that was replaced and banned",
+        LossCause::Stranded => " on non-owners that never perform a handoff",
         LossCause::NeverStored => " without ever being stored",
         LossCause::Unexplained => " for an unknown reason",
     }

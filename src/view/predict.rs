@@ -168,7 +168,8 @@ fn write_quorum_table(out: &mut String, row: &Row, options: &PredictionOptions) 
             )
         })
         .collect();
-    let _ = writeln!(out, "\n  {DIM}every R and W for N = {}, from the same trials{RESET}", row.question.n);
+    let _ =
+        writeln!(out, "\n  {DIM}all combinations of R and W for N = {}, from the same trials{RESET}", row.question.n);
     let names = columns.iter().map(|&index| match &options.metrics[index] {
         Metric::Visibility(q) => format!("{} % after", percentile_from_digits(&q.word()[1..])),
         Metric::Latency(op, stat) => latency_name(*op, *stat),
@@ -220,7 +221,7 @@ fn write_ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
     add_row("total", &last_step.1, Some(model));
     let _ = writeln!(
         out,
-        "\n  {DIM}one effect per line: fraction of reads fresh at 0ms, time until 99 % are fresh, latencies \
+        "\n  {DIM}each row adds one effect: fraction of fresh reads at 0ms, time until 99 % fresh, latencies \
          (ms){RESET}"
     );
     out.push_str(&render_table(&mut rows, 1));

@@ -28,7 +28,7 @@ pub(super) fn describe(run: &SingleRunSummary) -> Option<(SyncState, String)> {
             )
         }
         (SyncState::CaughtUp, None) => format!("acknowledged writes were in sync {when}"),
-        (SyncState::CaughtUp, Some(ongoing)) => format!("replicas restored {when}; {ongoing} when the run ended"),
+        (SyncState::CaughtUp, Some(ongoing)) => format!("replicas were restored {when}; {ongoing} when the run ended"),
         (SyncState::Stalled, _) => format!("{behind}, and background repair will not restore them all"),
         _ => format!("{behind}, when the run ended"),
     };

@@ -45,7 +45,10 @@ pub(super) fn settle_note(column: &Column) -> Option<String> {
     let amount = with_unit(column.in_settle?, query.metric.unit());
     let up_to = if column.cells.len() > 1 { "up to " } else { "" };
     query.narrow.window = Some("settle".into());
-    Some(format!("{} is counted only until the load ends; `{query}` has {up_to}{amount} more", query.metric))
+    Some(format!(
+        "{} is counted only until the load ends; `{query}` shows {up_to}{amount} more after that",
+        query.metric
+    ))
 }
 
 /// Returns the labels of the metrics that a topic requested, but that are hidden because they are zero.

@@ -66,7 +66,8 @@ fn repair_note(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
     };
     let writes = format_two_digits(row.unhinted_writes as f64);
     if row.unhinted_writes > 0 {
-        Some(format!("{name}: {writes} writes were not hinted and need a repair{deadline}"))
+        let noun = if row.unhinted_writes == 1 { "write" } else { "writes" };
+        Some(format!("{name}: {writes} {noun} had no hint stored, so a repair is needed{deadline}"))
     } else {
         None
     }
@@ -105,7 +106,7 @@ fn remote_writes_note(rows: &[NamedRow<'_>]) -> Option<String> {
 pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     const SAMPLE_CAVEAT: &str = "counts are approximate, latencies are unknown, and brief failures are missed";
     let seeds = rows.iter().map(|named| named.row.seeds).max().unwrap_or(0);
-    let seeds = if seeds > 1 { format!(", worst of {seeds} seeds") } else { ", one run".into() };
+    let seeds = if seeds > 1 { format!(" and the worst of {seeds} seeds") } else { " in a single run".into() };
     let sampled = rows.iter().filter(|named| named.row.sample > 1).count();
     let sampled_are_last = rows.iter().rev().take(sampled).all(|named| named.row.sample > 1);
     let sampled = match sampled {
@@ -119,7 +120,10 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
             format!(" {subject} are sampled runs: {SAMPLE_CAVEAT}.")
         }
     };
-    format!("Rates and times: worst region{seeds}. P99: successful operations, worst phase.{sampled}")
+    format!(
+        "Rates and times are for the worst region{seeds}. P99 covers successful operations in the worst \
+         phase.{sampled}"
+    )
 }
 
 pub(super) fn assumptions_note(assumptions: &CaseAssumptions) -> String {

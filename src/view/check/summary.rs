@@ -96,7 +96,7 @@ impl Report<'_> {
                     .map(|count| format!("{} of ", with_commas(count)));
                 format!("Inconclusive: an expectation could not be evaluated in {}{runs}.", prefix.unwrap_or_default())
             }
-            Status::Failed => "Failed: a run ended with a program error.".into(),
+            Status::Failed => "Failed: a run ended with an internal error.".into(),
             Status::Violated => match self.seeds.violations().first() {
                 Some((name, failures)) => match self.harm_for_violation(name) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => {
@@ -272,7 +272,7 @@ impl Report<'_> {
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
         if has_passed {
             lines.push(
-                "Random faults rarely coincide on one key; --exhaustive tries up to three on the same key.".into(),
+                "Random faults rarely coincide on one key; --exhaustive combines up to three faults on one key.".into(),
             );
         }
         lines.push(totals_line(self.seeds));

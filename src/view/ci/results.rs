@@ -95,7 +95,7 @@ impl Report<'_> {
         {
             page.number_table(table);
         }
-        page.collapsible("Numbers and notes", |page| page.code(&self.terminal_output));
+        page.collapsible("Metrics and notes", |page| page.code(&self.terminal_output));
         page.finish()
     }
 
@@ -133,7 +133,7 @@ impl Report<'_> {
     fn summarize_cases(&self, cases: &[TestCase]) -> String {
         let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
         match self.status {
-            Status::Failed => "a run ended with a program or policy error".into(),
+            Status::Failed => "a run ended with an internal error or a policy error".into(),
             Status::Passed if self.is_choice => "a setting meets the bounds".into(),
             Status::Violated if self.is_choice => "no setting meets the bounds".into(),
             Status::Inconclusive if self.is_choice => "undecided".into(),

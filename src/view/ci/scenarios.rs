@@ -82,7 +82,7 @@ impl ScenarioReport {
         let first = cases.iter().find(|case| case.status == Some(report.status) && report.status != Status::Passed);
         let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.label()));
         let verdict =
-            verdict + &report.caveats().critical.first().map_or(String::new(), |text| format!("; but {text}"));
+            verdict + &report.caveats().critical.first().map_or(String::new(), |text| format!("; however, {text}"));
         let directory = directory.map(|path| path.display().to_string());
         let untested =
             report.is_untested(&cases).then_some(if cases.is_empty() { WITHOUT_EXPECTATIONS } else { NOT_TESTED });
@@ -124,7 +124,7 @@ impl ScenarioReport {
     /// Creates the report of a generated regression test, which an exhaustive check skips: searching it would only
     /// repeat the search of the scenario that it extends.
     pub fn skipped_regression_test(file: &str) -> ScenarioReport {
-        Self::skipped(file, "it is a regression test, which is checked by `run`")
+        Self::skipped(file, "the file is a regression test; use `run` to check it")
     }
 
     fn skipped(file: &str, reason: &str) -> ScenarioReport {
@@ -204,7 +204,7 @@ impl ScenarioReport {
         let mut page = Markdown::new(status, &format!("{name} has multiple results"));
         page.code(&advice.join("\n"));
         let suite = Suite::new(name, vec![TestCase::new("compare", status, &explanation)]);
-        let reason = format!("it has {explanation}");
+        let reason = format!("the scenario has {explanation}");
         let omission = Omission::new(name, &reason, OmissionKind::Unexcused);
         ScenarioReport {
             counted_as: "undecided".into(),

@@ -108,12 +108,12 @@ impl<'a> BackgroundObserver<'a> {
             NodeEvent::HintDropped { owner, key, expired, version } if Some(*key) == self.key => {
                 let reason = if *expired { " expires" } else { " is dropped because the hint store is full" };
                 let prefix =
-                    format!("The hint of {} for {} on ", self.describe_value(version), self.names.node(*owner));
+                    format!("The hint containing {} for {} on ", self.describe_value(version), self.names.node(*owner));
                 self.record(at, prefix, both_forms(reason.into()));
             }
             NodeEvent::HintDelivered { owner, key, version, .. } if Some(*key) == self.key => {
                 let prefix = format!(
-                    "{} has delivered and deleted its hint of {} for ",
+                    "{} has delivered and deleted its hint containing {} for ",
                     self.names.node(at.1),
                     self.describe_value(version)
                 );

@@ -102,7 +102,8 @@ fn describe_steps(
             now,
             match operation.next {
                 NextStart::WhileInFlight => format!(
-                    "{} begins a {} through {}{remarks}. It completes only after the following reads: {description}.",
+                    "{} starts its {} through {}{remarks}. It completes only after the reads below. Result: \
+                     {description}.",
                     operation.client.name(),
                     op_kind_name(operation.kind),
                     scope.node_name(execution.case, via)
@@ -168,7 +169,7 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
             let (state, after) = match how {
                 OutageKind::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
                 OutageKind::Down(DiskFate::TailLost) => {
-                    (format!("{name} loses power and its unflushed writes, and is down"), "")
+                    (format!("{name} loses its unflushed writes in a power failure, and is down"), "")
                 }
                 OutageKind::Down(DiskFate::Lost) => (format!("{name} crashes, loses its disk, and is down"), ""),
                 OutageKind::Paused => (format!("{name} is paused"), ", and then processes its queued messages"),
@@ -185,7 +186,7 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
             };
             let detection = match onset {
                 Onset::Sudden => "",
-                Onset::Detected => "; the failure detector has already noticed",
+                Onset::Detected => "; the failure detector has already detected the outage",
                 Onset::PastHintWindow => "; by then the outage has outlasted the hint window",
             };
             format!("{state} during the following {during}{after}{detection}.")

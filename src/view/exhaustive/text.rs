@@ -32,9 +32,9 @@ impl StoryFinding {
         match (self.faults, self.survives, &self.not_tested) {
             (.., Some(reason)) => format!("{subject} was not tested: {reason}"),
             (Some(0), ..) => format!("{subject} is violated without any faults"),
-            (Some(1), ..) => format!("1 fault violates {subject}, and no fault-free execution does"),
+            (Some(1), ..) => format!("{subject} can be violated with 1 fault, but not without faults"),
             (Some(faults), ..) => {
-                format!("{faults} faults violate {subject}, and no execution with {} does", faults - 1)
+                format!("{subject} can be violated with {faults} faults, but not with {}", faults - 1)
             }
             (None, Some(0), _) => format!("no fault-free execution violates {subject}"),
             (None, Some(faults), _) => {

@@ -1,6 +1,6 @@
 //! Plots the cases of a sweep over time, with one strip per drill.
 
-use crate::measure::humanize::truncated_list;
+use crate::measure::humanize::{pluralize, truncated_list};
 use crate::plot::strips::{Strip, StripChart, StripGroup, TimeSlice};
 use crate::results::reader::SweepFiles;
 use crate::results::region_timelines::{Phase, WorstBucket, worst_buckets};
@@ -65,7 +65,7 @@ pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart
         notes.push(format!("No failures, stale reads or P99 to draw: {empty}."));
     }
     if omitted_count > 0 {
-        notes.push(format!("Not drawn: {omitted_count} more."));
+        notes.push(format!("Not drawn: {}.", pluralize(omitted_count, "more case")));
     }
     let choice = if choice.is_empty() { choice } else { format!(", {choice}") };
     Some(StripChart {

@@ -119,7 +119,7 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
         return None;
     }
     Some(format!(
-        "Not drawn, because the {} falls among the failed operations: {}.",
+        "Not drawn, because too many operations failed for the {} to be defined: {}.",
         metric_phrase(column).replace(&format!(" {WITH_FAILURES}"), ""),
         format_list(&failing)
     ))

@@ -137,13 +137,13 @@ pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
 pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
         CURVES => Some(
-            "curves require an axis on R or W, stale reads and latencies; use `scorecard` to compare arbitrary \
-             settings",
+            "curves require a sweep over R or W that measures stale reads and latency; use `scorecard` to compare \
+             arbitrary settings",
         ),
-        GRIDS => Some("the grid requires an axis on R or W"),
+        GRIDS => Some("the grid requires a sweep over R or W"),
         FAULT_CURVES | FAULT_GRIDS | fault_availability::NAME => Some(
-            "this figure requires an axis on R or W, operations both without a fault and during or after one, and \
-             results from version 0.11 or later (0.13 with cases)",
+            "this figure requires a sweep over R or W, operations both without a fault and during or after a fault, \
+             and results from version 0.11 or later (0.13 with cases)",
         ),
         "visibility" => Some(visibility::SPARSE_DATA_HINT),
         tail::NAME => Some("this figure requires runs made with `--show tail`"),

@@ -46,7 +46,9 @@ pub fn figure(settings: &Settings) -> Option<Scorecard> {
 pub fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
     let mut card = settings.frontier.and_then(|_| figure(settings))?;
     card.notes.push(
-        "Showing the scorecard instead, because curves require an axis on R or W, stale reads and latencies.".into(),
+        "Showing the scorecard instead, because curves require a sweep over R or W that measures stale reads and \
+         latency."
+            .into(),
     );
     Some(Scorecard { name: name.into(), ..card })
 }
@@ -149,6 +151,7 @@ fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     let lines = if has_bounds { "Vertical lines are bounds, and thin lines are" } else { "Thin lines are" };
     let has_undecided =
         criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
-    let undecided_note = if has_undecided { " A ? marks a value that is inconclusive with these seeds." } else { "" };
+    let undecided_note =
+        if has_undecided { " A question mark means that the value is inconclusive with these seeds." } else { "" };
     format!("{times}Rates are pooled. {lines} confidence intervals.{undecided_note}")
 }

@@ -100,7 +100,8 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
         p99.y.scale = choose_scale(p99.series.iter().flat_map(|series| &series.points).map(|point| point.y));
         p99.y.least = if p99.y.scale == Scale::Linear { Some(0.0) } else { None };
         notes.push(
-            "Each P99 pools buckets to reach 1,000 operations (fewer at the end), so a step can be wider than a fault."
+            "Each P99 combines buckets until it covers 1,000 operations (or all that remain), so a step can be \
+             wider than a fault."
                 .into(),
         );
     }

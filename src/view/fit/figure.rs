@@ -46,7 +46,8 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
         panels.push(Panel { title: String::new(), y, series: lines });
     }
     let paths: Vec<&str> = fitted.delays.iter().map(|delay| delay.path.as_str()).collect();
-    let model = if paths.is_empty() { "unchanged".into() } else { format!("with {} fitted", paths.join(", ")) };
+    let model =
+        if paths.is_empty() { "with no delays fitted".into() } else { format!("with {} fitted", paths.join(", ")) };
     if !fitted.warnings.is_empty() && !paths.is_empty() {
         notes.push("The fit has warnings; review them before using this model for forecasts.".into());
     }

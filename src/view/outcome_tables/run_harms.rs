@@ -5,7 +5,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind};
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::humanize::{capitalize, precise_percent, truncated_list};
+use crate::measure::humanize::{capitalize, pluralize, precise_percent};
 use crate::results::lookup::{Cell, Statistic};
 use crate::results::summary::{SettingSummary, SweepSummary};
 use crate::view::cell::{NO_DATA, cell_text};
@@ -128,8 +128,8 @@ fn harm_column(sheet: &Sheet, sweep: &SweepSummary, kind: CheckHarmKind) -> Shee
     column
 }
 
-/// Formats a sentence such as `Stale reads per run: 12 with R=1, 3 with R=2.`, worst setting first. Returns `None` if
-/// no setting had the harm.
+/// Formats a sentence such as `Stale reads per run: 12 with R=1; also seen in 4 other settings.`, worst setting first.
+/// Returns `None` if no setting had the harm.
 pub(super) fn harm_sentence(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<String> {
     if !has_occurred_in_sweep(sweep, kind) {
         return None;
@@ -140,9 +140,11 @@ pub(super) fn harm_sentence(sweep: &SweepSummary, kind: CheckHarmKind) -> Option
 
     let phrases: Vec<_> = totals.iter().map(HarmTotal::format_with_setting).collect();
     let length: usize = phrases.iter().take(MAX_LISTED_SETTINGS).map(String::len).sum();
-    let listed = truncated_list(
-        phrases.iter().map(String::as_str),
-        if length > MAX_LIST_LENGTH { 1 } else { MAX_LISTED_SETTINGS },
-    );
-    Some(format!("{}{}: {listed}.", capitalize(kind.declaration().noun[1]), per_run_suffix(sweep)))
+    let listed_count = phrases.len().min(if length > MAX_LIST_LENGTH { 1 } else { MAX_LISTED_SETTINGS });
+    let listed = phrases[..listed_count].join(", ");
+    let others = match phrases.len() - listed_count {
+        0 => String::new(),
+        count => format!("; also seen in {}", pluralize(count, "other setting")),
+    };
+    Some(format!("{}{}: {listed}{others}.", capitalize(kind.declaration().noun[1]), per_run_suffix(sweep)))
 }

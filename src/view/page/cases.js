@@ -1,7 +1,7 @@
 // Of a sweep over cases, such as drills: their table as the terminal has it, its figure, and what it assumes.
 /* global DATA, el, scroller, section */
 
-const CASE_COLUMNS = ["failed operations", "stale reads during the fault", "stale reads in the recovery", "P99 of reads (ms)", "P99 of writes (ms)", "recovered after"];
+const CASE_COLUMNS = ["failed operations", "stale reads during the fault", "stale reads during recovery", "read P99 (ms)", "write P99 (ms)", "recovered after"];
 
 function caseTable(label, rows) {
   const head = [DATA.summary.axes.find((axis) => axis.cases).name, "target", ...CASE_COLUMNS];

@@ -96,7 +96,7 @@ class Chart {
     this.rubber = svg("rect", { class: "rubber", visibility: "hidden" });
     this.root.append(this.rings, this.cross, this.rubber);
     this.plot.append(this.tip);
-    fill(this.root, { tabindex: 0, role: "img", "aria-label": `${this.title}. Arrow keys go from point to point, plus and minus zoom, 0 shows all.` }, []);
+    fill(this.root, { tabindex: 0, role: "img", "aria-label": `${this.title}. Use the arrow keys to move between points, plus and minus to zoom, and 0 to reset.` }, []);
     this.plot.before(el("div", { class: "tools" }, button("+", "Zoom in", () => this.zoomBy(0.5)), button(MINUS, "Zoom out", () => this.zoomBy(2)), this.resetButton), this.legend());
     this.element.append(this.valuesTable());
   }
@@ -125,7 +125,7 @@ class Chart {
   reset() {
     for (const axis of [this.x, ...this.panels.map((panel) => panel.y)]) axis.reset();
     this.draw();
-    announce("The whole chart is shown");
+    announce("Showing the whole chart");
   }
 
   zoomBy(factor) {
@@ -134,7 +134,7 @@ class Chart {
     x.zoom(middle - half, middle + half);
     this.draw();
     const seen = this.spots.filter((spot) => this.isSeen(spot)).map((spot) => spot.x);
-    announce(seen.length ? `Shown from ${write(this.axis, Math.min(...seen))} to ${write(this.axis, Math.max(...seen))}` : "No points in view");
+    announce(seen.length ? `Showing ${write(this.axis, Math.min(...seen))} to ${write(this.axis, Math.max(...seen))}` : "No points in view");
   }
 
   isSeen({ name, panel, px, py }) {
@@ -287,7 +287,7 @@ class Chart {
       el("div", { class: "who" }, this.swatch(spot.series), el("span", {}, name || panel.axis.label)),
       ...(label && label !== name ? [el("div", {}, label)] : []),
       ...rows.map(([what, value]) => el("div", {}, el("span", { class: "what" }, `${what}: `), el("b", {}, value))),
-      ...(spot.setting !== null && this.onpick ? [el("div", { class: "what" }, "Click to choose this setting")] : []));
+      ...(spot.setting !== null && this.onpick ? [el("div", { class: "what" }, "Click to select this setting")] : []));
     tip.hidden = false;
     const [right, above] = [px - this.left + 14, py - this.top - tip.offsetHeight - 10];
     tip.style.left = `${Math.max(0, right + tip.offsetWidth > plot.clientWidth ? right - 28 - tip.offsetWidth : right)}px`;

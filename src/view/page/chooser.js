@@ -8,7 +8,7 @@ const QUANTILES = ["p50_ms", "p99_ms", "p999_ms"];
 const LATENCIES = { before: "before the first fault", during: "during the faults", after: "after the faults", all: "in the whole run" };
 const latencyName = (kind) => LATENCIES[kind] || `during “${kind}”`;
 const HARMS = { lost_writes: "Lost acknowledged writes", stale_reads: "Stale reads", failed_operations: "Failed operations" };
-const GUARANTEED = "guaranteed by this configuration under the faults of this scenario";
+const GUARANTEED = "guaranteed by the configuration, given the faults in this scenario";
 
 /** The name of an axis as its scenario has it. */
 const axisName = (name) => DATA.axis_names[name] ?? name;
@@ -46,9 +46,9 @@ const bound = this.answer && this.answer.bounds.find(({ metric }) => SWITCHED.te
 
   /** What numbers and their intervals are. */
   inBrackets(where) {
-    const percentiles = DATA.is_pooled ? ". Percentiles are of successful operations unless they say “with failures”, which rank last" : "";
+    const percentiles = DATA.is_pooled ? ". Percentiles cover only successful operations unless marked “with failures”, in which case failures count as slowest" : "";
     return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals"
-      : `Numbers are pooled over the seeds unless marked; ${where}: the 95 % confidence interval, the range around a mean, or the ${this.spread}${percentiles}`;
+      : `Values are pooled across seeds unless marked; the range ${where} is the 95 % confidence interval, the range around a mean, or the ${this.spread}${percentiles}`;
   }
 
   get(number) {
@@ -134,14 +134,14 @@ function guarantee(setting) {
     : isSloppy ? "Read and write quorums overlap while all replicas are reachable."
     : levels?.overlap === "within_region" ? "Read and write quorums overlap within a region." : "Read and write quorums always overlap.";
   const reads = !regular ? "These results do not record what the setting guarantees."
-    : regular.guaranteed ? `Under the faults of this scenario, reads are regular: a read that starts after a write was acknowledged returns that write or a newer one${kept?.guaranteed ? "" : ", unless the write was lost"}.`
-    : `Nothing guarantees that a read returns an acknowledged write, because ${regular.because}; the table below shows how often reads were stale.`;
-  const copies = levels?.w === "any" ? "A write may be acknowledged with only a hint, before any replica has it." : `A write is acknowledged with ${w === 1 ? "one copy" : `${w} copies`}.`;
-  const lost = !kept ? "" : kept.guaranteed ? "No fault of this scenario can lose it." : `Nothing guarantees that it is kept, because ${kept.because}.`;
+    : regular.guaranteed ? `Given the faults in this scenario, reads are regular: a read that starts after a write was acknowledged returns that write or a newer one${kept?.guaranteed ? "" : ", unless the write was lost"}.`
+    : `Reads are not guaranteed to return acknowledged writes, because ${regular.because}; the table below shows how often reads were stale.`;
+  const copies = levels?.w === "any" ? "A write may be acknowledged with only a hint, before any replica has it." : `A write is acknowledged once ${w === 1 ? "one replica has" : `${w} replicas have`} it.`;
+  const lost = !kept ? "" : kept.guaranteed ? "No fault in this scenario can lose an acknowledged write." : `Durability is not guaranteed, because ${kept.because}.`;
   const down = isSloppy
     ? "If stand-ins count towards the quorum, reads and writes stay available as long as enough nodes are reachable."
     : levels?.w === "any" ? `A read needs at least ${needs(r, levels.r)} up.`
-      : `A read needs ${levels ? "at least " : ""}${needs(r, levels?.r)} up, a write ${isRegional ? needs(w, levels.w) : w}.`;
+      : `A read needs ${levels ? "at least " : ""}${needs(r, levels?.r)} up, and a write needs ${isRegional ? needs(w, levels.w) : w}.`;
   return { sum, kind: regular?.guaranteed ? "regular" : meets ? "weakened" : "eventual", words: [overlap, reads, down, copies, lost] };
 }
 
@@ -191,7 +191,7 @@ class Chooser {
     const later = this.times.findIndex((time) => time >= 10);
     this.after = later < 0 ? this.times.length - 1 : later;
     this.controls = el("div", { class: "controls" });
-    this.hint = el("p", { class: "hint" }, "A dashed value also changes other axes, because no setting combines it with the current values.");
+    this.hint = el("p", { class: "hint" }, "Selecting a value with a dashed outline also changes other axes, because no setting combines it with the current values.");
     this.verdict = el("div", { class: "verdict", "aria-live": "polite" });
     this.results = el("div", {});
     // Where no client reads or writes there is only the setting to choose, for the charts.
@@ -281,7 +281,7 @@ class Chooser {
             el("option", { value, selected: value === now, disabled: !setting }, value))));
       }
       return el("fieldset", { class: "axis" }, el("legend", {}, dimension.label), options.map(({ value, setting, also }, place) =>
-        el("label", { class: also.length || !setting ? "option other" : "option", title: !setting ? "every combination with it was skipped" : also.length ? `also changes to ${also.join(", ")}` : null },
+        el("label", { class: also.length || !setting ? "option other" : "option", title: !setting ? "all combinations with this value were skipped" : also.length ? `also changes to ${also.join(", ")}` : null },
           el("input", { type: "radio", id: `axis-${at}-${place}`, name: `axis-${at}`, "data-axis": dimension.name, value, checked: value === now, disabled: !setting, onchange: () => pick(value) }),
           el("span", {}, value))));
     });
@@ -337,7 +337,7 @@ class Chooser {
     for (const [kind, label] of Object.entries(HARMS)) {
       if (sweep.settings.some((setting) => sweep.harm(setting, kind))) rows.push({ key: kind, label, group: "Totals over all runs", form: "plain", of: total(kind) });
     }
-    metric("stale.fraction", "Share of reads that are stale", "Staleness");
+    metric("stale.fraction", "Stale read rate", "Staleness");
     if (this.times.length > 0) {
       const fresh = (time, label, key) => rows.push({ key, label, group: "Staleness", form: "percent", of: (setting) => sweep.fresh(setting, time) });
       if (this.times[0] === 0) fresh(0, "P(fresh) right after the write", "fresh.0");
@@ -352,7 +352,7 @@ class Chooser {
       }
     }
     const extra = sweep.frontier ? sweep.frontier.of.filter((name) => !rows.some((row) => row.metric === name)) : [];
-    for (const name of extra) metric(name, sweep.label(name), "Other criteria of the frontier");
+    for (const name of extra) metric(name, sweep.label(name), "Other Pareto criteria");
     return rows;
   }
 
@@ -374,7 +374,7 @@ return !isNumber(now) || !isNumber(then) ? null : { value: now - then, isPaired:
     const points = row.form === "percent" ? " points" : "";
     const range = difference.isPaired && DATA.summary.seeds.length > 1 && isNumber(difference.low) && isNumber(difference.high)
       ? el("span", { class: "interval" }, ` [${FORMS.plain(difference.low * scale)}, ${FORMS.plain(difference.high * scale)}]`) : null;
-    return [el("data", { value: String(difference.value), title: difference.isPaired ? `difference paired by seed. ${this.sweep.inBrackets("in brackets")}` : "difference of the two numbers; these settings were not paired by seed" }, sign + FORMS[unit](Number(exact.toPrecision(4))) + points), range, difference.isPaired ? "" : el("span", { class: "interval" }, " *")];
+    return [el("data", { value: String(difference.value), title: difference.isPaired ? `difference paired by seed. ${this.sweep.inBrackets("in brackets")}` : "simple difference of the two values; these settings were not paired by seed" }, sign + FORMS[unit](Number(exact.toPrecision(4))) + points), range, difference.isPaired ? "" : el("span", { class: "interval" }, " *")];
   }
 
   /** Where a number lies among those of all settings. */
@@ -423,10 +423,10 @@ return !isNumber(now) || !isNumber(then) ? null : { value: now - then, isPaired:
       this.pinned && el("button", { type: "button", id: "unpin", onclick: () => { this.pinned = null; this.drawResults(); } }, "Unpin"),
       versus && versus !== chosen && el("span", {}, this.pinned ? "Compared with the pinned setting, " : "Compared with the previous choice, ", this.jump(versus.setting), "."),
       !versus && el("span", {}, "Choose another setting to see the difference."));
-    this.results.replaceChildren(pin, scroller("What clients see", el("table", { class: "meets" },
-      el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What clients see"), el("th", { scope: "col" }, "● chosen"),
+    this.results.replaceChildren(pin, scroller("Client-visible results", el("table", { class: "meets" },
+      el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Client-visible results"), el("th", { scope: "col" }, "● chosen"),
         versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ previous"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
       el("tbody", {}, body))),
-    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
+    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The stale read rate and P(fresh) are pooled across seeds${DATA.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. `, hasUnpaired ? "* Simple difference of the two values, not paired by seed." : ""));
   }
 }

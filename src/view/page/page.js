@@ -29,7 +29,7 @@ const marked = (one) => (isNotTested(one) ? null : one.held ?? null);
 function header(sweep) {
   const isUntested = summary.status === "held" && !summary.expect.length && !DATA.has_step_expectations;
   const lacksTest = summary.status === "held" && summary.expect.some(isNotTested);
-  const [sign, word, meaning] = lacksTest ? ["?", "not tested", "no run could have violated a property that an expectation names"] : WORDS[summary.status] || ["?", String(summary.status), ""];
+  const [sign, word, meaning] = lacksTest ? ["?", "not tested", "an expected property was not tested, because no run could have violated it"] : WORDS[summary.status] || ["?", String(summary.status), ""];
   const facts = [];
   const fact = (name, value) => value !== undefined && value !== null && value !== "" && facts.push(el("div", {}, el("dt", {}, name), el("dd", {}, value)));
   if (DATA.cases && sweep.axes.length === 1) {
@@ -52,7 +52,7 @@ function header(sweep) {
   // A claim is about the scenario as it was written, and a violation may have refuted it.
   const claimLeads = summary.has_show && DATA.about && summary.status === "held" && !Object.keys(manifest.set || {}).length;
   fill(document.getElementById("head"), {}, [
-    el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !isUntested && el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
+    el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !isUntested && el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in individual runs" : ""}`)),
     el("h1", {}, DATA.name),
     claimLeads && el("p", { class: "statement" }, DATA.about),
     DATA.headline && el("p", { id: claimLeads ? "also" : "headline" }, withCode(DATA.headline)),
@@ -99,7 +99,7 @@ function seen({ labels, rows, columns, findings, unseen, legend }) {
       own.some(({ phase }) => phase) && el("tr", {}, labels.map(() => el("td", {})), some.map((all) => above(all, all.length))),
       el("tr", {}, labels.map((text) => el(text ? "th" : "td", { scope: text && "col" }, text)), own.map(({ name }) => el("th", { scope: "col", class: "number" }, name))));
     const row = (names, at) => own.some(({ cells }) => cells[at]) && el("tr", {}, names.map((text) => el("th", { scope: "row" }, text)), own.map(({ cells, harmed }) => el("td", { class: harmed.includes(at) ? "number harm" : "number" }, cells[at])));
-    return scroller(`What the clients saw${some.length < phases.length ? `: ${own[0].phase || "whole runs"}` : ""}`, el("table", {}, head, el("tbody", {}, rows.map(row))));
+    return scroller(`Client-visible results${some.length < phases.length ? `: ${own[0].phase || "whole runs"}` : ""}`, el("table", {}, head, el("tbody", {}, rows.map(row))));
   };
   return el("div", { id: "seen" },
     columns.length > 0 && el("div", { class: "tables" }, columns.length > 12 ? phases.map((one) => table([one])) : table(phases)),
@@ -121,7 +121,7 @@ function wrongTiles(sweep) {
     const one = bad[0] || all.reduce((least, other) => (other.runs < least.runs ? other : least));
     const whose = sweep.settings.length < 2 ? "" : choice || bad.length ? `with ${sweep.name(one.setting)}` : "with every setting";
     const runs = one.runs < 2 ? "" : bad.length ? `in ${plain(one.runs_with)} of ${plain(one.runs)} runs` : `in ${plain(one.runs)} runs`;
-    const more = bad.length > 1 ? `; ${plain(bad.length - 1)} other ${bad.length > 2 ? "settings" : "setting"} had some` : "";
+    const more = bad.length > 1 ? `; ${plain(bad.length - 1)} other ${bad.length > 2 ? "settings" : "setting"} also affected` : "";
     const share = bad.length ? percent(Number(one.fraction.toPrecision(3))) : "";
     return tileOf(HARMS[kind].toLowerCase(), one.total, "plain", [`${share} ${whose}`.trim(), runs].filter(Boolean).join(", ") + more, metric);
   };
@@ -149,7 +149,7 @@ function answerDetails(sweep, chip) {
       el("ul", { class: "statements" }, own.map((one) => el("li", {}, chip(one.setting), one.text ? `: ${one.text}` : ""))));
   };
   return [el("p", { class: "hint" }, `Bounds: ${bounds.map(({ text }) => text).join("; ")}. ${order ? `Order: ${order}. ` : ""}Note: ${notes.join("; ")}.`),
-    group("meets", "Within the bounds"), group("undecided", "Undecided"), group("fails", "Outside the bounds")];
+    group("meets", "Within bounds"), group("undecided", "Undecided"), group("fails", "Outside bounds")];
 }
 
 function frontierDetails(sweep, chip) {
@@ -171,7 +171,7 @@ function takeAway(sweep, chooser) {
     if (figure && DATA.about) figure.querySelector(".about").textContent = figure.querySelector(".about").textContent.replace(DATA.about, "");
     const isSaid = sweep.answer && figure && figure.querySelector("h3").textContent === sweep.answer.statement;
     if (!figure && !sweep.answer && !sweep.frontier && !(summary.harms || []).length) return null;
-    return section("summary", sweep.answer ? "Answer" : "Summary", sweep.answer && !isSaid && el("p", { class: "statement" }, sweep.answer.statement),
+    return section("summary", sweep.answer ? "Recommendation" : "Summary", sweep.answer && !isSaid && el("p", { class: "statement" }, sweep.answer.statement),
       figure,
       wrongTiles(sweep), sweep.answer && answerDetails(sweep, chip), sweep.frontier && frontierDetails(sweep, chip));
   }
@@ -200,11 +200,11 @@ function keyNumbers() {
   tile("hints delivered", "hints.total.delivered");
   tile("read repairs", "read_repair.total.writes");
   tile("siblings per non-empty read", "siblings.when_found");
-  tile("recovered after", "recovered.after_ms", "nodes are trusted and have their hints");
+  tile("recovered after", "recovered.after_ms", "nodes are considered up and have received their hints");
   tile("acknowledged writes in sync after", "sync.time_ms");
-  if (metrics["sync.keys_behind"] > 0) tile("keys behind at the end", "sync.keys_behind", "an owner lacks an acknowledged write");
+  if (metrics["sync.keys_behind"] > 0) tile("keys out of sync at the end", "sync.keys_behind", "an owner lacks an acknowledged write");
   const asked = DATA.asked.map((column) => el("tr", {}, el("th", { scope: "row" }, askedLabel(column)), askedCell(column, 0)));
-  return (asked.length > 0 || tiles.some(Boolean)) && section("key-numbers", "Key numbers", asked.length > 0 && simpleTable("Numbers that were asked for", ["number", "value"], asked), el("dl", { class: "tiles" }, tiles), phases());
+  return (asked.length > 0 || tiles.some(Boolean)) && section("key-numbers", "Key metrics", asked.length > 0 && simpleTable("Requested metrics", ["metric", "value"], asked), el("dl", { class: "tiles" }, tiles), phases());
 }
 
 /** The key numbers before, during and after the faults. */
@@ -214,7 +214,7 @@ function phases() {
   const rows = metrics.filter(([metric]) => names.some((name) => isNumber(summary.windows[name][metric]))).map(([metric, label]) =>
     el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shownOfRun(summary.windows[name][metric], metric, name)))));
   return names.length > 1 && [simpleTable("Before, during and after the faults", ["faults", ...names], rows),
-    el("p", { class: "hint" }, "Operations count in the phase in which they began. A plain percentile is of successful operations.")];
+    el("p", { class: "hint" }, "Operations are counted in the phase in which they started. Percentiles cover only successful operations unless marked.")];
 }
 
 function simpleTable(label, head, rows) {
@@ -224,13 +224,13 @@ function simpleTable(label, head, rows) {
 function expectations(sweep) {
   const groups = new Map();
   for (const one of summary.expect) (groups.get(worded(one)) || groups.set(worded(one), []).get(worded(one))).push(one);
-  if (!groups.size) return el("p", {}, DATA.has_step_expectations ? "Only steps of the script have expectations." : "The scenario has no expectations, so nothing was tested.");
+  if (!groups.size) return el("p", {}, DATA.has_step_expectations ? "Only script steps have expectations." : "The scenario has no expectations, so nothing was tested.");
   const setting = (one) => {
     const its = sweep && isNumber(one.setting) && sweep.get(one.setting);
     return its ? sweep.name(its) : "";
   };
   const found = (one) => (isNumber(one.value) ? [one.seeds_range ? one.seeds_range.filter(({ words }, at, all) => !at || words !== all[0].words).map(({ value, words }, at) => [at ? " to " : "", el("data", { value }, words)]) : one.words?.measured ? el("data", { value: one.value }, one.words.measured) : shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
-  const whose = (one) => (one.seeds_range ? " min–max of the seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " over the runs" : " median of runs");
+  const whose = (one) => (one.seeds_range ? " min–max across seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " across runs" : " median of runs");
   const why = (one) => [one.because && el("div", {}, one.because), one.claim && el("div", { class: "claim" }, typeof one.claim === "string" ? one.claim : JSON.stringify(one.claim))];
   const hasWhy = summary.expect.some((one) => one.because || one.claim);
   const rows = [];
@@ -263,14 +263,14 @@ function verdicts(sweep) {
   const told = DATA.cases ? [] : DATA.notices.informing;
   const isAwaited = faults.some((one) => one.recovered_ms !== undefined);
   return section("verdicts", "Verdicts", expectations(sweep),
-    DATA.repeats?.length > 0 && [el("p", {}, "These commands repeat the first violating runs. DIR is the folder of the results."), el("pre", {}, DATA.repeats.join("\n"))],
+    DATA.repeats?.length > 0 && [el("p", {}, "These commands replay the first runs with violations. DIR is the results directory."), el("pre", {}, DATA.repeats.join("\n"))],
     block("Properties", ["", "property", "violations", "asserted", "remark"], properties.map((one) =>
       el("tr", {}, el("td", {}, mark(one.violations === null ? null : one.violations === 0)), el("th", { scope: "row" }, one.name), el("td", { class: "number" }, shown(one.violations, "plain")), el("td", {}, one.asserted ? "yes" : "no"), el("td", {}, one.because || "")))),
     block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", ...(isAwaited ? ["recovered after"] : []), "acknowledged writes in sync after", "on disk after"], faults.map((one) =>
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
         el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
-        isAwaited && el("td", { class: "number" }, one.recovered_ms === null ? "not yet when the run ended" : shown(one.recovered_ms, "ms")),
-        [one.sync_ms, one.recovery_ms].map((ms) => el("td", { class: "number" }, ms === null ? "not within the run" : shown(ms, "ms")))))),
+        isAwaited && el("td", { class: "number" }, one.recovered_ms === null ? "not recovered when the run ended" : shown(one.recovered_ms, "ms")),
+        [one.sync_ms, one.recovery_ms].map((ms) => el("td", { class: "number" }, ms === null ? "not before the run ended" : shown(ms, "ms")))))),
     (sweep ? summary.settings : [summary]).map(({ name, script = [] }) => block(name ? `Script with ${name}` : "Script", ["", "at", "step", "result"], script.map((line) =>
       el("tr", {}, el("td", {}, line.held === undefined ? "" : mark(line.held)), el("td", { class: "number" }, shown(line.at_ms, "ms")), el("td", {}, line.action), el("td", {}, line.result || ""))))),
     (!summary.script || steps.some((step) => step.held === false)) && block("Scripted operations", ["", ...columns.map((name) => (name === "broken" ? "violated" : name))], steps.map((step) =>
@@ -349,7 +349,7 @@ function settingsTable(sweep, chooser) {
   const first = [...new Set([...(sweep.frontier ? sweep.frontier.of : []), ...headline])].filter((metric) => sweep.metrics.includes(metric) && sweep.settings.some((setting) => sweep.metric(setting, metric).value !== null));
   const best = new Set(sweep.frontier && sweep.frontier.conclusive !== false ? sweep.frontier.best : []);
   const columns = [
-    { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Choose it above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
+    { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Select this setting above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
     ...sweep.axes.map(({ name, values }) => ({ label: axisName(name), value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
     ...(sweep.answer ? [{ label: "bounds", value: (one) => ["meets", "undecided", "fails"].indexOf(sweep.fits.get(one.setting).fit), cell: (one) => el("td", { title: sweep.fits.get(one.setting).text }, mark({ meets: true, fails: false }[sweep.fits.get(one.setting).fit])) }] : []),
     ...DATA.asked.map((column) => ({ label: askedLabel(column), value: (one) => cellOf(column, one.setting).value, cell: (one) => askedCell(column, one.setting) })),
@@ -360,7 +360,7 @@ function settingsTable(sweep, chooser) {
   const rest = sweep.metrics.filter((metric) => !first.includes(metric));
   const add = el("select", { id: "add-metric", onchange: (event) => { if (event.target.value) { columns.push(metricColumn(event.target.value)); event.target.selectedOptions[0].remove(); event.target.value = ""; table.draw(); } } }, el("option", { value: "" }, "choose…"), rest.map((metric) => el("option", { value: metric }, metric)));
   chooser.onchoose = () => table.draw();
-  return section("settings", "Settings", el("p", { class: "hint" }, `${harms.length ? "Lost writes, stale reads and failures are totals; after a zero, up to the share of runs in brackets may still have some. " : ""}${sweep.inBrackets("below")}. P50, P99 and P99.9: `, el("span", { class: "latency-kind" }, latencyName(sweep.latency)), ". Click a heading to sort", best.size ? "; ★ is Pareto-optimal" : "", ". ", el("label", {}, "Add a column: ", add)), table.element);
+  return section("settings", "Settings", el("p", { class: "hint" }, `${harms.length ? "Lost writes, stale reads and failures are totals; after a zero, the value in brackets is an upper limit on the fraction of runs that could still be affected. " : ""}${sweep.inBrackets("below")}. P50, P99 and P99.9: `, el("span", { class: "latency-kind" }, latencyName(sweep.latency)), ". Click a heading to sort", best.size ? "; ★ is Pareto-optimal" : "", ". ", el("label", {}, "Add a column: ", add)), table.element);
 }
 
 /** Metrics down, places across: for windows, clients and nodes of a run. */
@@ -407,9 +407,9 @@ function copyable(id, title, text) {
 
 function sources() {
   return section("sources", "Provenance",
-    el("p", {}, "The same scenario, seed and program give the same bytes. Hashes are XXH3-128; a digest is a hash of all events of a run."),
+    el("p", {}, "The same scenario, seed and build produce identical output. Hashes are XXH3-128; a digest is a hash of all events in a run."),
     copyable("scenario", "Scenario", DATA.scenario),
-    copyable("manifest", "Manifest: program, seeds, digests and hashes of the files", `${JSON.stringify(manifest, null, 2)}\n`));
+    copyable("manifest", "Manifest: program, seeds, digests and file hashes", `${JSON.stringify(manifest, null, 2)}\n`));
 }
 
 /** Whole runs of cases differ in their length, so the sections that compare settings would mislead. */
@@ -439,7 +439,7 @@ function start() {
   document.getElementById("main").replaceChildren(...sections);
   if (DATA.playback) document.getElementById("nav").append(el("a", { href: encodeURIComponent(DATA.playback), class: "play" }, "▶ Play back this run"));
   document.getElementById("nav").append(...sections.map((one) => el("a", { href: `#${one.id}` }, one.firstChild.textContent)));
-  document.getElementById("foot").textContent = `Made by ${DATA.made_by} from the result files.`;
+  document.getElementById("foot").textContent = `Generated by ${DATA.made_by} from the result files.`;
   addEventListener("beforeprint", () => document.querySelectorAll("details#scenario").forEach((one) => { one.open = true; }));
 }
 

@@ -68,8 +68,8 @@ class Player {
     const button = (label, title, act, attributes = {}) => el("button", { type: "button", title, "aria-label": title, onclick: act, ...attributes }, label);
     this.playButton = button("▶ Play", "Play (space)", () => this.play(!this.isPlaying), { class: "play", id: "play" });
     this.clock = el("output", { class: "clock", for: "play" });
-    this.foldButton = button("Fold quiet time", "Compress the periods in which nothing happens", () => this.fold(!this.isFolded), { id: "fold", hidden: !run.quiet });
-    this.findButtons = this.finds.map((found, kind) => el("button", { type: "button", "data-find": FINDS[kind], "aria-label": `Next ${FINDS[kind]}, ${found.length} in all`, disabled: !found.length, onclick: () => this.next(kind) }, kind === SLOWEST ? "slowest operation" : [`${FINDS[kind]} `, el("b", {}, plain(found.length))]));
+    this.foldButton = button("Collapse idle time", "Compress the periods in which nothing happens", () => this.fold(!this.isFolded), { id: "fold", hidden: !run.quiet });
+    this.findButtons = this.finds.map((found, kind) => el("button", { type: "button", "data-find": FINDS[kind], "aria-label": `Next ${FINDS[kind]}, ${found.length} in total`, disabled: !found.length, onclick: () => this.next(kind) }, kind === SLOWEST ? "slowest operation" : [`${FINDS[kind]} `, el("b", {}, plain(found.length))]));
     const counts = new Map();
     for (const key of run.finds.key) counts.set(key, (counts.get(key) || 0) + 1);
     const keys = [...run.keys.keys()].sort((a, b) => (counts.get(b) || 0) - (counts.get(a) || 0) || a - b).slice(0, 300);
@@ -207,7 +207,7 @@ class Player {
     if (place >= this.scale.end) {
       this.play(false);
       this.go(this.run.end);
-      announce("The end of the run");
+      announce("End of the run");
     } else this.go(this.scale.time(place), false, true);
   }
 
@@ -233,7 +233,7 @@ class Player {
   chooseNamed(name) {
     const key = this.run.keys.indexOf(name);
     if (key >= 0) this.choose(key);
-    else announce(`There is no key ${name}`);
+    else announce(`Unknown key ${name}`);
     this.keyInput.value = this.run.keys[this.key];
   }
 

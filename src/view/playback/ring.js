@@ -18,7 +18,7 @@ class Ring {
     this.note = el("p", { class: "hint" });
     this.title = el("h2", {});
     this.circle = new TokenCircle(run.tokens, words);
-    this.element = el("section", { class: "who", "aria-label": "Who holds the key" }, this.title, this.root, this.circle.list, this.note);
+    this.element = el("section", { class: "who", "aria-label": "Replicas of the key" }, this.title, this.root, this.circle.list, this.note);
     this.nodes = run.lanes.map((lane, at) => ({ ...lane, at })).filter((lane) => lane.node !== undefined).sort((a, b) => a.node - b.node);
     const count = this.nodes.length;
     // With a token each, the discs follow the order of the tokens.
@@ -51,8 +51,8 @@ class Ring {
     const texts = owners.map((owner) => String(held.get(owner) || []));
     const siblings = (held.get(owners[0]) || []).length;
     const agree = texts.every((text) => text === texts[0]);
-    const state = agree ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "copies agree" : words.key(player.key) && "not stored") : "copies differ";
-    refill(this.title, ...(words.key(player.key) ? ["Who holds ", el("b", {}, words.key(player.key))] : ["Nodes"]));
+    const state = agree ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "replicas agree" : words.key(player.key) && "not stored") : "replicas differ";
+    refill(this.title, ...(words.key(player.key) ? ["Replicas of ", el("b", {}, words.key(player.key))] : ["Nodes"]));
     this.circle.draw(player.key, owners, at);
     refill(this.root,
       svg("defs", {}, svg("marker", { id: "arrowhead", viewBox: "0 0 8 8", refX: 7, refY: 4, markerWidth: 7, markerHeight: 7, orient: "auto" }, svg("path", { d: "M0 0L8 4L0 8Z", class: "head" }))),
@@ -66,7 +66,7 @@ class Ring {
       svg("text", { class: agree ? "state" : "state differ", x: 0, y: 11 }, state));
     const said = owners.map((owner) => `${words.lane(owner)} has ${words.versions(held.get(owner) || [])}`).join("; ");
     this.root.setAttribute("aria-label", `${words.key(player.key)}, ${state}: ${said}`);
-    this.note.textContent = [this.circle.note, "discs: nodes, evenly spaced", "numbers: position in the preference list", "colours: versions", cut && "coloured outlines: sides of the cut (network partition)", suspicions.length > 0 && (areFew ? "dotted: who suspects whom" : "?2: suspected by 2 others"), hints.length > 0 && "pill: a stand-in (fallback node) stores a hint for that node"].filter(Boolean).join(" · ");
+    this.note.textContent = [this.circle.note, "discs: nodes, evenly spaced", "numbers: position in the preference list", "colours: versions", cut && "coloured outlines: sides of the network partition", suspicions.length > 0 && (areFew ? "dotted arrows: one node suspects another" : "?2: suspected by 2 others"), hints.length > 0 && "pill: a stand-in (fallback node) stores a hint for that node"].filter(Boolean).join(" · ");
   }
 
   /** A line between the edges of two nodes. */

@@ -77,7 +77,7 @@ class Space extends Lanes {
     const key = this.words.key(this.player.key);
     const left = this.run.left_out ? ` ${this.run.left_out}` : "";
     const count = this.messages.length;
-    const text = isCrowd ? `${plain(inView)} messages in view: too dense for arrows. Each lane shows its message rate by type${key && `, and its copy of ${key}`}. Zoom in to see single messages.`
+    const text = isCrowd ? `${plain(inView)} messages in view: too dense for arrows. Each lane shows its message rate by type${key && `, and its copy of ${key}`}. Zoom in to see individual messages.`
       : `${plain(count)} ${count === 1 ? "message" : "messages"} in view, all drawn${count > SPARSE ? `; those about ${key} are highlighted` : ""}.`;
     this.caption.textContent = text + left;
   }

@@ -9,7 +9,7 @@ class Strip {
     this.front = new Sheet({ class: "glass", tabindex: 0, role: "slider", "aria-label": "Time", "aria-valuemin": 0, "aria-valuemax": run.ms(run.end) });
     this.element = el("div", { class: "overview" }, this.back.element, this.front.element);
     this.isSmall = run.count <= 20000;
-    this.caption = el("p", { class: "hint" }, this.isSmall ? "Grey: messages" : "Blue: P99 latency · amber: pending hints · purple: divergent keys", " · red, upper row: stale reads and failures; lower row: lost messages · shaded: faults. Drag to move.");
+    this.caption = el("p", { class: "hint" }, this.isSmall ? "Grey: messages" : "Blue: P99 latency · amber: pending hints · purple: divergent keys", " · red, upper row: stale reads and failures; lower row: lost messages · shaded: faults. Drag to seek.");
     const move = (event) => player.jump(((event.clientX - this.front.element.getBoundingClientRect().left) / this.width) * run.end);
     this.front.element.addEventListener("pointerdown", (event) => {
       if (event.isTrusted) this.front.element.setPointerCapture(event.pointerId);

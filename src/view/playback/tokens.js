@@ -7,9 +7,9 @@ const TOKENS_NAMED = 64;
 const STEPS_LISTED = 6;
 const TOKEN_NOTES = {
   tokens: "",
-  partitions: ", each at the end of an equal partition",
-  vnodes: ", each at the end of an equal partition; a node with several of the next N has one copy but several votes",
-  tokensOverPartitions: "; the walk counts them from the end of the key's partition (not drawn)",
+  partitions: ", each at the end of an equal-sized partition",
+  vnodes: ", each at the end of an equal-sized partition; a node that owns several of the next N tokens stores one replica but has several votes",
+  tokensOverPartitions: "; the clockwise walk starts at the end of the key's partition (not drawn)",
 };
 
 const degrees = (angle) => `${angle / 100}°`;
@@ -22,7 +22,7 @@ function onCircle(angle, radius) {
 // eslint-disable-next-line no-unused-vars -- The page joins its scripts, and ring.js uses this class.
 class TokenCircle {
   constructor(tokens, words) {
-    Object.assign(this, { tokens, words, note: "No tokens: a key goes to its hash modulo the number of members" });
+    Object.assign(this, { tokens, words, note: "No tokens: keys are placed by hash modulo the number of members" });
     this.root = svg("g", {});
     this.list = el("ol", { class: "walk", "aria-label": "The clockwise walk from the key" });
   }
@@ -46,10 +46,10 @@ class TokenCircle {
       steps.length > 0 && this.arc(from, steps), from !== undefined && this.keyMark(from));
     refill(this.list, from !== undefined && this.item("key", "◆ key", degrees(from)), this.items(steps));
     this.note = points.length === 0
-      ? "Tokens are not shown: the recorded preference lists do not tell whose they are"
-      : `Circle: ${plain(points.length)} token${points.length > 1 ? "s" : ""}${names.length < points.length ? " (too close to name all)" : ""}${TOKEN_NOTES[tokens.kind]}`;
-    if (steps.some(({ fate }) => fate === "repeat")) this.note += " · skipped: already in the list";
-    if (steps.some(({ fate }) => fate === "domain")) this.note += " · rack/region: skipped to spread the copies";
+      ? "Tokens are not shown, because their owners cannot be determined from the recorded preference lists"
+      : `Circle: ${plain(points.length)} token${points.length > 1 ? "s" : ""}${names.length < points.length ? " (too dense to label all)" : ""}${TOKEN_NOTES[tokens.kind]}`;
+    if (steps.some(({ fate }) => fate === "repeat")) this.note += " · skipped: already in the preference list";
+    if (steps.some(({ fate }) => fate === "domain")) this.note += " · rack/region: skipped to spread replicas across racks or regions";
   }
 
   /** The members' tokens in clockwise order. */

@@ -107,7 +107,7 @@ class Versions {
     const names = (lanes) => lanes.map((lane) => this.words.lane(lane)).join(" ");
     const isAcked = versions.acked[version] > 0 && versions.at[version] + versions.acked[version] - 1 <= at;
     const tick = isAcked ? "✓ " : "";
-    if (versions.lost[version] > 0 && versions.at[version] + versions.lost[version] - 1 <= at) return `${tick}LOST: no copy is left`;
+    if (versions.lost[version] > 0 && versions.at[version] + versions.lost[version] - 1 <= at) return `${tick}LOST: no copies remain`;
     if (!places) return tick + (this.wasHeld(version, at) ? "no longer stored" : "not stored yet");
     const { stored, hinted } = places;
     if (!stored.length) return `${tick}only as a hint at ${names(hinted)}`;
@@ -178,11 +178,11 @@ class Versions {
   verdict([earlier, later], compared) {
     const { words } = this;
     const [old, young] = [el("b", {}, words.value(earlier)), el("b", {}, words.value(later))];
-    if (!compared) return "They are too far apart to be compared here.";
+    if (!compared) return "These versions are too far apart to compare here.";
     const { says, seen } = compared;
     if (says === "concurrent") return seen ? [el("b", { class: "bad" }, "False siblings"), ": the writer of ", young, " had seen ", old, ", but its clock has lost that entry."] : [el("b", { class: "bad" }, "Concurrent"), ": neither descends from the other, so a replica that receives both keeps them as siblings."];
     const [winner, loser] = says === "replaces" ? [young, old] : [old, young];
-    if (says === "equal") return [el("b", { class: "bad" }, "Equal"), ": the store cannot tell them apart, and a replica keeps the one that it has."];
+    if (says === "equal") return [el("b", { class: "bad" }, "Equal"), ": the store cannot distinguish the two versions, so each replica keeps the version that it already has."];
     if (says === "replaces" && seen) return [winner, " descends from ", loser, " and replaces it on every replica."];
     return [winner, " replaces ", loser, " on every replica, ", el("b", { class: "bad" }, "although its writer had never seen it"), "."];
   }

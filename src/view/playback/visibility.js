@@ -58,7 +58,7 @@ class Visibility {
     };
     const common = answered.filter((lane) => acked.includes(lane));
     const isStale = run.isStale(read);
-    const why = isStale ? `The write had not reached ${names(answered)} when the read did.` : common.length ? `${names(common)} ${common.length > 1 ? "are" : "is"} in both quorums.` : `The write had reached ${names(answered)} by then, outside its quorum.`;
+    const why = isStale ? `The write had not reached ${names(answered)} when the read arrived.` : common.length ? `${names(common)} ${common.length > 1 ? "are" : "is"} in both quorums.` : `The write had reached ${names(answered)} by then, although not as part of the write quorum.`;
     return [el("strong", { class: isStale ? "bad" : "good" }, isStale ? "Stale" : "Fresh"),
       el("p", {}, `The write completed when ${names(acked)} had acknowledged it.`),
       el("p", {}, `The read used the first ${answered.length > 1 ? "responses" : "response"}, from ${answered.map((lane) => words.lane(lane) + said(lane)).join(", from ")}.`), el("p", {}, why)];
@@ -68,12 +68,12 @@ class Visibility {
   drawShares() {
     const { reads, predicted, runs, written } = this.asked;
     const share = ({ ok, stale }) => (ok ? stale / ok : 0);
-    refill(this.shares, reads.map((read, at) => el("button", { type: "button", tabindex: -1, "aria-pressed": String(at === this.read), title: `${plain(read.after_ms)} ms: ${plain(read.stale)} of ${plain(read.ok)} are stale`, onclick: () => this.to(at) },
+    refill(this.shares, reads.map((read, at) => el("button", { type: "button", tabindex: -1, "aria-pressed": String(at === this.read), title: `${plain(read.after_ms)} ms: ${plain(read.stale)} of ${plain(read.ok)} reads are stale`, onclick: () => this.to(at) },
       el("span", { class: "bar" }, el("i", { style: `height: ${100 * share(read)}%` }), predicted && el("b", { style: `bottom: ${100 * predicted[at]}%` })), plain(read.after_ms), el("span", { class: "unit" }, " ms"))));
     const now = reads[this.read];
     const after = now.after_ms ? `${plain(now.after_ms)} ms after the write completes` : "as the write completes";
     const model = predicted ? [" The PBS model predicts ", el("b", {}, percent(predicted[this.read])), " (the line)."] : " The PBS model does not cover this case.";
     const failed = [["writes", written], ["reads", now.ok]].filter(([, ok]) => ok < runs).map(([what, ok]) => `${plain(runs - ok)} ${what} failed. `);
-    refill(this.share, `Over ${plain(runs)} seeds, `, el("b", { id: "share" }, percent(share(now))), ` of the reads that begin ${after} are stale.`, model, " ", failed);
+    refill(this.share, `Across ${plain(runs)} seeds, `, el("b", { id: "share" }, percent(share(now))), ` of the reads that begin ${after} are stale.`, model, " ", failed);
   }
 }

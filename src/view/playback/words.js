@@ -2,9 +2,9 @@
 
 const VERBS = ["get", "put", "update", "delete"];
 const OUTCOMES = ["", "ok", "timeout", "too few replicas", "no coordinator", "refused"];
-const FATES = ["in flight", "", "receiver paused", "", "receiver down", "cut", "at random", "script"];
-const ENDS_OF_HINTS = ["", "delivered", "replaced by a newer one", "expired", "dropped: the hint store is full", "lost with the disk"];
-const BROUGHT_BY = ["", "", ", by read repair", ", from a hint", ", by anti-entropy", ", by a transfer"];
+const FATES = ["in flight", "", "receiver paused", "", "receiver down", "partition", "random loss", "scripted"];
+const ENDS_OF_HINTS = ["", "delivered", "replaced by a newer hint", "expired", "dropped: the hint store is full", "lost with the disk"];
+const BROUGHT_BY = ["", "", ", by read repair", ", from a hint", ", by anti-entropy", ", by a range transfer"];
 
 class Words {
   constructor(run) {

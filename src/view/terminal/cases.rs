@@ -32,7 +32,7 @@ pub(super) fn write(out: &mut String, sweep: &SweepSummary, is_choice: bool, ver
         write_paragraph(out, "  ", 2, text, width, DIM);
     }
     if sheet.omitted_rows > 0 {
-        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(sheet.omitted_rows, "more setting"));
+        let _ = writeln!(out, "  {DIM}--details shows {}{RESET}", pluralize(sheet.omitted_rows, "more setting"));
     }
 }
 
@@ -74,7 +74,7 @@ fn write_rows(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
         let _ = writeln!(out, "{}", format!("{line}  {last}").trim_end());
     }
     if !overflow.is_empty() {
-        write_paragraph(out, "  ", 4, &format!("Recovery of {}", overflow.join("; ")), width, "");
+        write_paragraph(out, "  ", 4, &format!("Recovery time for {}", overflow.join("; ")), width, "");
     }
 }
 

@@ -55,7 +55,7 @@ pub fn render_comparison(changes: &Changes, verbosity: Verbosity, width: usize) 
     }
     if let omitted_count @ 1.. = row_count - visible.len() {
         let noun = if visible.is_empty() { "row" } else { "more row" };
-        let _ = writeln!(out, "  {DIM}--details prints {}{omitted_suffix}{RESET}", pluralize(omitted_count, noun));
+        let _ = writeln!(out, "  {DIM}--details shows {}{omitted_suffix}{RESET}", pluralize(omitted_count, noun));
     }
     out.push('\n');
     if changes.status() != Status::Violated || verbosity == Verbosity::Details {
@@ -64,7 +64,7 @@ pub fn render_comparison(changes: &Changes, verbosity: Verbosity, width: usize) 
     super::write_omissions(&mut out, &changes.left_out, width);
     write_notices(&mut out, "", changes.notes.iter().take(verbosity.item_limit(NOTES_MAX)), width);
     if let omitted_count @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_MAX)) {
-        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(omitted_count, "more note"));
+        let _ = writeln!(out, "  {DIM}--details shows {}{RESET}", pluralize(omitted_count, "more note"));
     }
     replay_commands(&visible).take(verbosity.item_limit(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
     out.trim_end().to_string() + "\n"

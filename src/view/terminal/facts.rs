@@ -235,7 +235,7 @@ fn describe_recovery_time(fault: &FaultOutcome) -> String {
 fn describe_sync_time(fault: &FaultOutcome) -> String {
     let mut text = match fault.sync_ms.map(Value::as_f64) {
         None => String::new(),
-        Some(Some(0.0)) => ", no replicas behind when it ended".into(),
+        Some(Some(0.0)) => ", no replicas behind when the fault ended".into(),
         Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration_ms(ms)),
         Some(None) => format!(", {YELLOW}acknowledged writes not in sync when the run ended{RESET}"),
     };

@@ -33,12 +33,12 @@ pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize
         out.push_str(&harm_table(kind, &nonzero, sweep));
         let mut notes = Vec::new();
         if let Some(harm) = weakest {
-            notes.push(format!("others: {}", describe_unseen(harm, sweep)));
+            notes.push(format!("other settings: {}", describe_unseen(harm, sweep)));
         } else if are_zeros_guaranteed {
-            notes.push(format!("others: {GUARANTEED_ZERO}"));
+            notes.push(format!("other settings: {GUARANTEED_ZERO}"));
         }
         if nonzero.iter().any(|harm| harm.is_rough() && harm.runs > 1) {
-            notes.push("~ approximate: based on fewer than 10 runs".into());
+            notes.push("~ approximate: fewer than 10 runs were affected".into());
         }
         if !notes.is_empty() {
             write_paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
@@ -80,7 +80,7 @@ fn describe_unseen(harm: &Harm, sweep: &SweepSummary) -> String {
 }
 
 fn harm_table(kind: HarmKind, harms: &[&Harm], sweep: &SweepSummary) -> String {
-    let mut rows = new_table(&[kind.words(), "total", "in runs", "rate", "95 % interval"].map(String::from));
+    let mut rows = new_table(&[kind.words(), "total", "runs affected", "rate", "95 % interval"].map(String::from));
     for harm in harms {
         let rough = if harm.is_rough() { "~" } else { "" };
         rows.add_row([
@@ -113,7 +113,11 @@ fn describe_causes(sweep: &SweepSummary) -> Vec<String> {
             format!("{}, across {runs}.", kind.sentence_with_keys(sum, &|metric| sweep.total(metric)))
         }))
     });
-    reasons.map(|(label, reasons)| format!("{label} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
+    reasons
+        .map(|(label, reasons)| format!("{label}, total across runs: {reasons}"))
+        .chain(unfinished)
+        .chain(others)
+        .collect()
 }
 
 /// Describes the setting with the most of a harm, as in `1 removed item came back, across 5 runs with R=1.` Returns

@@ -136,7 +136,9 @@ fn status_headline(status: Status, verdicts: &[Verdict], untested: usize) -> Hea
         Status::Passed => Verdict::Held,
         Status::Inconclusive => Verdict::NotJudged,
         Status::Violated => Verdict::Broken,
-        Status::Failed => return Some((Verdict::Broken, "a run ended with a program or policy error".into())),
+        Status::Failed => {
+            return Some((Verdict::Broken, "a run ended with an internal error or a policy error".into()));
+        }
     };
     let text = match verdicts.iter().filter(|verdict| **verdict == worst).count() {
         0 => status.to_string(),

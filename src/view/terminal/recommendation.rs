@@ -96,7 +96,7 @@ pub(super) fn write_alternatives(
             && answer.best.is_empty()
             && answer.with(Fit::Undecided).any(|setting| !has_undecidable_bound(setting))
         {
-            notes.push("more seeds (--budget) may resolve this; existing runs are reused".into());
+            notes.push("a higher --budget adds seeds and may decide the result (existing runs are reused)".into());
         }
         if verbosity == Verbosity::Details
             && let Some(seeds) = answer.with(Fit::Meets).map(|setting| setting.seeds).min()
@@ -230,7 +230,7 @@ pub(super) fn write_precision(out: &mut String, precision: &Precision, width: us
             let mut latencies = precision.settings.iter().flat_map(|setting| &setting.latencies);
             let window_suffix =
                 if latencies.all(|latency| latency.window == BEFORE) { " before the first fault" } else { "" };
-            format!("the headline latencies{window_suffix} are known to within {target}")
+            format!("precision reached: the headline latencies{window_suffix} are known to within {target}")
         }
         (Some((failed, metric)), _) => {
             format!(

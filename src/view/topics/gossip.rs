@@ -93,7 +93,11 @@ fn false_suspicions_clause(run: &TopicMetrics) -> Option<String> {
 fn dissemination_clause(run: &TopicMetrics) -> Option<String> {
     match run.time(Metric::GossipConvergenceTime) {
         DurationValue::NotMeasured => None,
-        DurationValue::Unfinished => Some("the run ended before all running nodes learned of the change".into()),
-        DurationValue::Ms(ms) => Some(format!("all running nodes learned of the change within {}", duration_ms(ms))),
+        DurationValue::Unfinished => {
+            Some("the run ended before all running nodes learned of the membership change".into())
+        }
+        DurationValue::Ms(ms) => {
+            Some(format!("all running nodes learned of the membership change within {}", duration_ms(ms)))
+        }
     }
 }

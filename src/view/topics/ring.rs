@@ -31,7 +31,7 @@ fn request_balance_clause(run: &TopicMetrics) -> Option<String> {
         && by_capacity != requests
     {
         let node = busiest_node_suffix(run, LoadKind::LoadPerCapacity, &by_capacity);
-        text += &format!(", and the busiest relative to capacity{node} {by_capacity} times");
+        text += &format!("; relative to capacity, the busiest node{node} served {by_capacity} times the mean");
     }
     Some(text)
 }
@@ -51,11 +51,11 @@ fn key_balance_clause(run: &TopicMetrics) -> Option<String> {
     let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(compact_number);
     let keys = imbalance(LoadKind::Stored)?;
     if !has_membership_changes(run) {
-        return Some(format!("the fullest holds {keys} times the mean key count"));
+        return Some(format!("the fullest node stores {keys} times the mean key count"));
     }
     // Former owners may still hold their copies.
     let ownership = imbalance(LoadKind::Ring)?;
-    Some(format!("the fullest node ends with {keys} times the mean key count ({ownership} by ownership)"))
+    Some(format!("the fullest node ends with {keys} times the mean key count ({ownership} by ring ownership)"))
 }
 
 fn movement_clause(run: &TopicMetrics) -> Option<String> {

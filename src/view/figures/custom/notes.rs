@@ -58,8 +58,8 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
         }
         if cell.value.is_ok() && cell.unfinished_runs > 0 {
             let note = match quantity.metric().and_then(|metric| metric.cause_of_lower_bound()) {
-                Some(_) => format!("Some runs have only a lower bound for {name}, and are ranked highest"),
-                None => format!("Some runs ended with {name} unfinished, and are ranked highest"),
+                Some(_) => format!("Some runs have only a lower bound for {name}, and count as the largest values"),
+                None => format!("Some runs ended with {name} unfinished, and count as the largest values"),
             };
             add(&note, &pluralize(cell.unfinished_runs, "run"));
         }

@@ -320,9 +320,10 @@ pub(super) fn arrange(
     let x = content.x.clone();
     let names: Vec<_> = cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)).collect();
     let mut names = distinct(names.iter().map(String::as_str));
-    notes.extend(
-        curve_axis.map(|(axis, values)| format!("Along each curve, {} is {}.", axis.name(), values.join(", "))),
-    );
+    notes
+        .extend(curve_axis.map(|(axis, values)| {
+            format!("Along each curve, {} takes the values {}.", axis.name(), values.join(", "))
+        }));
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
 

@@ -144,7 +144,7 @@ pub(super) fn write_for_sweep(
         }
     }
     if sweep.answer.is_some() && !entries.is_empty() {
-        let _ = writeln!(out, "  {DIM}each run:{RESET}");
+        let _ = writeln!(out, "  {DIM}per-run verdicts:{RESET}");
     }
     if sole_sweep_property(sweep).is_none() {
         entries.extend(not_violated_row(&unguaranteed));

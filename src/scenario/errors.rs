@@ -14,6 +14,7 @@ pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 use super::syntax::json::{Node, Origin, nearest_place};
 use super::text::{escape_control_chars, lone_cr_to_lf};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
+use crate::measure::humanize::pluralize;
 
 /// The maximum lengths of a path and a message, in characters. A name or value in a file can be megabytes long.
 const MAX_PATH_CHARS: usize = 200;
@@ -328,7 +329,7 @@ impl Errors {
 
     fn omitted_summary(&self) -> Option<String> {
         let omitted = self.problems.len().saturating_sub(SHOWN_AT_MOST) + self.dropped_count;
-        (omitted > 0).then(|| format!("{}: and {omitted} more", self.file))
+        (omitted > 0).then(|| format!("{}: and {}", self.file, pluralize(omitted, "more error")))
     }
 }
 
@@ -414,7 +415,7 @@ mod tests {
             errors.error(&Origin::Nowhere, format!("wrong {i}"));
         }
         assert_eq!(errors.to_string().lines().count(), 21);
-        assert!(errors.to_string().ends_with("a.json: and 3 more\n"));
+        assert!(errors.to_string().ends_with("a.json: and 3 more errors\n"));
     }
 
     #[test]

@@ -518,7 +518,10 @@ mod tests {
             "clients": [ { "name": "users", "arrival": { "closed": {} } } ],
             "script": [ { "at": "1s", "for": "1s", "cut": { "between": ["region:e", "clients"] } } ] }"#;
         let errors = build_scenario(text, 1).expect_err("some sessions of users are in the region");
-        assert_eq!(errors, ["script.0.cut.between.1: users is also in script.0.cut.between.0"]);
+        assert_eq!(
+            errors,
+            ["script.0.cut.between.1: users is also in script.0.cut.between.0; the groups must not overlap"]
+        );
     }
 
     #[test]

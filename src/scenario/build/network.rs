@@ -260,7 +260,7 @@ mod tests {
             |table: &str| build_with_round_trips(&regions, table.into()).map(|_| ()).expect_err(table).to_string();
         assert_eq!(
             error_for("ms,a,b\na,,\nb,,\n"),
-            "x.json:2:51: network.round_trips.file: rtt.csv:2: the round trip between \"a\" and \"b\" is missing\n"
+            "x.json:2:51: network.round_trips.file: rtt.csv:2: the round-trip time between \"a\" and \"b\" is missing\n"
         );
         assert!(error_for("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
         let notices = build_with_round_trips(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table").notices;

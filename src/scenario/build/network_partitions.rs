@@ -46,7 +46,10 @@ impl Builder<'_> {
                 .enumerate()
                 .find_map(|(first, other)| Some((first, self.find_common_endpoint(&set, other)?)))
             {
-                self.record_error(&group_path, format!("{name} is also in {path}.between.{first}"));
+                self.record_error(
+                    &group_path,
+                    format!("{name} is also in {path}.between.{first}; the groups must not overlap"),
+                );
             }
             sets.push(set);
         }

@@ -130,14 +130,14 @@ impl Builder<'_> {
         for (name, _) in &roles.places.0 {
             let actual_name = &self.name_table.nodes[mapping.get(name)?.index()].name;
             if actual_name != name {
-                changes.push(format!("{name} maps to {actual_name}"));
+                changes.push(format!("{name} to {actual_name}"));
             }
         }
         if changes.is_empty() {
             return None;
         }
         Some(format!(
-            "roles: with seed {}, the script's {}",
+            "roles: with seed {}, the node names in the script are remapped: {}",
             self.seed,
             truncated_list(changes.iter().map(String::as_str), 6)
         ))

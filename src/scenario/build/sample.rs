@@ -139,7 +139,7 @@ fn too_few_writes_notice(config: &RunConfig) -> Option<String> {
         return None;
     }
     Some(
-        "sample: the simulated keys receive too few writes, so the counts of stale reads, read repairs and \
+        "sample: some simulated keys receive too few writes, so the counts of stale reads, read repairs and \
          conflicts are imprecise"
             .into(),
     )

@@ -178,11 +178,15 @@ fn describe_action(action: &Action) -> Option<String> {
         Action::Replace(step) => format!("{} replaces {}", step.with, step.node),
         Action::Cleanup(step) => subject_and_verb(&step.nodes, ["is cleaned up", "are cleaned up"]),
         Action::Repair(step) => subject_and_verb(&step.nodes, ["is repaired", "are repaired"]),
-        Action::Replicate(_) => "N changes".into(),
+        Action::Replicate(_) => "the replication factor changes".into(),
         Action::Load(load) if load.hot.0 == 0.0 => format!("the load is multiplied by {}", compact_number(load.factor)),
         Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", precise_percent(load.hot.0)),
         Action::Load(load) => {
-            format!("one key gets {} of {} times the load", precise_percent(load.hot.0), compact_number(load.factor))
+            format!(
+                "the load is multiplied by {} and one key gets {} of it",
+                compact_number(load.factor),
+                precise_percent(load.hot.0)
+            )
         }
         Action::Get(_)
         | Action::Put(_)

@@ -194,7 +194,8 @@ fn check_replication(rules: &mut RuleChecker<'_>) {
         rules.warn_partial_quorum(
             "cluster.replication",
             format!(
-                "partial quorum (r {r} + w {w} ≤ n {n}): reads may be stale, so `regular` and `linearizable` are not asserted"
+                "partial quorum (R + W = {r} + {w} ≤ N = {n}): reads may be stale, so the properties `regular` and \
+                 `linearizable` are not asserted"
             ),
         );
     }
@@ -221,7 +222,7 @@ fn check_hints(rules: &mut RuleChecker<'_>) {
     if !has_stand_ins && hints_configured {
         rules.warn_unused_field(
             "cluster.hints",
-            "has no effect because a strict quorum uses no stand-ins to store hints; set it to \
+            "has no effect because a strict quorum uses no stand-ins (fallback nodes) to store hints; set it to \
              {\"holder\":\"coordinator\"} to store hints on coordinators",
         );
     } else if has_stand_ins
@@ -233,7 +234,7 @@ fn check_hints(rules: &mut RuleChecker<'_>) {
             "cluster.hints",
             format!(
                 "no hints are stored: with N = {holders}, every node is a replica of every key, so no node can act \
-                 as a stand-in"
+                 as a stand-in (fallback node)"
             ),
         );
     }
@@ -354,8 +355,8 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     {
         rules.warn_unused_field("network.reconnect_every", "has no effect without `connections`");
     }
-    if cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth > 24) {
-        rules.fail("cluster.anti_entropy.depth", "must be at most 24");
+    if let Some(repair) = cluster.anti_entropy.as_on().filter(|repair| repair.depth > 24) {
+        rules.fail("cluster.anti_entropy.depth", format!("must be at most 24, got {}", repair.depth));
     }
     for (index, seed) in cluster.membership.seeds.iter().flatten().enumerate() {
         rules.resolve_node(&format!("cluster.membership.seeds.{index}"), seed);
@@ -559,7 +560,10 @@ fn check_leg_forms<T: Quantity>(
             if by_leg.get("other").is_none() && !missing.is_empty() {
                 rules.fail(
                     format!("{path}.by_leg"),
-                    format!("some legs have no delay; add `other`, or a delay for each of {}", missing.join(", ")),
+                    format!(
+                        "some legs (message types) have no delay; add `other`, or a delay for each of {}",
+                        missing.join(", ")
+                    ),
                 );
             }
         }

@@ -235,8 +235,8 @@ fn check_quorum_requirements(rules: &mut RuleChecker<'_>) {
         let is_local = requirements.iter().any(|requirement| requirement.has_scope(Scope::Local));
         let reason = if is_local { " (local quorums overlap only within a region)" } else { "" };
         let message = format!(
-            "a read and a write may have no replica in common{reason}: reads may be stale, so `regular` and \
-             `linearizable` are not asserted"
+            "a read and a write may have no replica in common{reason}: reads may be stale, so the properties \
+             `regular` and `linearizable` are not asserted"
         );
         rules.warn_partial_quorum("cluster.replication", message);
     }

@@ -222,7 +222,7 @@ fn missing_prefix(names: &NameTable, name: &str, allow_clients: bool) -> Option<
 /// Formats a hint that lists the spare nodes and explains how to add another.
 fn spare_hint(names: &NameTable) -> String {
     let spares: Vec<_> = names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()).collect();
-    let how_to_add = format!("set `\"spares\": {}` in `cluster` to add one", spares.len() + 1);
+    let how_to_add = format!("to add a spare, set `\"spares\": {}` in `cluster`", spares.len() + 1);
     let spare_list = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };
-    format!("a new member must be a spare node{spare_list}, so {how_to_add}")
+    format!("a new member must be a spare node{spare_list}; {how_to_add}")
 }

@@ -144,7 +144,10 @@ fn check_quorum_override(rules: &mut RuleChecker<'_>, path: &str, overrides: Quo
         && !overlaps(list_len, r, w)
         && overlaps(base.n, base.r, base.w)
     {
-        rules.warn_partial_quorum(path, format!("partial quorum (r {r} + w {w} ≤ n {list_len}): reads may be stale"));
+        rules.warn_partial_quorum(
+            path,
+            format!("partial quorum (R + W = {r} + {w} ≤ N = {list_len}): reads may be stale"),
+        );
     }
 }
 

@@ -212,7 +212,7 @@ fn check_fault_groups(rules: &mut RuleChecker<'_>, action_path: &str, between: &
         let clients = name_table.clients_of(group).into_iter().map(|client| format!("client {client:?}"));
         for member in nodes.chain(clients).collect::<Vec<_>>() {
             if let Some(first) = first_paths.insert(member.clone(), path.clone()) {
-                rules.fail(path.clone(), format!("{member} is also in {first}"));
+                rules.fail(path.clone(), format!("{member} is also in {first}; the groups must not overlap"));
             }
         }
     }

@@ -56,7 +56,8 @@ fn check_durations(rules: &mut RuleChecker<'_>) {
     }
     for (name, window) in spec.windows.iter() {
         if window.to.0 > duration.0.saturating_add(spec.settle.0) {
-            rules.fail(format!("windows.{name}.to"), format!("{} is after the end of the run", window.to));
+            let run_end = Span(duration.0.saturating_add(spec.settle.0));
+            rules.fail(format!("windows.{name}.to"), format!("{} is after the end of the run ({run_end})", window.to));
         }
     }
 }

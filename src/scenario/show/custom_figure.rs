@@ -390,7 +390,10 @@ impl CustomFigure {
             return Err(InputError::new(format!("the scenario has no {noun}")));
         }
         if let Some(conflict) = self.queries().into_iter().find(|query| is_filtered_by(dimension, query)) {
-            return Err(InputError::new(format!("`{conflict}` cannot also be split by {}", dimension.name())));
+            return Err(InputError::new(format!(
+                "cannot split `{conflict}` by {} because the metric already has such a filter",
+                dimension.name()
+            )));
         }
         let extend = |split: &Split, value: &String| [split.clone(), vec![(dimension.clone(), value.clone())]].concat();
         self.splits = self.splits.iter().flat_map(|split| values.iter().map(|value| extend(split, value))).collect();

@@ -203,7 +203,7 @@ impl StyleOverride {
             let (part, index) = found.ok_or_else(|| {
                 let [colours, marks, dashes] = STYLE_NAMES.map(|words| words.join(", "));
                 InputError::new(format!("unknown colour, marker or line style {word:?}"))
-                    .allowed(format!("colours: {colours}; markers: {marks}; line styles: {dashes}"))
+                    .hint(format!("expected a colour ({colours}), a marker ({marks}) or a line style ({dashes})"))
             })?;
             if parts[part].replace(index).is_some() {
                 return Err(InputError::new("expected at most one colour, one marker and one line style")
@@ -274,7 +274,7 @@ fn axis_syntax_error(text: &str) -> InputError {
 /// Returns the error for a built-in figure that cannot be restricted to a window.
 pub(crate) fn no_window_error(figure: &str) -> InputError {
     InputError::new(format!("`{figure}` cannot be restricted to a window"))
-        .allowed(WINDOWED_FIGURES.join(", ") + " and the latency figures")
+        .hint(format!("only {} and the latency figures support windows", WINDOWED_FIGURES.join(", ")))
 }
 
 fn to_string_list(texts: &Option<OneOrMany<String>>) -> Vec<String> {

@@ -201,7 +201,7 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
         let points = points_of(axis);
         for (point_index, point) in points.iter().enumerate() {
             if points[..point_index].iter().any(|earlier| earlier.same_as(point)) {
-                cx.error_in(tree, &path, format!("duplicate point {:?}", point.label()));
+                cx.error_in(tree, &path, format!("duplicate axis value {:?}", point.label()));
             }
         }
     }

@@ -363,7 +363,7 @@ fn syntax_error_message(kind: &ParseErrorKind, body: &str, start: usize) -> Stri
             "invalid JSON: strings must use straight double quotes (\")".into()
         }
         _ if body.get(start..).is_some_and(|rest| rest.starts_with('#')) => {
-            "invalid JSON: comments must start with // and are allowed only in .jsonc files".into()
+            "invalid JSON: # comments are not supported; use // comments in a .jsonc file".into()
         }
         ParseErrorKind::CommentsNotAllowed => {
             "comments are not allowed in .json files; change the extension to .jsonc".into()

@@ -68,7 +68,7 @@ fn whole_bytes(bytes: Decimal, text: &str) -> Result<u64, InputError> {
     match bytes.times(1).map(u64::try_from) {
         Ok(Ok(bytes)) => Ok(bytes),
         Err(Inexact::Fraction) => Err(InputError::new("must be a whole number of bytes").got(excerpt(text))),
-        _ => Err(InputError::new("value too large").got(excerpt(text)).allowed("below 2^64 B")),
+        _ => Err(InputError::new("value too large").got(excerpt(text)).allowed("less than 2^64 B")),
     }
 }
 

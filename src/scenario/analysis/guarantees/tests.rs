@@ -98,7 +98,7 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
 
     let no_lost_writes =
         guarantee_with_settle(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
-    assert_eq!(no_lost_writes, Guarantee::NotGuaranteed("a fault may outlast the load"));
+    assert_eq!(no_lost_writes, Guarantee::NotGuaranteed("a fault may still be active after the workload ends"));
 
     let join = r#"{ "at": "1s", "join": { "node": "n6" } }"#;
     let gossip = r#", "membership": { "gossip_every": "2s" }"#;

@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use crate::kernel::sort;
+use crate::measure::humanize::capitalize;
 use crate::scenario::decode::Decode;
 use crate::scenario::decode::unsupported_features::unsupported_feature_message;
 use crate::scenario::defaults::format_version;
@@ -440,8 +441,13 @@ impl Fixer<'_> {
             }
             _ => None,
         };
-        let full_message =
-            example.map(|example| format!("{message}{} {example}", if message.ends_with('?') { " –" } else { ";" }));
+        let full_message = example.map(|example| {
+            if message.ends_with('?') {
+                format!("{message} {}", capitalize(&example))
+            } else {
+                format!("{message}; {example}")
+            }
+        });
         self.short_form_message(error).or(full_message).unwrap_or_else(|| message.clone())
     }
 }

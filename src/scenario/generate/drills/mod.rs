@@ -165,7 +165,9 @@ pub(crate) fn build_sweep(
         }
         match inapplicable.first() {
             Some((_, reason)) if cases.is_empty() && request.is_some() => {
-                return Err(InputError::new(format!("does not apply: {reason}")).field(name));
+                return Err(
+                    InputError::new(format!("this drill does not apply to the scenario ({reason})")).field(name)
+                );
             }
             Some(_) if cases.is_empty() && inclusion == Inclusion::IfApplicable => {}
             Some((_, reason)) if cases.is_empty() => skip(name.into(), reason),

@@ -402,7 +402,7 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples if matches!(query.metric.row(), Metric::Visibility(_)) => Err(format!(
-            "too few samples: each run needs {} reads at about that delay after a write",
+            "too few samples: each run needs {} reads that start around the time a write becomes visible",
             with_commas(query.metric.samples_needed())
         )),
         MetricValue::TooFewSamples => {
@@ -421,7 +421,9 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("not measured: {HISTORY_TRUNCATED_REASON}"))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
-            Err("not measured: a client group with stale reads has no reads that long after a write".into())
+            Err("not measured: a client group had stale reads, but no reads as late after a write as `fresh_at` \
+                 specifies"
+                .into())
         }
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
         MetricValue::NothingToMeasure => Err("no data; add the operations or events that the metric measures".into()),
@@ -460,7 +462,10 @@ fn check_bounds(
                     (Some(Within::Relative(fraction)), _) => fraction * bound.abs(),
                     (Some(Within::StandardErrors(multiple)), Some(standard_error)) => multiple * standard_error,
                     (Some(Within::StandardErrors(_)), None) => {
-                        return (Verdict::NotJudged, "a standard error needs at least two seeds".into());
+                        return (
+                            Verdict::NotJudged,
+                            "at least two seeds are required to compute a standard error".into(),
+                        );
                     }
                     (None, _) => 0.0,
                 };

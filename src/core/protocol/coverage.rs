@@ -35,15 +35,15 @@ macro_rules! marks {
 }
 
 marks! {
-    /// A stand-in stores a write as a hint for its owner.
+    /// A stand-in stores a write as a hint for an unreachable owner.
     HintStored = "hint_stored";
     /// A newer write of the same key replaces a hint.
     HintReplaced = "hint_replaced";
     /// An owner acknowledges a hint.
     HintDelivered = "hint_delivered";
-    /// A hint is delivered to a new owner, because the old one has left the ring.
+    /// A hint is delivered to a new owner because the original owner has left the ring.
     HintRedirected = "hint_redirected";
-    /// An owner receives a hint that it already has.
+    /// An owner receives a hint for a write that it already has.
     HintDuplicate = "hint_duplicate";
     /// A hint expires.
     HintExpired = "hint_expired";
@@ -130,9 +130,9 @@ marks! {
     /// A client that has seen a delete writes the key again.
     KeyRecreated = "key_recreated";
 
-    /// A crashed or paused node is suspected.
+    /// A crashed or paused node is suspected of being down.
     TrueSuspicion = "true_suspicion";
-    /// A running node is suspected.
+    /// A running node is wrongly suspected of being down.
     FalseSuspicion = "false_suspicion";
     /// A running node that was suspected is considered up again.
     FalseSuspicionWithdrawn = "false_suspicion_withdrawn";

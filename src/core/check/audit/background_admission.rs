@@ -67,8 +67,8 @@ impl BackgroundAdmissionAudit {
             step,
             LimitsAreKept,
             is_valid,
-            "changed the slices for background tasks from {previous} to {granted}, which the measured latency does \
-             not justify"
+            "set the concurrency limit for background tasks to {granted} (previously {previous}), which the \
+             measured latency does not justify"
         );
     }
 }

@@ -332,7 +332,7 @@ impl DetectorAudit {
             step,
             SuspicionsFollowEvidence,
             has_evidence && node != step.node_id,
-            "suspects {} without enough evidence",
+            "suspects {} of being down without enough evidence",
             step.names().node(node)
         );
         if matches!(detector, Detector::Gossiped { .. }) && !is_down {

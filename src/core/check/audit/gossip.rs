@@ -58,7 +58,7 @@ impl GossipPushAudit {
             step,
             GossipIsExchanged,
             is_valid,
-            "pushed the wrong number of membership changes: {entries} pushed, {learnt} recently learnt"
+            "gossiped the wrong number of recent membership changes (got {entries}, expected {learnt})"
         );
     }
 }
@@ -115,7 +115,7 @@ fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
         step,
         GossipIsExchanged,
         peers.len() <= fan_out && !has_too_few_peers,
-        "gossiped with the wrong number of peers: {} with a fan-out of {fan_out}",
+        "gossiped with the wrong number of peers (got {}, configured fan-out is {fan_out})",
         peers.len()
     );
 }
@@ -136,7 +136,7 @@ fn on_admin(step: &AuditedStep<'_>, admin: Admin) {
             step,
             GossipIsExchanged,
             is_notified,
-            "did not notify the joining node {} of its join",
+            "did not notify {} that it was added to the cluster",
             step.names().node(node)
         );
     }

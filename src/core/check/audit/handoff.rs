@@ -90,7 +90,7 @@ impl ShadowHints {
                     step,
                     LossesAreExplained,
                     is_acked,
-                    "deleted a hint for {} that was not acknowledged",
+                    "deleted a hint for {} before its delivery was acknowledged",
                     names.node(owner)
                 );
             }

@@ -117,13 +117,13 @@ impl Operation {
         let is_due = self.hedge_window(group).is_some_and(|(earliest, latest)| {
             latest < ctx.now && self.denied_at.is_none_or(|denied_at| denied_at < earliest)
         });
-        require!(ctx, TimeoutsAreKept, !is_due, "did not hedge a get in time");
+        require!(ctx, TimeoutsAreKept, !is_due, "did not send a hedged request for a get in time");
     }
 
     fn on_retry(&mut self, ctx: &AuditContext<'_>, group: &GroupConfig, after: Span) {
         let rule = &group.driver.retry;
         let is_due = rule.on.iter().any(|&outcome| self.may_end(group, ctx.now, outcome));
-        require!(ctx, TimeoutsAreKept, is_due, "retried at the wrong time");
+        require!(ctx, TimeoutsAreKept, is_due, "retried a request at the wrong time");
         require!(ctx, LimitsAreKept, self.retry_count < group.retries, "exceeded the configured number of retries");
         let (min_delay, max_delay) =
             rule.backoff.map_or((Span::ZERO, Span::ZERO), |backoff| self.backoff_range(backoff));

@@ -271,7 +271,12 @@ impl TransferAudit {
             }
             TransferMessage::Ack { stream, index } => {
                 let received = self.received.get_mut(&(to, *stream, *index));
-                require!(step, RangesMoveWhole, received.is_some(), "acknowledged a batch that it never received");
+                require!(
+                    step,
+                    RangesMoveWhole,
+                    received.is_some(),
+                    "acknowledged a transfer batch that it never received"
+                );
                 let Some(batch) = received.and_then(Option::take) else { return };
                 check_all_stored(step, &batch.keys);
                 for active in self.active.iter_mut().filter(|active| active.transition.to == batch.to) {
@@ -424,6 +429,12 @@ fn check_data_transferred(step: &AuditedStep<'_>, change_id: u32) {
 fn check_all_stored(step: &AuditedStep<'_>, keys: &[(KeyId, Siblings)]) {
     for (key, versions) in keys {
         let is_stored = versions.iter().all(|version| step.has_stored(*key, version));
-        require!(step, RangesMoveWhole, is_stored, "acknowledged {} without storing it", step.names().key(*key));
+        require!(
+            step,
+            RangesMoveWhole,
+            is_stored,
+            "acknowledged the transfer of {} without storing the key",
+            step.names().key(*key)
+        );
     }
 }

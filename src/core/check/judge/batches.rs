@@ -101,7 +101,7 @@ impl Judge<'_> {
         }
         if !owner_has_version {
             self.violated(Property::HintsReachOwners, &[node, key, owner], || {
-                format!("{prefix} as delivered, but no owner has the write")
+                format!("{prefix} after delivery, but no owner has the write")
             });
         }
     }

@@ -241,7 +241,10 @@ impl Judge<'_> {
             let key = self.key_name(key);
             self.violated(Property::AvailableWhenReachable, &[node, key], || {
                 let needed = pluralize(needed, "node");
-                format!("{node} completed an operation on {key} that needs {needed}, but could reach only {count}")
+                format!(
+                    "{node} completed an operation on {key} that requires {needed}, although it could reach only \
+                     {count}"
+                )
             });
         }
     }
@@ -295,7 +298,7 @@ impl Judge<'_> {
             let to = self.endpoint_name(header.to);
             let leg = header.leg.name();
             self.violated(Property::CutsHold, &[from, to], || {
-                format!("a message from {from} to {to} ({leg}) crossed the network partition {name}")
+                format!("a message from {from} to {to} ({leg}) crossed an active network partition ({name})")
             });
         }
     }

@@ -164,13 +164,13 @@ impl Judge<'_> {
             for owner in node.hints().owners() {
                 let has_left = !placement.ring.is_member(owner);
                 if has_left || up[owner.index()] {
-                    let reason = if has_left { "has left" } else { "is up" };
+                    let reason = if has_left { "has left the cluster" } else { "is up" };
                     let count = node.hints().of_owner(owner).count();
                     let node = self.node_name(node.id());
                     let owner = self.node_name(owner);
                     self.violations.add_at(Property::HintsFindOwners, None, &[node, owner], || {
                         format!(
-                            "at the end {node} still holds {} for {owner}, which {reason}",
+                            "at the end {node} still stores {} for {owner}, although {owner} {reason}",
                             pluralize(count, "hint")
                         )
                     });
@@ -225,7 +225,7 @@ impl Judge<'_> {
                 self.violations.add_at(Property::NothingLeaks, None, &[name], || {
                     let requests = pluralize(requests, "request");
                     let exchanges = pluralize(exchanges, "exchange");
-                    format!("at the end {name} still has {requests} and {exchanges} open")
+                    format!("at the end {name} still has {requests} and {exchanges} in progress")
                 });
             }
             if !is_fault_free || !placement.ring.is_member(node.id()) {
@@ -325,7 +325,7 @@ impl Judge<'_> {
         let mut hints: Vec<String> = waiting
             .map(|(node, owner, count)| {
                 let hints = pluralize(count, "hint");
-                format!("{} holds {hints} for {}", self.node_name(node.id()), self.node_name(owner))
+                format!("{} stores {hints} for {}", self.node_name(node.id()), self.node_name(owner))
             })
             .collect();
         if self.fault_state.has_active_faults() {
@@ -434,13 +434,14 @@ impl Judge<'_> {
             let session = self.session_name(op.session());
             let example = || {
                 let others = if count > 1 {
-                    format!(", nor {}", pluralize(u64::from(count - 1), "other write"))
+                    format!(" or {}", pluralize(u64::from(count - 1), "other write"))
                 } else {
                     String::new()
                 };
                 let holder = if cause == LossCause::Stranded { "owner" } else { "node" };
                 format!(
-                    "no {holder} holds write {dot} of {key}, acknowledged to {session}{others} (cause: {})",
+                    "write {dot} of {key} was acknowledged to {session}, but no {holder} stores it{others} (cause: \
+                     {})",
                     cause.word()
                 )
             };
@@ -472,7 +473,7 @@ impl Judge<'_> {
                 let key = self.key_name(key);
                 let dot = self.dot_name(newest.dot());
                 self.violations.add_at(Property::NewestWriteWins, None, &[owner, key], || {
-                    format!("at the end {owner} lacks the newest write of {key}, {dot}")
+                    format!("at the end {owner} is missing the newest write of {key} ({dot})")
                 });
             }
         }

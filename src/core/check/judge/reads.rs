@@ -89,7 +89,7 @@ impl Judge<'_> {
         let name = self.session_name(completed.op.session());
         let key = self.key_name(completed.key);
         let dot = self.dot_name(missing.dot());
-        self.violated(property, &[key], || format!("{name} read {key} and missed {description}, {dot}"));
+        self.violated(property, &[key], || format!("{name} read {key} and missed {description} ({dot})"));
     }
 
     /// Checks that every returned version was written and not refused, and counts failed writes that become visible.
@@ -100,7 +100,7 @@ impl Judge<'_> {
             let violation = match &write {
                 None => Some((Property::NoInventedValues, "a value that was never written")),
                 Some(write) if write.status == WriteStatus::Refused => {
-                    Some((Property::RefusedWritesNeverAppear, "a refused write"))
+                    Some((Property::RefusedWritesNeverAppear, "the value of a rejected write"))
                 }
                 Some(_) => None,
             };
@@ -138,9 +138,7 @@ impl Judge<'_> {
             self.metrics.resurrected_lasting += 1;
             let name = self.session_name(completed.op.session());
             let key = self.key_name(key);
-            self.violated(Property::NoResurrectedDeletes, &[key], || {
-                format!("{name} read {key}, which had been deleted")
-            });
+            self.violated(Property::NoResurrectedDeletes, &[key], || format!("{name} read a deleted value of {key}"));
         }
     }
 }

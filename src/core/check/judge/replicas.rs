@@ -296,7 +296,7 @@ impl Judge<'_> {
             let key = self.key_name(key);
             let session = self.session_name(op.session());
             self.violated(property, &[node, key, self.write_name(op)], || {
-                format!("{node} holds a write by {session} to {key} but not {description}")
+                format!("{node} stores a write by {session} to {key}, but is missing {description}")
             });
         }
     }

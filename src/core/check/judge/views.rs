@@ -45,7 +45,7 @@ impl Judge<'_> {
         if forgotten > 0 {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, &[node], || {
-                format!("{node} has forgotten {}", pluralize(forgotten, "membership change"))
+                format!("{node} lost {} from its membership view", pluralize(forgotten, "membership change"))
             });
         }
     }
@@ -58,7 +58,8 @@ impl Judge<'_> {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, &[node], || {
                 format!(
-                    "{node} refuted a suspicion with incarnation number {incarnation} after already using {previous}"
+                    "{node} refuted a suspicion with incarnation number {incarnation}, although it had already used \
+                     {previous}"
                 )
             });
         }
@@ -73,8 +74,8 @@ impl Judge<'_> {
             let peer = self.node_name(peer);
             self.violated(Property::ViewsNeverFall, &[node, peer], || {
                 format!(
-                    "{node} accepted gossip about {peer} with incarnation number {incarnation} after seeing \
-                     {previous}"
+                    "{node} accepted gossip about {peer} with incarnation number {incarnation}, although it had \
+                     already seen {previous}"
                 )
             });
         }

@@ -92,7 +92,9 @@ impl Judge<'_> {
             let node = self.node_name(coordinator);
             let key = self.key_name(key);
             let dot = self.dot_name(version.dot());
-            self.violated(Property::DotsUnique, &[node, key], || format!("{node} reused the dot {dot} for {key}"));
+            self.violated(Property::DotsUnique, &[node, key], || {
+                format!("{node} reused the write ID (dot) {dot} for {key}")
+            });
         }
         if let Some(other) = anomalies.misordered_with {
             let name = self.key_name(key);

@@ -45,7 +45,7 @@ pub(crate) fn missing_majority_reason(env: &Environment<'_>, placement: &Placeme
     if env.config.node.membership.commands != AdminCommandPolicy::Queued || 2 * votes > members.len() {
         return None;
     }
-    Some(format!("the command requires a majority of the {} members, but can reach only {votes}", members.len()))
+    Some(format!("the command requires a majority of the {} members, but only {votes} can be reached", members.len()))
 }
 
 impl Script {

@@ -183,7 +183,7 @@ fn check_versions(config: &RunConfig, mismatches: &mut Vec<String>, expected: &[
             })
             .collect();
         mismatches.push(format!(
-            "versions: missing {missing} of {} expected; got: {}",
+            "versions: missing {missing} of {} expected, got [{}]",
             expected.len(),
             actual.join("; ")
         ));
@@ -268,11 +268,11 @@ fn check_replicas(env: &Environment<'_>, mismatches: &mut Vec<String>, key: KeyI
         let actual = running
             .filter(|node| format_live_values(config, node.versions(key)).contains(&expected_value))
             .count() as u32;
-        check_equal(mismatches, &format!("copies of {expected_value}"), expected_count, &actual, u32::to_string);
+        check_equal(mismatches, &format!("replicas storing {expected_value}"), expected_count, &actual, u32::to_string);
     }
     for (node, values) in expect.holders.iter().flatten() {
         let actual = format_live_values(config, nodes[node.index()].versions(key));
-        let label = format!("held by {}", config.node_names[node.index()]);
+        let label = format!("values on {}", config.node_names[node.index()]);
         check_equal(mismatches, &label, &format_literals(config, values), &actual, |values| format!("{values:?}"));
     }
 }

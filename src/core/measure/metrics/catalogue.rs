@@ -78,13 +78,13 @@ impl Subject {
 }
 
 fn total_entry(total: Metric, count: Metric) -> (String, String) {
-    (total.to_string(), format!("`{count}`, including `settle`."))
+    (total.to_string(), format!("Like `{count}`, but including the `settle` period."))
 }
 
 fn hint_entry(count: HintCount) -> (String, String) {
     let description = match count {
-        HintCount::Created => "Hints stored, for writes or by read repair.",
-        HintCount::Delivered => "Hints that their owner has acknowledged.",
+        HintCount::Created => "Hints stored for client writes or by read repair.",
+        HintCount::Delivered => "Hints delivered to their target replica and acknowledged.",
         HintCount::Expired => "Hints that were discarded before delivery.",
         HintCount::Dropped => "Hints that were not stored because the hint store was full.",
         HintCount::Lost => "Hints lost in a disk failure or a crash.",

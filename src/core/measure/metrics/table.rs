@@ -104,8 +104,8 @@ metrics! {
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million" as "{guarantee} violations per million",
         Share, Count, Windows, Client, HigherIsWorse, Same, Always, Judge,
         Consistency, Like(Metric::SessionViolations(*guarantee));
-    /// Acknowledged writes that no node stores at the end, even in a newer version; includes `lost.banned` and
-    /// `lost.stranded`.
+    /// Acknowledged writes that no node stores at the end, directly or as part of a newer version. Includes
+    /// `lost.banned` and `lost.stranded`.
     LostWrites = "lost.writes" as "lost acknowledged writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
@@ -125,7 +125,7 @@ metrics! {
     ResurrectedItems = "resurrected.items" as "deleted items that returned",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys;
-    /// Siblings per read.
+    /// Siblings (concurrent versions) returned per read.
     Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read",
         Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Max, 2)]);
@@ -157,7 +157,8 @@ metrics! {
     RecoveryTime = "recovery.time" as "time until disks are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), moved by VoidFault | LateFault;
-    /// Time until all live replicas agree, from the last acknowledged write, view change or end of an effective fault.
+    /// Time until all live replicas agree, from the last acknowledged write, membership view change or end of a fault
+    /// that had an effect.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), moved by LateFault;
@@ -197,11 +198,11 @@ metrics! {
     Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
         Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge,
         Durability, Unaffected;
-    /// Mean load per node divided by the maximum load.
+    /// Mean load across nodes divided by the load of the busiest node.
     Efficiency(load: LoadKind) = "{}.efficiency" as "{load} balance: mean load / maximum load",
         load.kind(), Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Maximum load per node divided by the mean load.
+    /// Load of the busiest node divided by the mean load across nodes.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Ring, 2)]);
@@ -217,7 +218,8 @@ metrics! {
     LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder,
         Mechanism(Ring), Unaffected;
-    /// Fraction of nodes whose load is 15 % or more from the mean, averaged over `load_window` periods.
+    /// Fraction of nodes whose load differs from the mean by at least `load_tolerance` (default 15 %), averaged over
+    /// `load_window` periods.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
         load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
@@ -306,7 +308,7 @@ metrics! {
     MovementTime = "movement.time" as "time to move data",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveTime.rank(1);
-    /// Gossip messages.
+    /// Gossip messages sent.
     GossipMessages = "gossip.messages" as "gossip messages",
         Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
         Mechanism(Gossip), Unaffected, compared as GossipTraffic.rank(1);
@@ -503,7 +505,7 @@ metrics! {
     BytesAcrossRegions = "bytes.across_regions" as "bytes between regions",
         Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder,
         Resources, Unaffected, compared as Traffic.rank(1), moved by Spares;
-    /// A risk that `nines` computes for a setting from the failure rates. Runs do not measure it.
+    /// A durability or availability risk that `nines` computes from failure rates; not measured by runs.
     Nines(risk: RiskKind) = "{}" as "{risk}",
         PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
         Durability, Unaffected;
@@ -539,7 +541,7 @@ metrics! {
     LostItems = "lost.items" as "items lost in merges",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys, compared as Items.rank(2);
-    /// Keys whose replicas differ at the end. Omitted if the run ended too early to tell whether they will converge.
+    /// Keys whose replicas differ at the end. Has no value if the run ended too early to tell whether they converge.
     DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys);
@@ -547,7 +549,7 @@ metrics! {
     AdmissionWaited = "admission.waited" as "requests that waited for admission",
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
-    /// The mean wait of the requests that had to wait for admission.
+    /// Mean time spent waiting for admission, over the requests that had to wait.
     AdmissionWaitMean = "admission.wait.mean" as "mean wait for admission",
         Share, Ms, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected, given Metric::AdmissionWaited;
@@ -559,7 +561,7 @@ metrics! {
     AdmissionUtilization = "admission.utilization" as "utilization of admission",
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
-    /// Acknowledged writes with no effect, because a write that ended before they started has a winning timestamp.
+    /// Acknowledged writes with no effect, because a write acknowledged before they started has a winning timestamp.
     ShadowedWrites = "shadowed.writes" as "shadowed writes",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Mechanism(Clocks), OfKeys;
@@ -611,23 +613,23 @@ metrics! {
     MovementReassigned = "movement.reassigned" as "share of copies moved",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as MoveSize.rank(1);
-    /// Suspicions of a member while it was crashed, or up to 2 s later.
+    /// Times a member was suspected (marked down) while crashed, or up to 2 s later.
     SuspicionsCrashed = "suspicions.crashed" as "suspicions due to crashes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, moved by LateFault;
-    /// Suspicions of a member while it was paused, or up to 2 s later.
+    /// Times a member was suspected (marked down) while paused, or up to 2 s later.
     SuspicionsPaused = "suspicions.paused" as "suspicions due to pauses",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as PausesSuspected.rank(1), moved by LateFault;
-    /// Suspicions of a member during a network partition between it and the observer, or up to 2 s later.
+    /// Times a member was suspected (marked down) while partitioned from the observer, or up to 2 s later.
     SuspicionsCutOff = "suspicions.cut_off" as "suspicions due to partitions",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as CutsSuspected.rank(1);
-    /// Suspicions of a member while it is slow, has disk errors or is behind a bad link, or up to 2 s later.
+    /// Times a member was suspected (marked down) during a slowdown, disk errors or a link fault, or up to 2 s later.
     SuspicionsDegraded = "suspicions.degraded" as "suspicions due to degradation",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as SlownessSuspected.rank(1), moved by VoidFault;
-    /// Suspicions of a member that had no fault.
+    /// Times a member was suspected (marked down) although it had no fault.
     SuspicionsHealthy = "suspicions.healthy" as "suspicions of healthy nodes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as FalseAlarms.rank(1), moved by VoidFault;
@@ -655,7 +657,7 @@ metrics! {
     MovementTotalKeys = "movement.total.keys" as "total copies sent",
         Count, Count, WholeRun, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveSize.rank(3);
-    /// Mean number of siblings in the reads that found their key.
+    /// Mean number of siblings per read, over the reads that found the key.
     SiblingsWhenFound = "siblings.when_found" as "mean siblings per non-empty read",
         Share, Count, Windows, Client, Descriptive, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys, compared as Siblings.rank(1);
@@ -663,15 +665,15 @@ metrics! {
     ReadRepairToStandIns = "read_repair.to_stand_ins" as "read repairs of stand-ins",
         Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
         Mechanism(Quorum), OfKeys;
-    /// `read_repair.writes`, including `settle`.
+    /// Like `read_repair.writes`, but including the `settle` period.
     ReadRepairTotal = "read_repair.total.writes" as "total read repairs",
         Count, Count, WholeRun, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
         Mechanism(Quorum), OfKeys, compared as ReadRepair.rank(1);
-    /// `read_repair.to_stand_ins`, including `settle`.
+    /// Like `read_repair.to_stand_ins`, but including the `settle` period.
     ReadRepairTotalToStandIns = "read_repair.total.to_stand_ins" as "total read repairs of stand-ins",
         Count, Count, WholeRun, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
         Mechanism(Quorum), OfKeys, compared as RepairedStandIns.rank(1);
-    /// A count of hints, including `settle`.
+    /// Number of hints by outcome, including the `settle` period.
     HintsTotal(what: HintTotal) = "hints.total.{}" as "total hints {what}",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints),
@@ -689,14 +691,14 @@ metrics! {
     AntiEntropyUnneeded = "anti_entropy.unneeded" as "keys sent needlessly",
         Count, Count, Windows, Node, Descriptive, Weighted, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Shared(SamplingErrorGroup::Repair);
-    /// A count of anti-entropy, including `settle`.
+    /// Anti-entropy activity counters, including the `settle` period.
     AntiEntropyTotal(what: AntiEntropyTotal) = "anti_entropy.total.{}" as "total anti-entropy {what}",
         Count, Count, WholeRun, Node, Descriptive, what.count().scaling(), With(AntiEntropy), Recorder,
         Mechanism(Merkle), what.count().sampling_error(),
         compared as AntiEntropy.ranks(what, &[(AntiEntropyTotal::Hashes, 2)])
             .or(SkippedRounds.ranks(what, &[(AntiEntropyTotal::Skipped, 1)])),
         moved by Settle | LateFault;
-    /// `anti_entropy.bytes`, including `settle`.
+    /// Like `anti_entropy.bytes`, but including the `settle` period.
     AntiEntropyTotalBytes = "anti_entropy.total.bytes" as "total anti-entropy traffic",
         Count, Bytes, WholeRun, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected, compared as AntiEntropy.rank(1), moved by Settle | LateFault;
@@ -716,7 +718,7 @@ metrics! {
     PeerTimeoutWrites = "peer_timeouts.writes" as "writes that waited for a peer timeout",
         Count, Count, Windows, Run, Descriptive, Sampled, With(PeerTimeouts), Recorder,
         Mechanism(Quorum), OfOperations;
-    /// Acknowledged writes that only non-owners hold, and that no enabled mechanism will deliver to an owner.
+    /// Acknowledged writes that only non-owners store, and that no enabled mechanism will deliver to an owner.
     LostStranded = "lost.stranded" as "lost writes: stranded",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;

@@ -119,7 +119,7 @@ fn reads(group: &GroupConfig) -> bool {
 /// Returns the reason if the model cannot be applied.
 pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup, String> {
     if let Some(reason) = unsupported_reason(config) {
-        return Err(format!("the model does not apply: {reason}"));
+        return Err(format!("the model does not apply because {reason}"));
     }
     let network = Network::new(&config.network, config.seed);
     let mut locations = Locations { network: &network, config, endpoints: Vec::new(), indices: Map::default() };

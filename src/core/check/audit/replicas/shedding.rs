@@ -103,7 +103,13 @@ impl ReplicaAudit {
             };
             if expired_after.is_some() {
                 let has_expired = self.pending[index].has_expired(step, waited);
-                require!(step, LifetimesAreKept, has_expired, "dropped a request after only {}", span(waited));
+                require!(
+                    step,
+                    LifetimesAreKept,
+                    has_expired,
+                    "dropped a queued request as expired after only {}",
+                    span(waited)
+                );
                 self.pending.remove(index);
             } else {
                 let is_repair = matches!(self.pending[index].message, Message::Repair { .. });

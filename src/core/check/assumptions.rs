@@ -68,7 +68,8 @@ threats! {
     NoTimestamps = "the property applies only to last_write_wins versioning",
     ServerIds = "vector clocks keyed by server ID cannot distinguish concurrent writes",
     FalseSiblings = "vector clocks create false siblings",
-    ServerIdsOfSeveralWriters = "vector clocks can lose writes to a key with several writers (`dotted` versioning keeps both)",
+    ServerIdsOfSeveralWriters =
+        "vector clocks can lose writes to a key with several writers (`dotted` versioning keeps both)",
     ServerIdsOfLateWrites = "vector clocks can lose a write if an earlier write timed out or was sent twice",
     ServerIdsOfOwnWrites = "vector clocks can lose a write whose context omits the session's own earlier writes",
     ServerIdsOfStaleReads = "vector clocks can lose a write after a stale read",

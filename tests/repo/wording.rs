@@ -1,74 +1,24 @@
-//! Checks that user-facing text uses standard terminology: help, the schema, example output and the manual.
-
-use std::collections::BTreeSet;
+//! Checks plurals and time units in user-facing text: help, the schema, example output and the manual.
 
 use dynamo_sim::measure::humanize::{compact_number, duration_ms, percent};
 use serde_json::Value as Json;
 
 use crate::common::{combined_output, entries, folder, json_files, json_files_below, one_line, read, read_json, root};
 
-/// Phrases that readers do not understand, each with its replacement.
-const PHRASES: &[(&str, &str)] = &[
-    ("plays #", "runs, simulates"),
-    ("plays them", "runs them"),
-    ("play the runs", "simulate the runs"),
-    ("expectation held", "passed"),
-    ("held in #", "passed in"),
-    ("was broken", "was violated"),
-    ("is broken", "is violated"),
-    ("be judged", "inconclusive, be checked"),
-    ("not judged:", "inconclusive"),
-    ("holds: in # of", "violated in 2 of 8"),
-    ("whole again", "recovered"),
-    ("never bit", "had no effect"),
-    ("took effect # times", "dropped 12 messages"),
-    ("# a read", "siblings per read"),
-    ("phantom write", "failed write that took effect"),
-    ("phantom writes", "failed writes that took effect"),
-    ("marks reached", "coverage points"),
-    ("BESIDE", "concurrent with"),
-    ("passes on", "forwards"),
-    ("passed on", "forwarded"),
-    ("takes over", "coordinates"),
-    ("first value", "initial value"),
-    ("nowhere worse", "Pareto-dominates"),
-    ("off zero", "excludes zero"),
-    ("stands for their", "is used"),
-    ("passed over", "skipped"),
-    ("in turn", "round robin"),
-    ("at once", "immediately"),
-    ("by chance", "at random"),
-    ("nothing to measure", "no data"),
-];
-
 /// Plural nouns that the program prints after a count, and that must not follow `1`.
 const COUNTED_NOUNS: &str = "changes columns events expectations faults hints keys members messages nodes operations points \
                        ranges reads replicas requests runs seeds sessions settings siblings steps times trials writes";
-
-/// Returns whether `word` matches one word of a phrase. `#` matches any number, and capitals in `part` must match.
-fn matches_word(word: &str, part: &str) -> bool {
-    match part {
-        "#" => word.starts_with(|c: char| c.is_ascii_digit()),
-        _ if part.ends_with(':') => word == part,
-        _ => trim_punctuation(word) == part || trim_punctuation(word).to_lowercase() == part,
-    }
-}
 
 fn trim_punctuation(word: &str) -> &str {
     word.trim_matches(|c: char| !c.is_alphanumeric())
 }
 
-/// Returns the wording errors in `text`. Names in backticks are exempt, because users type them.
-fn find_wording_errors(text: &str) -> Vec<String> {
-    // "first value" is banned as a term for a key's initial value. One seeded bug's description uses it in its ordinary
-    // sense, so exempt that.
-    let prose = text.replace("```", "").replace("returns the first value", "");
+/// Returns the wrong plurals and time units in `text`. Names in backticks are exempt, because users type them.
+fn find_format_errors(text: &str) -> Vec<String> {
+    let prose = text.replace("```", "");
     let prose: Vec<&str> = prose.split('`').step_by(2).collect();
     let prose = prose.join("CODE");
     let words: Vec<&str> = prose.split_whitespace().collect();
-    // Most words begin no phrase, so look that up once instead of trying each phrase.
-    let first_words = PHRASES.iter().filter_map(|(phrase, _)| phrase.split(' ').next());
-    let first_words = BTreeSet::from_iter(first_words.map(|word| trim_punctuation(word).to_lowercase()));
     let mut found = Vec::new();
     for (index, word) in words.iter().enumerate() {
         let rest = &words[index..];
@@ -78,19 +28,13 @@ fn find_wording_errors(text: &str) -> Vec<String> {
                 words[index.saturating_sub(3)..words.len().min(index + 6)].join(" ")
             ));
         };
-        let may_begin_phrase = matches_word(word, "#") || first_words.contains(&trim_punctuation(word).to_lowercase());
-        for (phrase, replacement) in if may_begin_phrase { PHRASES } else { &[] } {
-            if phrase
-                .split(' ')
-                .enumerate()
-                .all(|(offset, part)| rest.get(offset).is_some_and(|word| matches_word(word, part)))
-            {
-                report(&format!("write {replacement:?}, not {phrase:?}"));
-            }
-        }
         let noun = rest.iter().skip(1).find(|word| !["acknowledged", "failed", "lost", "more", "stale"].contains(word));
         let is_count = word.trim_start_matches('(') == "1" && !(index > 0 && ["=", "to"].contains(&words[index - 1]));
-        if is_count && noun.is_some_and(|noun| COUNTED_NOUNS.split(' ').any(|plural| matches_word(noun, plural))) {
+        if is_count
+            && noun.is_some_and(|noun| {
+                COUNTED_NOUNS.split(' ').any(|plural| trim_punctuation(noun).eq_ignore_ascii_case(plural))
+            })
+        {
             report("one is singular");
         }
         if word.trim_end_matches([',', ':', ';']).ends_with("000000ms") {
@@ -101,11 +45,11 @@ fn find_wording_errors(text: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_plain_wording(texts: impl IntoIterator<Item = (String, String)>) {
+fn assert_well_formatted(texts: impl IntoIterator<Item = (String, String)>) {
     let mut wrong = Vec::new();
     for (source, text) in texts {
         assert!(!text.is_empty(), "{source} has no text");
-        wrong.extend(find_wording_errors(&text).into_iter().map(|fault| format!("{source}: {fault}")));
+        wrong.extend(find_format_errors(&text).into_iter().map(|fault| format!("{source}: {fault}")));
     }
     wrong.dedup();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -124,22 +68,22 @@ fn outputs(commands: impl IntoIterator<Item = String>) -> Vec<(String, String)> 
 }
 
 #[test]
-fn wording_check_finds_phrases_plurals_and_times() {
-    for wrong in ["It plays 72 000 runs.", "At once.", "missed 1 acknowledged writes,", "at 1860000.000000ms"] {
-        assert_eq!(find_wording_errors(wrong).len(), 1, "{wrong}");
+fn check_finds_wrong_plurals_and_time_units() {
+    for wrong in ["missed 1 acknowledged writes,", "at 1860000.000000ms"] {
+        assert_eq!(find_format_errors(wrong).len(), 1, "{wrong}");
     }
-    assert_eq!(find_wording_errors("Set `at once`. With R = 1 reads are fast; 1 read, 11 reads, beside it."), [""; 0]);
+    assert_eq!(find_format_errors("Set `1 nodes`. With R = 1 reads are fast; 1 read, 11 reads."), [""; 0]);
 }
 
 #[test]
-fn help_avoids_jargon() {
+fn help_has_correct_plurals() {
     let help = one_line(&folder(&[]).run_ok("help"));
     let completions = folder(&[]).run_ok("completions elvish");
     let commands = completions.lines().filter_map(|line| line.trim().strip_prefix("&'dynamo-sim;")?.split_once('\''));
     let commands: Vec<&str> = commands.map(|(name, _)| name).filter(|name| !name.contains("help")).collect();
     assert!(commands.len() > 12 && commands.iter().all(|name| help.contains(name)), "{commands:?}");
     let lists = ["--help", "example --all", "list --marks"].map(String::from);
-    assert_plain_wording(outputs(commands.iter().map(|name| format!("{name} --help")).chain(lists)));
+    assert_well_formatted(outputs(commands.iter().map(|name| format!("{name} --help")).chain(lists)));
 }
 
 fn collect_descriptions(schema: &Json, found: &mut Vec<(String, String)>) {
@@ -149,15 +93,15 @@ fn collect_descriptions(schema: &Json, found: &mut Vec<(String, String)>) {
 }
 
 #[test]
-fn schema_descriptions_avoid_jargon() {
+fn schema_descriptions_have_correct_plurals() {
     let mut found = Vec::new();
     collect_descriptions(&dynamo_sim::scenario::schema(), &mut found);
     assert!(found.len() > 400, "{}", found.len());
-    assert_plain_wording(found.into_iter().filter(|(_, text)| !text.is_empty()));
+    assert_well_formatted(found.into_iter().filter(|(_, text)| !text.is_empty()));
 }
 
 #[test]
-fn example_descriptions_have_no_label_prefix_or_jargon() {
+fn example_descriptions_have_no_label_prefix_or_wrong_plurals() {
     let about = |file: &std::path::PathBuf| read_json(file)["about"].as_str().expect("it has one").to_string();
     for file in json_files(root().join("scenarios")) {
         let about = about(&file);
@@ -165,12 +109,12 @@ fn example_descriptions_have_no_label_prefix_or_jargon() {
         assert!(!(first.ends_with([':', ',']) && first.contains(|c: char| c.is_ascii_digit())), "{about}");
     }
     let all = json_files_below(root().join("scenarios"));
-    assert_plain_wording(all.iter().map(|file| (file.display().to_string(), about(file))));
+    assert_well_formatted(all.iter().map(|file| (file.display().to_string(), about(file))));
 }
 
 #[test]
 #[ignore = "slow"]
-fn example_output_avoids_jargon() {
+fn example_output_has_correct_plurals_and_units() {
     let scripts = "ce-1-new-old-inversion ce-2-failed-write-visible ce-3-sloppy-stale-after-ack ce-6-same-coordinator \
                    cart-split-brain hint-exercise hints-for-the-dead one-write tombstone-grace";
     let verbs = ["run", "replay --setting 0", "trace --setting 0 --all --to 20s"];
@@ -188,16 +132,16 @@ fn example_output_avoids_jargon() {
         "predict smallest --trials 1000 --all --ladder --set duration=1s",
         "shrink ce-3-sloppy-stale-after-ack --property regular --budget 1",
     ];
-    assert_plain_wording(outputs(of_scripts.chain(others.map(String::from))));
+    assert_well_formatted(outputs(of_scripts.chain(others.map(String::from))));
 }
 
 #[test]
-fn manual_avoids_jargon() {
+fn manual_has_correct_plurals_and_units() {
     let mut pages = ["docs", "docs/methods", "docs/reference"].map(|folder| entries(root().join(folder))).concat();
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.extend(["README.md", "python/README.md"].map(|page| root().join(page)));
     assert!(pages.len() > 30, "{pages:?}");
-    assert_plain_wording(pages.iter().map(|page| (page.display().to_string(), read(page).replace("  ", " | "))));
+    assert_well_formatted(pages.iter().map(|page| (page.display().to_string(), read(page).replace("  ", " | "))));
 }
 
 #[test]

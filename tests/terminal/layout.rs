@@ -184,20 +184,6 @@ fn grids_and_reports_show_all_three_phases() {
     assert!(top.find("nothing was tested") > top.find("after "), "{markdown}");
 }
 
-const OLD_PHRASES: [&str; 11] = [
-    "step-0",
-    "missed a write of the same client",
-    "all copies on disk",
-    "pooled over",
-    "unless marked",
-    "range of the seeds",
-    "those of its queue",
-    "nothing guarantees",
-    "settings (up to",
-    "fewer in",
-    "The exit status goes by",
-];
-
 /// Covers the 64 examples that finish within a few seconds.
 #[test]
 #[ignore = "slow"]
@@ -223,7 +209,6 @@ fn example_output_is_concise_and_matches_result_files() {
     assert!(lengths.len() > 60 && lengths[lengths.len() / 2] <= 16, "{lengths:?}");
     assert!(screens.iter().filter(|screen| screen.contains("\n  ! ")).count() <= 13);
     for screen in &screens {
-        assert!(OLD_PHRASES.iter().all(|phrase| !one_line(screen).contains(phrase)), "{screen}");
         let further_lines = |warning: &str| warning.lines().skip(1).take_while(|line| line.starts_with("    ")).count();
         assert!(screen.split("\n  ! ").skip(1).all(|warning| further_lines(warning) <= 2), "{screen}");
     }

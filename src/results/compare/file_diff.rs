@@ -10,7 +10,7 @@ use crate::scenario::policies::HASH_PREFIX;
 
 /// The JSON keys that are not compared. Their text depends on how the results were produced (for example, merged from
 /// shards) or on the scenario's path.
-const CONTEXT_DEPENDENT_KEYS: [&str; 2] = ["notices", "replay"];
+const CONTEXT_DEPENDENT_KEYS: [&str; 3] = ["notices", "notice_kinds", "replay"];
 
 /// The key of a journal line's checksum. It covers all preceding lines, so it would repeat any difference in them.
 const CHECKSUM_KEY: &str = "xxh3";
@@ -28,7 +28,8 @@ pub(crate) struct ValueMismatch {
 
 /// The accumulated result of comparing files.
 pub(crate) struct FileDiff {
-    /// Whether both sides come from the same build. Otherwise only numbers present in both are compared.
+    /// Whether both sides come from the same build, so that everything except the wording of messages must be equal.
+    /// Otherwise only numbers present in both are compared.
     is_exact: bool,
     /// The count of numbers compared.
     pub numbers_compared: u64,
@@ -77,7 +78,7 @@ impl FileDiff {
         self.compare_counts(name, "rows", [stored.rows().count(), replayed.rows().count()]);
         let columns: Vec<_> = stored.header().iter().filter(|column| self.is_exact || replayed.has(column)).collect();
         for (index, (stored, replayed)) in stored.rows().zip(replayed.rows()).enumerate() {
-            for column in &columns {
+            for column in columns.iter().filter(|column| !is_message_pair(stored.text(column), replayed.text(column))) {
                 self.compare_values(
                     || format!("{name}, row {}, {column}", index + 1),
                     stored.text(column),
@@ -115,6 +116,7 @@ impl FileDiff {
                 }
                 self.compare_counts(&location[..length], "items", [stored.len(), replayed.len()]);
             }
+            (Json::String(stored), Json::String(replayed)) if is_message_pair(stored, replayed) => {}
             _ => self.compare_values(|| location.clone(), &stored.to_string(), &replayed.to_string()),
         }
     }
@@ -143,9 +145,36 @@ impl FileDiff {
     }
 }
 
+/// Returns whether two values are messages, which may be reworded without changing the build ID. Digests, names and
+/// enumerated values contain no spaces.
+fn is_message_pair(stored: &str, replayed: &str) -> bool {
+    !stored.is_empty() && !replayed.is_empty() && (stored.contains(' ') || replayed.contains(' '))
+}
+
 /// Returns whether a field describes what happened in the runs. A policy's hash does not, since even editing a comment
 /// in the policy's code changes it.
 fn is_outcome_field(key: &str, value: &Json) -> bool {
     let is_policy_hash = key.starts_with(HASH_PREFIX) && value.is_string();
     !CONTEXT_DEPENDENT_KEYS.contains(&key) && key != CHECKSUM_KEY && !is_policy_hash
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn differences(name: &str, stored: &str, replayed: &str) -> Vec<String> {
+        let mut diff = FileDiff::new(true);
+        diff.compare(name, stored.as_bytes(), replayed.as_bytes()).unwrap();
+        diff.differences.into_iter().map(|difference| difference.location).collect()
+    }
+
+    #[test]
+    fn reworded_messages_match_but_other_values_must_be_equal() {
+        let stored = r#"{"because": "it broke", "verdict": "held", "note": "too short", "runs": 2}"#;
+        let replayed = r#"{"because": "was violated", "verdict": "broken", "note": "", "runs": 3}"#;
+        assert_eq!(differences("a.json", stored, replayed), ["a.json, verdict", "a.json, note", "a.json, runs"]);
+
+        let tables = ["because,status\nit broke,ok\n", "because,status\nwas violated,failed\n"];
+        assert_eq!(differences("a.csv", tables[0], tables[1]), ["a.csv, row 1, status"]);
+    }
 }

@@ -15,6 +15,10 @@ use crate::scenario::policies::HASH_PREFIX;
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
 pub(super) const FORMAT: u64 = 15;
 
+/// The revision of the messages that this program stores. Increment it when notices are reworded but the version stays
+/// the same, because `compare` matches notices by their text within one revision.
+pub(super) const MESSAGE_REVISION: u64 = 1;
+
 /// All fields of format 1.
 const FORMAT_1_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
 
@@ -39,6 +43,8 @@ record! {
         pub program: String,
         /// The build ID, which identifies what that program simulates and measures.
         pub build: Option<String> [Sparse],
+        /// The revision of the stored messages. It distinguishes programs that differ only in their wording.
+        pub(crate) message_revision: Option<u64> [Sparse],
         /// The value of each override, by path.
         pub set: Named<String> [Sparse],
         /// All overrides in order, if a path was set twice, which `set` cannot represent. Since format 8.
@@ -179,6 +185,11 @@ impl ManifestFile {
 
     pub(crate) fn has_current_format(&self) -> bool {
         self.format() == FORMAT
+    }
+
+    /// Returns whether both results use the same wording in their messages.
+    pub(crate) fn has_same_messages(&self, other: &ManifestFile) -> bool {
+        self.build() == other.build() && self.message_revision == other.message_revision
     }
 
     /// Returns the hashes of the data files and policies, or `None` if they were not recorded.

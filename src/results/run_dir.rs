@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 use super::files::{self, OutputError, output_error, publish};
 use super::folders::replacement::{FORCE, FolderContents, Permission};
 use super::lock::DirectoryLock;
-use super::manifest::{FORMAT, ManifestFile};
+use super::manifest::{FORMAT, MESSAGE_REVISION, ManifestFile};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
 pub use super::stored::{StoredResults, sealed};
 use super::unfinished::{self, UnfinishedList};
@@ -245,6 +245,7 @@ impl Manifest<'_> {
             scenario_hash: self.scenario_hash.into(),
             program: program(),
             build: Some(BUILD.into()),
+            message_revision: Some(MESSAGE_REVISION),
             set: Named(self.set.to_vec()),
             set_in_order: if paths.len() < self.set.len() { self.set.to_vec() } else { Vec::new() },
             shard: self.shard,

@@ -3,6 +3,7 @@
 mod api_shape;
 mod distributions;
 mod large_contexts;
+mod messages;
 mod old_paths;
 mod old_scenarios;
 mod stored;

@@ -16,6 +16,7 @@ mod guarantees;
 mod input_diff;
 mod matching;
 mod metric_changes;
+mod notices;
 mod pairs;
 mod run;
 mod second_tier;

@@ -11,6 +11,7 @@ use super::guarantees::{
 };
 use super::input_diff::changed_files;
 use super::matching::SettingPair;
+use super::notices::added_notices;
 use super::pairs::{PairedRuns, percentile_name, quantile_ms};
 use super::run::{OPS, StoredRun};
 use super::second_tier::SecondTier;
@@ -20,7 +21,7 @@ use super::{Change, QUANTILES, SIDE_NAMES, stranded_writes};
 use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
 use crate::campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
-use crate::campaign::runs::notices::kind::{NoticeKind, dedup_key};
+use crate::campaign::runs::notices::kind::NoticeKind;
 use crate::check::Property;
 use crate::measure::humanize::{duration_ms, truncated_list};
 use crate::results::error::StoredError;
@@ -144,10 +145,11 @@ impl<'a> SettingComparison<'a> {
 
     fn add_new_notices(&mut self) {
         let [old, new] = self.settings;
-        let old_topics: Vec<_> = old.notices.iter().map(dedup_key).collect();
-        for notice in &new.notices {
+        let [old_manifest, new_manifest] = self.sides.map(|side| side.results.manifest());
+        let has_same_messages = old_manifest.has_same_messages(new_manifest);
+        for notice in added_notices(&old.notices, &new.notices, has_same_messages) {
             // Skip the notice about partial quorums, since the comparison of guarantees covers them.
-            if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&dedup_key(notice)) {
+            if notice.kind != NoticeKind::PartialQuorum {
                 self.notes.push(format!("only in new: {}", notice.text));
             }
         }

@@ -1,0 +1,39 @@
+//! Tests results that have the current build ID but were stored with differently worded messages.
+
+use crate::common::{Folder, copy, folder, released_path};
+
+const NEW_NOTICE: &str = "only in new";
+
+fn stored_results() -> Folder {
+    let folder = folder(&[]);
+    copy(&released_path("0.14-messages"), folder.path());
+    folder
+}
+
+#[test]
+fn reworded_results_are_reproduced() {
+    stored_results().assert_exit("replay sweep", 0, &["4 runs"]);
+}
+
+#[test]
+fn compare_reports_new_notices_but_not_reworded_ones() {
+    let folder = stored_results();
+    folder.assert_exit("sweep stored.json -o same", 1, &[]);
+    let [old, new] = ["sweep", "same"].map(|name| folder.json(&format!("{name}/summary.json")));
+    assert_ne!(old["settings"][0]["notices"], new["settings"][0]["notices"]);
+    let output = folder.assert_exit("compare sweep same", 0, &[]);
+    assert!(!output.contains(NEW_NOTICE), "{output}");
+
+    folder.assert_exit("run stored.json --set sweep=null --set cluster.hints=off -o changed", 3, &[]);
+    let output = folder.assert_exit("compare run changed", 1, &[NEW_NOTICE, "no_lost_acknowledged_writes"]);
+    assert_eq!(output.matches(NEW_NOTICE).count(), 1, "{output}");
+}
+
+#[test]
+fn old_and_new_shards_merge_into_reproducible_results() {
+    let folder = stored_results();
+    folder.run("sweep stored.json --shard 2/2 -o shard-2-of-2");
+    folder.assert_exit("merge stored.json shard-1-of-2 shard-2-of-2 -o merged", 1, &[]);
+    assert_eq!(folder.read("merged/runs.csv"), folder.read("sweep/runs.csv"));
+    folder.assert_exit("replay merged", 0, &["4 runs"]);
+}

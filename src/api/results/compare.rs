@@ -69,7 +69,8 @@ impl Results {
         let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
         let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
             let partial = results.manifest.partial.as_ref()?;
-            let description = format!("{} of the {} {side} runs", partial.of.saturating_sub(partial.runs), partial.of);
+            let description =
+                format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
             Some(Omission::new(&description, "the results are partial", OmissionKind::ExcludedByUser))
         });
         let missing = Vec::from_iter(missing);

@@ -144,7 +144,7 @@ impl Scope {
             uncovered.push("the outage of a whole region");
         }
         if has_more_keys {
-            uncovered.push("keys with other sets of owners");
+            uncovered.push("keys with yet other owners");
         }
         let files = loaded.files;
         let settle = user_spec.settle;
@@ -239,19 +239,19 @@ fn uncovered_behaviours(spec: &Spec, timing: Timing, kinds: FaultKindSet, joiner
         timing.time_past_hint_window.is_none() && hints.is_some_and(|hints| hints.window.is_some());
     let behaviours = [
         (kinds.contains(FaultKind::Cut), "one-way and partial partitions"),
-        (kinds.contains(FaultKind::Cut), "partitioned clients"),
+        (kinds.contains(FaultKind::Cut), "clients that are cut off"),
         (kinds.contains(FaultKind::Link), "duplicated messages"),
         (joiners > 1, "a second join"),
-        (joiners > 0, "nodes leaving, alternative orders in which nodes learn of a join"),
-        (any(|group| group.retries > 0), "client retries"),
+        (joiners > 0, "leaves, other orders in which nodes learn of a join"),
+        (any(|group| group.retries > 0), "retries of clients"),
         (any(|group| group.normalized_mix().remove > 0.0), "removals from sets"),
-        (any(ClientGroup::deletes) && has_long_lived_tombstones, "outages longer than the tombstone lifetime"),
-        (has_untested_window, "outages longer than the hint window"),
+        (any(ClientGroup::deletes) && has_long_lived_tombstones, "outages that outlast tombstones"),
+        (has_untested_window, "outages that outlast hints"),
         (
             !has_untested_window && hints.is_some_and(|hints| hints.ttl > Some(MAX_EXPIRY_WAIT)),
             "expiry of stored hints",
         ),
-        (matches!(cluster.versioning, Versioning::VectorClock(_)), "vector clock truncation"),
+        (matches!(cluster.versioning, Versioning::VectorClock(_)), "clocks that grow until they are truncated"),
     ];
     behaviours.into_iter().filter_map(|(applies, description)| applies.then_some(description)).collect()
 }

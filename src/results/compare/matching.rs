@@ -48,7 +48,7 @@ impl<'a> SettingMatches<'a> {
                 let is_respelled = old.values == new.values && old.name.len() > new.name.len();
                 if is_respelled { old.name.clone() } else { new.name.clone() }
             } else if new_settings.iter().any(|setting| setting.name == old.name) {
-                format!("{} (old)", old.name)
+                format!("{} of old", old.name)
             } else {
                 old.name.clone()
             };

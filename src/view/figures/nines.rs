@@ -68,18 +68,18 @@ fn line_name(row: &SettingRisks, axes: &[usize]) -> String {
 fn panel_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
     let reads_match_writes = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
     let mut risks = vec![
-        (RiskKind::AnyLoss, "Probability of any data loss per year"),
-        (RiskKind::LostShare, "Fraction of data lost per year"),
+        (RiskKind::AnyLoss, "Chance of any loss in a year"),
+        (RiskKind::LostShare, "Share of the data lost in a year"),
     ];
     let value = |row: &SettingRisks, kind| row.risk(kind).map(|risk| risk.value);
     if rows.iter().any(|row| value(row, RiskKind::LostWrite) != value(row, RiskKind::AnyLoss)) {
-        risks.insert(0, (RiskKind::LostWrite, "Probability of losing an acknowledged write per year"));
+        risks.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
     }
     if reads_match_writes {
-        risks.push((RiskKind::Reads, "Fraction of time without a quorum"));
+        risks.push((RiskKind::Reads, "Share of time without a quorum"));
     } else {
-        risks.push((RiskKind::Reads, "Fraction of time without a read quorum"));
-        risks.push((RiskKind::Writes, "Fraction of time without a write quorum"));
+        risks.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
+        risks.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
     }
     risks
 }

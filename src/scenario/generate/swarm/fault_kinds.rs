@@ -74,7 +74,7 @@ impl FaultKind {
             PowerFailure => "power failures",
             Pause => "pauses",
             Slow => "slow nodes",
-            Cut => "network partitions",
+            Cut => "network cuts",
             Link => "bad links",
             LostDisk => "lost disks",
             Skew => "clock skew",

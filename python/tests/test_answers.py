@@ -93,9 +93,9 @@ def test_a_regression_test_extends_its_file(printed_by, tmp_path, monkeypatch):
 def test_what_is_wrong_is_told(shop):
     with pytest.raises(ds.ScenarioError, match="2 settings"):
         ds.trace(shop)
-    with pytest.raises(ds.ScenarioError, match="no such kind"):
+    with pytest.raises(ds.ScenarioError, match="unknown event kind"):
         ds.trace(shop, setting=1, kinds=["operation"])
-    with pytest.raises(ds.ScenarioError, match="no such property"):
+    with pytest.raises(ds.ScenarioError, match="unknown property"):
         ds.shrink(shop, setting=0, property="nothing")
     with pytest.raises(ds.ScenarioError, match="trials"):
         ds.predict(shop, trials=0)

@@ -39,11 +39,11 @@ def test_a_fit_gives_a_scenario_a_table_and_a_figure():
     assert len(after.range["sweep"]["axes"][0]["points"]) == 9
     assert "budget of 1" in ds.fit(scenario, measured, free="network", samples=4000, budget=1).warnings[0]
     assert "<svg" in after.figure.svg
-    assert "the fit ends at P95" in repr(after)
+    assert "the fit covers percentiles up to P95" in repr(after)
 
 
 def test_other_files_are_refused_with_what_is_read():
-    with pytest.raises(ds.ScenarioError, match="import reads cassandra"):
+    with pytest.raises(ds.ScenarioError, match="import accepts cassandra"):
         ds.import_files("Dear\ndiary")
     with pytest.raises(ds.ScenarioError, match=r"missing\.txt"):
         ds.fit("smallest", "missing.txt")

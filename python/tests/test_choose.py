@@ -62,7 +62,7 @@ def test_a_precision_goes_on_from_a_finished_sweep(tmp_path):
 
 
 def test_a_wrong_bound_is_an_error():
-    with pytest.raises(ValueError, match="needs the form"):
+    with pytest.raises(ValueError, match="expected METRIC<VALUE"):
         ds.choose(QUICK, require="get.latency.p99")
 
 

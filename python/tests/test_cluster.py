@@ -192,14 +192,14 @@ def test_a_lost_scheduler_has_its_own_words_and_status(measured, monkeypatch, ca
         assert status_of(measured, address, monkeypatch) == 5
         assert "connection to the Dask scheduler was lost" in capsys.readouterr().err
         assert status_of(measured, address, monkeypatch) == 5
-        assert "no connection to the Dask scheduler" in capsys.readouterr().err
+        assert "cannot connect to the Dask scheduler" in capsys.readouterr().err
 
 
 def test_workers_that_keep_dying_have_their_own_words_and_status(measured, client, monkeypatch, capsys):
     monkeypatch.setattr("dynamo_sim._cluster._play", lambda *_: os.kill(os.getpid(), signal.SIGKILL))
     client.cluster.scheduler.allowed_failures = 0
     assert status_of(measured, client.scheduler.address, monkeypatch) == 5
-    assert "workers died" in capsys.readouterr().err
+    assert "workers repeatedly died" in capsys.readouterr().err
 
 
 @pytest.mark.skipif(not hasattr(os, "sched_setaffinity"), reason="needs affinity masks")

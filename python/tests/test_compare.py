@@ -15,5 +15,5 @@ def test_a_slower_network_is_worse_as_on_the_command_line(shop, printed_by):
     assert ds.compare(old, new, tolerance="25%").ok
     run = ds.run(shop, overrides={"sweep": None})
     assert "Identical" in repr(ds.compare(run, run))
-    with pytest.raises(ds.ScenarioError, match="no setting in common"):
+    with pytest.raises(ds.ScenarioError, match="no settings in common"):
         ds.compare(run, new)

@@ -54,7 +54,7 @@ def test_a_file_wins_over_an_example_and_a_folder_does_not(shop):
 def test_a_file_of_the_same_stem_is_pointed_out(caplog):
     Path(f"{NAME}.json").write_text("{}")
     assert ds.run(NAME).ok
-    assert f"your file is {NAME}.json" in caplog.text
+    assert f"to use your file, specify {NAME}.json" in caplog.text
 
 
 def test_a_path_object_is_never_an_example():

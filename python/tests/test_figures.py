@@ -93,5 +93,5 @@ def test_a_table_of_ratios_is_saved_as_latex_and_a_style_is_drawn(sweep: ds.Swee
     bars = sweep.figure(kind="bars", y="get.latency.mean", x="r", by="w")
     assert "#000000" not in bars.svg
     assert "#000000" in bars.save(tmp_path / "bars.svg", style={"w=2": "black"}).read_text()
-    with pytest.raises(ValueError, match="only a table"):
+    with pytest.raises(ValueError, match="only tables"):
         bars.save(tmp_path / "bars.tex")

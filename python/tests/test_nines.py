@@ -49,5 +49,5 @@ def test_too_few_episodes_check_nothing():
 
 
 def test_a_scenario_without_failure_rates_is_refused():
-    with pytest.raises(ds.ScenarioError, match="needs failure rates"):
+    with pytest.raises(ds.ScenarioError, match="requires failure rates"):
         ds.nines("smallest")

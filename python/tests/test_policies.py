@@ -103,7 +103,7 @@ def test_choose_check_and_trace_take_policies():
     ("wrong", "message"),
     [
         ("1 / 0", r"raised ZeroDivisionError: .* \(policies.py:4\)"),
-        ("2", r"returned 2 from `level` \(policies.py:3\), and not one of \(1,.*"),
+        ("2", r"returned 2 from `level` \(policies.py:3\); expected one of \(1,.*"),
     ],
 )
 def test_a_mistake_has_its_line_time_and_seed(wrong, message):
@@ -120,7 +120,7 @@ def test_a_mistake_has_its_line_time_and_seed(wrong, message):
     ("source", "by", "message"),
     [
         (coin("return ("), "policy:Coin", r"SyntaxError: .* \(policies.py:4\)"),
-        ("x = 1\n", "policy:Coin", "has no class with"),
+        ("x = 1\n", "policy:Coin", "defines no class with"),
         (EXAMPLES, "policy:Con", "did you mean `Coin`"),
         (EXAMPLES, {"policy:Coin": {"shar": 1}}, "unexpected keyword argument 'shar'"),
         (coin("pass\n  def on_results(self): pass"), "policy:Coin", "never calls `on_results`"),
@@ -159,5 +159,5 @@ def test_a_sweep_replays_after_a_comment_was_added_to_its_policy(tmp_path):
 
     file.write_text(coin("return request.among[-1]"))
     replay = command("replay", "out")
-    assert (replay.returncode, "use the policies as they were" in replay.stdout) == (1, True)
-    assert "is an input of this command" in command("trace", LEVELS, "--format=csv", "-o", "coin.py").stderr
+    assert (replay.returncode, "use the original policy code" in replay.stdout) == (1, True)
+    assert "is an input to this command" in command("trace", LEVELS, "--format=csv", "-o", "coin.py").stderr

@@ -156,7 +156,7 @@ def test_dask_simulates_as_many_runs_as_one_job(threaded_client, tmp_path):
 def test_on_dask_a_policy_may_use_a_global_generator_only_with_a_seed(threaded_client):
     seeded = policy("import random, time; random.seed(1)", "time.sleep(0.001) or random.random() < 0.5")
     assert sweep(seeded, seeds=6, client=threaded_client).files == sweep(seeded, seeds=6, jobs=1).files
-    with pytest.raises(ds.PolicyError, match="drew from `random`"):
+    with pytest.raises(ds.PolicyError, match="used `random`"):
         ds.drill("policy.json", "node-pause=3s", policies="late_random.py", seeds=1, client=threaded_client)
 
 

@@ -70,7 +70,7 @@ def test_verify_starts_a_second_process_that_imports_nothing_from_the_folder(sho
     Path("dynamo_sim.py").write_text("raise SystemExit('a file of the user was imported')")
     done = installed("replay", "-", "--verify", text=json.dumps(shop).encode())
     assert done.returncode == 0, done.stderr
-    assert b"two processes" in done.stdout and ds.run(shop).digest.encode() in done.stdout
+    assert b"both processes" in done.stdout and ds.run(shop).digest.encode() in done.stdout
 
 
 def test_the_processes_of_a_suite_import_from_where_their_parent_does():

@@ -119,6 +119,6 @@ def test_all_errors_come_at_once_with_their_places():
 def test_what_is_there_is_not_overwritten(shop, tmp_path):
     run = ds.run(shop, seed=1, overrides={"sweep.axes": None})
     (tmp_path / "mine.txt").write_text("keep")
-    with pytest.raises(ds.OutputError, match="other files"):
+    with pytest.raises(ds.OutputError, match="unrelated files"):
         run.save(tmp_path)
     assert [path.name for path in tmp_path.iterdir()] == ["mine.txt"]

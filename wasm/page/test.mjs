@@ -71,9 +71,9 @@ const tests = {
       [SLOPPY, press("#run"), /^passed · seed 1 /, ["run"]],
       [undefined, press("#again"), /^passed · seed 2 /, ["run"]],
       [undefined, press("#many"), /^violated · seeds 1 to 20 /, ["run"]],
-      [undefined, playFailing(1), /^violated · seed \d+ breaks \w.* · digest/, ["run"]],
+      [undefined, playFailing(1), /^violated · seed \d+ violates \w.* · digest/, ["run"]],
       [CART, press("#properties"), /^violated · check of/, ["check", "--seeds", "100"]],
-      [undefined, playFailing(0), /^violated · seed \d+ with the faults of Check breaks \w.* · digest/, ["run"]],
+      [undefined, playFailing(0), /^violated · seed \d+ with random faults violates \w.* · digest/, ["run"]],
     ]) {
       if (scenario) await write(page, scenario);
       await act();
@@ -124,7 +124,7 @@ const tests = {
     assert.match(await text(page), /"7s"/);
     const second = await page.context().newPage();
     await second.goto(page.url() + await toLink({ name: "theirs", text: CART }));
-    await second.locator("#told", { hasText: "in the menu" }).waitFor();
+    await second.locator("#told", { hasText: "in the Scenario menu" }).waitFor();
     await write(second, CART.replace("4s", "3s"));
     await write(page, withFile.replace("10s", "6s"));
     await page.reload();
@@ -161,7 +161,7 @@ const tests = {
     await write(page, CART.replace("nodes", "nodez"));
     await page.locator("#errors", { hasText: "did you mean" }).waitFor();
     assert.ok(await isInView(page, "#errors") && await isInView(page, "#verdict"));
-    assert.match(await page.textContent("#verdict"), /earlier text/);
+    assert.match(await page.textContent("#verdict"), /earlier version/);
     assert.ok(await page.locator("#shown").evaluate((shown) => getComputedStyle(shown).opacity < 0.6));
     await page.screenshot({ path: `${process.argv[3]}/error-375.png` });
     await write(page, CART);
@@ -231,9 +231,9 @@ const tests = {
     };
     for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
     await page.setInputFiles("#files", ["grid.json", "base.json"].map((name) => join(folder, name)));
-    await state(/base.json:2:.*delays.csv.*choose it with Open/s);
+    await state(/base.json:2:.*delays.csv.*select it with Open/s);
     await page.setInputFiles("#files", Array(2).fill({ name: "delays.csv", mimeType: "text/csv", buffer: files["delays.csv"] }));
-    await state(/Two files are called delays.csv/);
+    await state(/Two files are named delays.csv/);
     await page.setInputFiles("#files", join(folder, "delays.csv"));
     await state(/^measured, without expectations · seeds 1 to 2 /);
     await picture("opened");
@@ -328,7 +328,7 @@ const tests = {
       };
     });
     await page.click("#again");
-    const said = await state(/has a bug/);
+    const said = await state(/Internal error/);
     assert.match(said, /the seeds of this scenario.*panicked at .*nothing that it knows/s);
     await page.click("#run");
     await state(/seed 2 · digest/);
@@ -387,7 +387,7 @@ const tests = {
     await picture("error");
     await write(page, `{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 }, "network": { "round_trips": { "file": "rtt.csv" } },
       "clients": [ { "name": "u", "arrival": "closed" } ] }`);
-    await page.locator("#errors", { hasText: "choose it with Open" }).waitFor();
+    await page.locator("#errors", { hasText: "select it with Open" }).waitFor();
     await close();
   },
 
@@ -425,7 +425,7 @@ const tests = {
     assert.match(await again.state(/the same as in the link/), new RegExp(`seed 2 .*${digest}`));
     await again.close();
     const wrong = await open(await toLink({ ...await fromLink(link), digest: "0".repeat(32) }));
-    await wrong.state(/the link says digest 0{32}/);
+    await wrong.state(/the link has digest 0{32}/);
     await wrong.close();
   },
 
@@ -449,7 +449,7 @@ const tests = {
   async "a link that is cut short says so"() {
     const link = await toLink({ name: "smallest", text: readFileSync(new URL("../../scenarios/smallest.json", import.meta.url), "utf8") });
     const { page, close } = await open(link.slice(0, -20));
-    await page.locator("#told.bad", { hasText: "damaged or cut short" }).waitFor();
+    await page.locator("#told.bad", { hasText: "corrupt or truncated" }).waitFor();
     await close();
   },
 

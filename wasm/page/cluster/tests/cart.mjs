@@ -5,7 +5,7 @@ import { CHALLENGES, FREE_PLAY } from "../challenges.js";
 import { recognized, textOf } from "../scenario.js";
 import { CLICK_MS_MAX, RANDOM_CLICKS, assertSameDigestInProgram, eventsBefore, open, seeded, sharedLink } from "./student.mjs";
 
-const STALE = /Bob read \[book\]; C and stand-in D answered in 130 ms\. The coordinator first waited in vain for A and B\.\s+Stale: Alice’s write of \[book, dvd\] was acknowledged 940 ms earlier/;
+const STALE = /Bob read \[book\]; C and stand-in D responded in 130 ms\. The coordinator first waited for A and B but got no response\.\s+Stale: Alice’s write of \[book, dvd\] was acknowledged 940 ms earlier/;
 
 export default {
   async "a first visitor gets a stale read in three clicks, and nothing needs scrolling"() {
@@ -48,9 +48,9 @@ export default {
     await page.getByRole("button", { name: "Delete this step: A crashes" }).click();
     await idle();
     assert.deepEqual(await steps(), ["Bob adds pen via C"], "a restart goes with its crash");
-    assert.match(await text(".note"), /One more step depended on that one/);
+    assert.match(await text(".note"), /One more step depended on the deleted step/);
     await click("Settings 1", "Node Wipe", "Bob Get");
-    assert.match(await text("#said"), /Bob read no cart; A answered in 30 ms\. Stale: it misses even the first cart, \[book\]/);
+    assert.match(await text("#said"), /Bob read no cart; A responded in 30 ms\. Stale: it misses even the initial cart, \[book\]/);
     await page.evaluate(() => ["nav button:nth-child(6)", ".split"].forEach((button) => document.querySelector(`#cluster ${button}`).click()));
     await idle();
     assert.deepEqual(await steps(), [], "a quick click cannot do what a challenge forbids");
@@ -102,7 +102,7 @@ export default {
       if (place === "rewind") await page.locator(".player input").fill(String(1000 - 5 * below(50)));
       else if (await targets.count()) await targets.nth(below(await targets.count())).click();
       await idle();
-      assert.match(await text(".note"), /^(Rewound.*|.* depended on that one.*)?$/);
+      assert.match(await text(".note"), /^(Rewound.*|.* depended on the deleted step.*)?$/);
       assert.doesNotMatch(await text("#cluster"), /undefined|NaN|null/);
       if (place === ".acts button") {
         const ms = 1000 * Number.parseFloat(await page.locator(".steps .time").last().textContent()) - 1e-6;
@@ -131,7 +131,7 @@ export default {
     assert.equal(await text(".steps"), steps);
     const shared = await fromLink(link);
     await page.evaluate((hash) => { location.hash = hash; }, await toLink({ ...shared, text: shared.text.replace('"n": 3', '"n": 4') }));
-    await page.locator("#state", { hasText: "the link says digest" }).waitFor();
+    await page.locator("#state", { hasText: "the link has digest" }).waitFor();
     await close();
   },
 
@@ -153,7 +153,7 @@ export default {
     await click("Editor");
     await page.locator(".control", { hasText: "delay" }).locator("select").selectOption("5 ms");
     await click("Live cluster");
-    assert.match(await text("#told"), /stay in the editor/);
+    assert.match(await text("#told"), /apply only in the editor/);
     await close();
   },
 
@@ -163,14 +163,14 @@ export default {
     for (const [clicks, reason] of [
       [["Alice Put", "Bob A", "Bob Put"], /Lost: .*\[dvd\]\. The clock \{A: 3\} of Bob’s write of \[pen\] covers its \{A: 2\}/],
       [["Settings strict", "W 3", "Node B", "Node Crash", "Alice Put"], /only 2 of 3 acknowledged \(A and C\)/],
-      [["Settings strict", "R 3", "Node B", "Node Pause", "Alice E", "Alice Get"], /only 2 of 3 answered \(A and C\)/],
-      [["Node Pause", "Alice Get"], /timed out .*: A did not answer/],
+      [["Settings strict", "R 3", "Node B", "Node Pause", "Alice E", "Alice Get"], /only 2 of 3 responded \(A and C\)/],
+      [["Node Pause", "Alice Get"], /timed out .*: A did not respond/],
       [["Alice Add", "Bob Put", "Alice Get"], /The book came back in this read: Bob’s write of \[pen\] had removed it, but \[book, dvd\] still had it/],
       [["Alice Add", "Bob Put", "Alice Add"], /sibling of \[book, dvd\], which its writer had not read[^]*brings back the book/],
-      [["Settings 1", "Node Wipe", "Alice Remove"], /Lost: no node keeps the first cart \[book\]\. Its last copy was on that disk/],
-      [["Alice E", "Alice Put"], /E is no replica, so it forwarded the write, and C coordinated it/],
-      [["Node C", "Node Slow", "Alice Get", "R 1"], /A answered in 10 ms\.$/],
-      [["Node C", "Node Slow", "Alice Get"], /A and B answered in 30 ms\.$/],
+      [["Settings 1", "Node Wipe", "Alice Remove"], /Lost: no node stores the initial cart \[book\]\. Its last copy was on that disk/],
+      [["Alice E", "Alice Put"], /E is not a replica, so it forwarded the write, and C coordinated it/],
+      [["Node C", "Node Slow", "Alice Get", "R 1"], /A responded in 10 ms\.$/],
+      [["Node C", "Node Slow", "Alice Get"], /A and B responded in 30 ms\.$/],
       [["Node C", "Node Slow", "Alice Get", "R 3"], /in 90 ms\. That includes the wait for slow C/],
     ]) {
       await click("Start over", ...clicks);

@@ -86,7 +86,7 @@ export default {
       await click("Start over", ...solve);
       assert.match(await text(".aim"), /Solved:/, `${title}: ${await text(".steps")}`);
       // After his get, Bob's put leaves at 2 s + 30 ms. It reaches C 5 ms later, whose clock is 60 s ahead.
-      if (title === "Clock skew") assert.match(await text(".steps"), /Lost: no node keeps Alice’s write of .*\. It loses to \[book, pen\], stamped 62\.035 s/);
+      if (title === "Clock skew") assert.match(await text(".steps"), /Lost: no node stores Alice’s write of .*\. It loses to \[book, pen\], stamped 62\.035 s/);
     }
     await page.reload();
     await idle();

@@ -34,7 +34,7 @@ pub(super) fn describe_filters(filter: &Narrow) -> Vec<String> {
         filter.group().map(|group| format!("for {group}")),
         filter.region().map(|region| format!("region {region}")),
         filter.nodes.as_ref().map(|nodes| format!("at {}", nodes.join(" "))),
-        filter.step.as_ref().map(|step| format!("of {step:?}")),
+        filter.step.as_ref().map(|step| format!("for step {step:?}")),
     ];
     parts.into_iter().flatten().collect()
 }

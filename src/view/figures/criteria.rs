@@ -293,9 +293,9 @@ fn extra_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredCol
     let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));
     let statistic = match stored.average {
         _ if settings.seed_count_range.1 < 2 => "",
-        Average::Median => "median of the runs",
+        Average::Median => "median across runs",
         Average::Mean => "per run",
-        Average::Verdict | Average::Precise | Average::Pooled => "in all runs",
+        Average::Verdict | Average::Precise | Average::Pooled => "pooled across runs",
     };
     let mut details = [vec![explanation.into()], describe_filters(&query.narrow), vec![statistic.into()]].concat();
     details.retain(|line| !line.is_empty());

@@ -1,5 +1,6 @@
 //! Applies the user's edits to a figure: labels, line styles, and axis scales and limits.
 
+use super::earlier_labels::to_current_wording;
 use super::metric_labels::{RELATIVE_TO, possible_labels};
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Scale};
@@ -41,20 +42,17 @@ fn match_part_at(label: &str, offset: usize, old: &str) -> Option<usize> {
 }
 
 /// Parses `OLD=NEW`. Labels may contain `=`, so OLD is the longest prefix that occurs in any label. A metric name
-/// matches that metric's label.
+/// matches that metric's label, and a label in its earlier wording matches the current one.
 pub fn parse_rename_rule(rule: &str, labels: &[String]) -> Option<(String, String)> {
     let contains_part = |label: &str, old: &str| {
         label.match_indices(old).any(|(offset, _)| match_part_at(label, offset, old).is_some())
     };
     let mut splits = rule.rmatch_indices('=').map(|(offset, _)| (rule[..offset].trim(), rule[offset + 1..].trim()));
     splits.find_map(|(old, new)| {
-        // Also try the label without "median of runs", so that a rule written for a figure of medians matches a pooled
-        // one.
-        let pooled = old.replace(", median of runs", "").replace(" median of runs", "");
-        // Also try it with " (bytes)", so that a rule written for a size label without a unit still matches.
-        let candidates = [old.to_string(), pooled, format!("{old} (bytes)")]
+        let candidates = label_variants(old)
             .into_iter()
-            .chain(possible_labels(old.split(" (").next().unwrap_or(old)));
+            .chain(possible_labels(old.split(" (").next().unwrap_or(old)))
+            .chain(label_variants(&to_current_wording(old)));
         let mut candidates = candidates.flat_map(|label| [label.clone(), strip_failures_qualifier(&label)]);
         let label = candidates.find(|old| labels.iter().any(|label| contains_part(label, old)))?;
         let mentions_unit = old.contains('(') || new.contains(['(', '[']);
@@ -62,6 +60,15 @@ pub fn parse_rename_rule(rule: &str, labels: &[String]) -> Option<(String, Strin
         let new = format!("{new}{unit}");
         Some((label, new))
     })
+}
+
+/// Returns `label`, followed by the other forms in which a figure may show it.
+fn label_variants(label: &str) -> [String; 3] {
+    // Without "median of runs", so that a rule written for a figure of medians matches a pooled one.
+    let pooled = label.replace(", median of runs", "").replace(" median of runs", "");
+    // With " (bytes)", so that a rule written for a size label without a unit still matches.
+    let with_bytes = format!("{label} (bytes)");
+    [label.to_string(), pooled, with_bytes]
 }
 
 /// Returns the unit suffix of a label such as `Read latency (ms)`, including the leading space.
@@ -80,6 +87,12 @@ pub fn strip_failures_qualifier(label: &str) -> String {
 /// Restyles the lines whose name, or a part of it, is the label in `change`. Returns whether any matched.
 pub fn restyle(drawing: &mut Drawing, change: &StyleOverride) -> bool {
     let candidates = [possible_labels(&change.label), vec![change.label.clone()]].concat();
+    restyle_matching(drawing, change, &candidates)
+        || restyle_matching(drawing, change, &[to_current_wording(&change.label)])
+}
+
+/// Restyles the lines whose name, or a part of it, is one of `candidates`. Returns whether any matched.
+fn restyle_matching(drawing: &mut Drawing, change: &StyleOverride, candidates: &[String]) -> bool {
     // Figures write N, R and W in upper case, but axis names are lower case.
     let is_match = |name: &str| {
         let name = name.to_lowercase();

@@ -138,8 +138,8 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         subtitle: settings.subtitle("Rates are pooled over all runs, with 95 % confidence intervals."),
         label_headings: settings.label_headings(),
         columns: vec![
-            column(format!("Share of {}", denominator_name(kind)), Some(longest)),
-            column("Runs with any".into(), Some(1.0)),
+            column(format!("Fraction of {}", denominator_name(kind)), Some(longest)),
+            column("Runs affected".into(), Some(1.0)),
             column("Total".into(), None),
         ],
         rows: harms.iter().map(|(setting, harm)| row(settings, setting, harm)).collect(),

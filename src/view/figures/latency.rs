@@ -38,7 +38,7 @@ pub fn run_figure(run: &RunFiles) -> Option<Figure> {
     if lines.is_empty() {
         return None;
     }
-    let y = axis("Share of operations that are slower", Scale::Log, Form::Percent);
+    let y = axis("Fraction of operations above this latency", Scale::Log, Form::Percent);
     let panel = Panel { title: String::new(), y, series: lines };
     let subtitle = run_subtitle(run, &format!("Successful operations only; {LINE_END_NOTE}."));
     Some(figure("latency", "Latency distribution".into(), subtitle, vec![panel], Vec::new()))
@@ -76,7 +76,7 @@ pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     if !failing.is_empty() {
         notes.push(format!("Lines level off at the failure rate: {}.", format_list(&failing)));
     }
-    let y = axis(format!("Share of {} that are slower", pluralize_op(op)), Scale::Log, Form::Percent);
+    let y = axis(format!("Fraction of {} above this latency", pluralize_op(op)), Scale::Log, Form::Percent);
     let subtitle = if has_failures {
         "Pooled over all seeds; a failed request counts as slower than any successful one.".into()
     } else {

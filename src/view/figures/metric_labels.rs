@@ -71,7 +71,7 @@ pub fn shared_label(metrics: &[&PlottedQuantity]) -> String {
         Unit::Ms if are_latencies => "Latency (ms)".into(),
         Unit::Ms => "Time (ms)".into(),
         Unit::Count => "Count".into(),
-        Unit::Fraction => "Share".into(),
+        Unit::Fraction => "Fraction".into(),
         Unit::Bytes => "Size (bytes)".into(),
         Unit::PerSecond => "Rate (per second)".into(),
         Unit::PerOp => "Per operation".into(),

@@ -9,6 +9,7 @@ pub(super) mod common;
 mod criteria;
 mod custom;
 pub(crate) mod data_export;
+mod earlier_labels;
 pub(crate) mod edits;
 mod fault_availability;
 mod harms;

@@ -97,7 +97,7 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
         title.clone_from(&limit.text);
         let ends = [limit.within, limit.beyond].map(|number| lines.load.position(settings.find(number?)?));
         if let [Some(from), Some(to)] = ends {
-            shades.push(Shade { from, to, label: "breaks here".into() });
+            shades.push(Shade { from, to, label: "load limit".into() });
         }
     }
     notes.extend(

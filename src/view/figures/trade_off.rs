@@ -170,15 +170,18 @@ fn assemble_figure(
     let rates = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|rate| *rate > 0.0);
     let rates = Vec::from_iter(rates);
     let span = rates.iter().copied().reduce(f64::max)? / rates.iter().copied().reduce(f64::min)?;
-    let [disjoint, overlap] =
-        if has_named_levels(all_settings) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
+    let [disjoint, overlap] = if has_named_levels(all_settings) {
+        ["quorums may not overlap", "quorums always overlap"]
+    } else {
+        ["R+W≤N", "R+W>N"]
+    };
 
     let mut x_axes = Vec::new();
     for (index, mut label) in x_labels.into_iter().enumerate() {
         let dots = panels.clone().filter(|panel| panel.x_axis_index == index).flat_map(Facet::dots);
         let latencies: Vec<_> = dots.map(|dot| dot.point.x).collect();
         if latencies.contains(&f64::INFINITY) {
-            label += ", or share that fails";
+            label += ", or failure rate";
         }
         let scale = if latencies.contains(&0.0) { Scale::Linear } else { Scale::Log };
         x_axes.push(axis(label, scale, Form::Plain));

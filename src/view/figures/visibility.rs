@@ -259,7 +259,7 @@ fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, kind: L
 /// Returns legend entries that explain why some settings have no line.
 fn missing_line_legend(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
     let measured: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
-    let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few to draw")];
+    let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few stale reads to plot")];
     let mut entries = Vec::new();
     for (zero, label) in kinds {
         let (members, others): (Vec<&Setting>, Vec<&Setting>) = measured.iter().partition(|setting| {

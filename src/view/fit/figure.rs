@@ -42,7 +42,7 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
             &operation_series.iter().map(|series| series.name.clone()).collect::<Vec<_>>(),
             LINES_MAX,
         ));
-        let y = axis(format!("{}s that are slower", uppercase_first(operation)), Scale::Log, Form::Percent);
+        let y = axis(format!("{}s above this latency", uppercase_first(operation)), Scale::Log, Form::Percent);
         panels.push(Panel { title: String::new(), y, series: lines });
     }
     let paths: Vec<&str> = fitted.delays.iter().map(|delay| delay.path.as_str()).collect();

@@ -352,12 +352,12 @@ pub(super) fn part_label(part: &str) -> String {
         "anti_entropy" => "anti-entropy",
         "stand_in_crash" => "stand-in crash",
         "loss.chance" => "any loss in a year",
-        "loss.share" => "share lost in a year",
+        "loss.share" => "fraction lost in a year",
         "loss.write_chance" => "any lost write in a year",
         "get.no_quorum" => "gets without a quorum",
         "put.no_quorum" => "puts without a quorum",
-        "get.outages" => "outages of gets a year",
-        "put.outages" => "outages of puts a year",
+        "get.outages" => "get outages per year",
+        "put.outages" => "put outages per year",
         other => other,
     };
     label.replace('_', " ")

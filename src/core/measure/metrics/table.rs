@@ -45,7 +45,7 @@ metrics! {
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
         Operations, Unaffected;
     /// Latency measured from when the request was actually sent.
-    LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}" as "{stat} latency of {op}s from sending",
+    LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}" as "{stat} latency of {op}s from send time",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
         Operations, Unaffected;
     /// Reads that miss a write that was acknowledged before the read started.
@@ -81,7 +81,7 @@ metrics! {
         Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
     /// How much earlier a key's reads would have to start for its history to be linearizable.
-    AtomicityWidening(stat: Stat) = "atomicity.widening.{}" as "{stat} widening for atomicity",
+    AtomicityWidening(stat: Stat) = "atomicity.widening.{}" as "{stat} delta-atomicity staleness",
         Distribution, Ms, WholeRun, AllClients, HigherIsWorse, Unknown, Always, Judge,
         Consistency, Unaffected;
     /// Keys whose history is not linearizable.
@@ -122,7 +122,7 @@ metrics! {
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys;
     /// Deleted set items and keys that reappear.
-    ResurrectedItems = "resurrected.items" as "deleted items that returned",
+    ResurrectedItems = "resurrected.items" as "resurrected items",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys;
     /// Siblings (concurrent versions) returned per read.
@@ -134,7 +134,7 @@ metrics! {
         Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys;
     /// Total size of the versions returned by a read.
-    SiblingsBytes(stat: Stat) = "siblings.bytes.{}" as "{stat} size of the siblings of a read",
+    SiblingsBytes(stat: Stat) = "siblings.bytes.{}" as "{stat} sibling size per read",
         Distribution, Bytes, Windows, Client, Descriptive, Same, Always, Recorder,
         Mechanism(Clocks), OfKeys;
     /// Versions returned as siblings although another returned version supersedes them.
@@ -175,27 +175,27 @@ metrics! {
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys);
     /// Replicas that store a write, or a newer version, when the write is acknowledged.
-    CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
+    CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} replica count at ack",
         Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge,
         Durability, Unaffected;
     /// Minimum number of replicas that stored an acknowledged write, or a newer version, at any time.
-    CopiesMin = "copies.min" as "fewest copies",
+    CopiesMin = "copies.min" as "minimum replica count",
         PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge,
         Durability, Unaffected;
     /// Minimum number of replicas that store an acknowledged write, or a newer version, at the end.
-    CopiesEndMin = "copies.end_min" as "fewest copies at the end",
+    CopiesEndMin = "copies.end_min" as "minimum replica count at the end",
         PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge,
         Durability, Unaffected;
     /// Fraction of acknowledged writes that had fewer than W replicas at some time.
-    CopiesBelowW = "copies.below_w" as "writes that fell below W copies",
+    CopiesBelowW = "copies.below_w" as "writes that fell below W replicas",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Unaffected;
     /// Fraction of acknowledged writes with fewer than N replicas at the end.
-    CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end",
+    CopiesBelowNEnd = "copies.below_n_end" as "under-replicated writes at the end",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys);
     /// Time from a write's acknowledgement until all N owners store the write durably.
-    Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
+    Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time to full replication",
         Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge,
         Durability, Unaffected;
     /// Mean load across nodes divided by the load of the busiest node.
@@ -232,7 +232,7 @@ metrics! {
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Maximum number of hints stored on one node.
-    HintsHeldMax = "hints.held_max" as "most hints held",
+    HintsHeldMax = "hints.held_max" as "peak hints per node",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Maximum size of the hints stored on one node.
@@ -269,7 +269,7 @@ metrics! {
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
     /// Fraction of the keys sent by anti-entropy that were already equal on both replicas.
-    AntiEntropyWasted = "anti_entropy.wasted" as "keys sent although equal",
+    AntiEntropyWasted = "anti_entropy.wasted" as "sent keys already in sync",
         Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
     /// Bytes sent by anti-entropy divided by the bytes that differed.
@@ -277,15 +277,15 @@ metrics! {
         Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
     /// Key replicas streamed for joins and leaves, including resends.
-    MovementKeys = "movement.keys" as "copies sent",
+    MovementKeys = "movement.keys" as "replicas sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Keys scanned to find the data to stream.
-    MovementScanned = "movement.scanned" as "keys scanned for a move",
+    MovementScanned = "movement.scanned" as "keys scanned for transfers",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Keys sent that the receiver already had.
-    MovementDuplicates = "movement.duplicates" as "copies sent needlessly",
+    MovementDuplicates = "movement.duplicates" as "redundant replicas sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Distinct nodes that gained or lost a range.
@@ -293,11 +293,11 @@ metrics! {
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder,
         Mechanism(Ring), Unaffected;
     /// Key replicas streamed, as a fraction of all key replicas.
-    MovementShare = "movement.share" as "copies sent / all copies",
+    MovementShare = "movement.share" as "replicas sent / all replicas",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as MoveSize.rank(2);
     /// Key replicas streamed, divided by the key replicas that changed owner.
-    MovementRatio = "movement.ratio" as "copies sent / copies moved",
+    MovementRatio = "movement.ratio" as "replicas sent / replicas moved",
         PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
     /// Bytes streamed for joins and leaves.
@@ -317,23 +317,23 @@ metrics! {
         Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
         Mechanism(Gossip), Unaffected, compared as GossipTraffic.rank(2);
     /// Gossip rounds from the last membership change until every running member knows all changes.
-    GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
+    GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds to converge",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
     /// Time from the last membership change until every running member knows all changes.
-    GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows",
+    GossipConvergenceTime = "gossip.convergence.time" as "gossip convergence time",
         PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as Dissemination.rank(1);
     /// Lowest fraction of node pairs with identical membership views at any time.
-    GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views",
+    GossipAgreementMin = "gossip.agreement.min" as "minimum ring view agreement",
         Level(Min), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
     /// Fraction of node pairs with identical membership views at the end.
-    GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end",
+    GossipAgreementEnd = "gossip.agreement.end" as "ring view agreement at the end",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
     /// Number of distinct membership views at the end.
-    GossipSplitRings = "gossip.split_rings" as "rings at the end",
+    GossipSplitRings = "gossip.split_rings" as "distinct ring views at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
     /// Time from a node's crash or pause until a member that stayed up suspects the node.
@@ -353,7 +353,7 @@ metrics! {
         Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, given Metric::DetectionFalsePositive;
     /// Fraction of pairs of running members that disagree on whether a third member is up.
-    DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
+    DetectionDisagreement = "detection.disagreement" as "disagreement on node liveness",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected;
     /// Forwarded requests per operation.
@@ -365,7 +365,7 @@ metrics! {
         Share, Fraction, Windows, AllClients, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
     /// Number of times that a client refreshed its outdated view of the ring.
-    RoutingRedirects = "routing.redirects" as "refreshes of a stale ring",
+    RoutingRedirects = "routing.redirects" as "stale ring refreshes",
         Count, Count, OnlyWholeRun, AllClients, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
     /// Messages of this traffic class per client operation.
@@ -401,11 +401,11 @@ metrics! {
         Level(Mean), Count, Windows, Node, Descriptive, Unknown, Always, Recorder,
         Resources, Unaffected;
     /// How often faults took effect.
-    FaultsHits = "faults.hits" as "effects of faults",
+    FaultsHits = "faults.hits" as "times a fault took effect",
         Count, Count, WholeRun, Step, Descriptive, Same, Always, Recorder,
         Simulation, Unaffected, moved by VoidFault | Spares | LateFault;
     /// Failed operations that were in progress during a fault.
-    FaultsFailures = "faults.failures" as "failures in faults",
+    FaultsFailures = "faults.failures" as "failures during faults",
         Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder,
         Simulation, OfOperations, moved by VoidFault | LateFault;
     /// Faults that had no effect.
@@ -514,7 +514,7 @@ metrics! {
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder,
         Durability, Shared(SamplingErrorGroup::Recovery), moved by VoidFault | LateFault;
     /// Number of real keys and operations that each simulated key or operation represents.
-    RunSample = "run.sample" as "real operations per simulated one",
+    RunSample = "run.sample" as "sampling factor",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder,
         Simulation, Unaffected;
     /// Fraction of reads or writes for which a policy chose this consistency level.
@@ -558,7 +558,7 @@ metrics! {
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
     /// Mean fraction of admission slots in use at the busiest coordinator.
-    AdmissionUtilization = "admission.utilization" as "utilization of admission",
+    AdmissionUtilization = "admission.utilization" as "admission slot utilization",
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
     /// Acknowledged writes with no effect, because a write acknowledged before they started has a winning timestamp.
@@ -566,11 +566,11 @@ metrics! {
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Mechanism(Clocks), OfKeys;
     /// Fraction of acknowledged writes that are shadowed (see `shadowed.writes`).
-    ShadowedFraction = "shadowed.fraction" as "share of shadowed writes",
+    ShadowedFraction = "shadowed.fraction" as "fraction of shadowed writes",
         Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge,
         Mechanism(Clocks), Unaffected, compared as Shadowing.rank(1);
     /// Shadowed writes that no later write supersedes, so they also count in `lost.writes`.
-    ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones",
+    ShadowedLost = "shadowed.lost" as "lost writes that were shadowed",
         Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge,
         Mechanism(Clocks), OfKeys;
     /// Acknowledged writes that were lost, but whose loss is hidden because a later write superseded them.
@@ -578,7 +578,7 @@ metrics! {
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
     /// Fraction of running members that know all announced membership changes.
-    GossipInformed = "gossip.informed" as "nodes that know the last change",
+    GossipInformed = "gossip.informed" as "nodes with the latest ring view",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder,
         Mechanism(Gossip), Unaffected;
     /// Keys with at least one masked write (see `masked.writes`).
@@ -590,7 +590,7 @@ metrics! {
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
     /// Deleted items that reappear cluster-wide, not just on some stale replicas.
-    ResurrectedLasting = "resurrected.lasting" as "deleted items that came back to stay",
+    ResurrectedLasting = "resurrected.lasting" as "permanently resurrected items",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys, compared as Items.rank(1);
     /// Fraction of coordinated gets and puts that contacted a stand-in.
@@ -610,7 +610,7 @@ metrics! {
         Count, Count, Windows, Node, Descriptive, Same, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
     /// Fraction of all key replicas that changed owner, not counting resends.
-    MovementReassigned = "movement.reassigned" as "share of copies moved",
+    MovementReassigned = "movement.reassigned" as "fraction of replicas moved",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected, compared as MoveSize.rank(1);
     /// Times a member was suspected (marked down) while crashed, or up to 2 s later.
@@ -638,7 +638,7 @@ metrics! {
         PerRun, Ms, WholeRun, Step, Descriptive, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
     /// Keys for which an owner lacks an acknowledged write at the end of a run with a fault, ignoring in-flight writes.
-    SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
+    SyncKeysBehind = "sync.keys_behind" as "keys out of sync at the end",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
         Durability, Shared(SamplingErrorGroup::DifferingKeys), moved by VoidFault | LateFault;
     /// Requests served by the busiest node divided by the mean. If membership changes, only the window `before` counts.
@@ -650,11 +650,11 @@ metrics! {
         PerRun, Ratio, WholeRun, Node, Descriptive, Same, With(Capacities), Recorder,
         Mechanism(Ring), Unaffected;
     /// Key replicas that changed owner in completed membership changes.
-    MovementCopies = "movement.total.reassigned" as "copies with a new owner",
+    MovementCopies = "movement.total.reassigned" as "total replicas moved",
         Count, Count, WholeRun, Run, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Key replicas streamed for joins and leaves in the whole run, including resends.
-    MovementTotalKeys = "movement.total.keys" as "total copies sent",
+    MovementTotalKeys = "movement.total.keys" as "total replicas sent",
         Count, Count, WholeRun, Node, Descriptive, Moved, With(Moves), Recorder,
         Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveSize.rank(3);
     /// Mean number of siblings per read, over the reads that found the key.
@@ -688,7 +688,7 @@ metrics! {
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
         Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Keys that anti-entropy delivered to a node that already had the same or newer versions.
-    AntiEntropyUnneeded = "anti_entropy.unneeded" as "keys sent needlessly",
+    AntiEntropyUnneeded = "anti_entropy.unneeded" as "redundant keys sent",
         Count, Count, Windows, Node, Descriptive, Weighted, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Shared(SamplingErrorGroup::Repair);
     /// Anti-entropy activity counters, including the `settle` period.
@@ -707,7 +707,7 @@ metrics! {
         Share, Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, compared as DetectionCoverage.rank(1), moved by LateFault;
     /// Suspicions that are attributed to a fault, but began after it had ended.
-    SuspicionsAfterFault = "suspicions.after_fault" as "suspicions just after their fault",
+    SuspicionsAfterFault = "suspicions.after_fault" as "suspicions just after a fault",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Gossip), Unaffected, moved by VoidFault | LateFault;
     /// Reads that waited for a peer timeout before their coordinator asked another node.

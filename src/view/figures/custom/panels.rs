@@ -220,7 +220,7 @@ impl<'a> Arrangement<'a> {
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
         if let XAxis::Values { is_tail } = *self.x {
             let prefix =
-                if self.axes.len() > 1 { format!("{}: share", shared_label(&metrics)) } else { "Share".into() };
+                if self.axes.len() > 1 { format!("{}: fraction", shared_label(&metrics)) } else { "Fraction".into() };
             let (label, scale, min) = if is_tail {
                 (prefix + " above the value", Scale::Log, None)
             } else {

@@ -132,14 +132,14 @@ fn title(topic: Topic, narrow: &Narrow, settings: Option<&Settings>) -> String {
 fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if matches!(metric.per_window(), Metric::MaxOverMean(_)) {
-        lines.push("highest node / mean".into());
+        lines.push("max node / mean".into());
     }
     if has_seeds {
         let statistic = match cells.iter().map(|cell| cell.statistic).max() {
             Some(Statistic::Mean) if metric.kind() == MetricKind::Count => "per run",
-            Some(Statistic::Mean) => "mean of the runs",
-            Some(Statistic::Pooled) => "in all runs",
-            Some(Statistic::Median) | None => "median of the runs",
+            Some(Statistic::Mean) => "mean across runs",
+            Some(Statistic::Pooled) => "pooled across runs",
+            Some(Statistic::Median) | None => "median across runs",
         };
         lines.push(statistic.into());
     }
@@ -150,7 +150,7 @@ fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredCo
     let lines = if numbers.has_mean_intervals {
         "Thin lines are confidence intervals."
     } else if has_seeds {
-        "Thin lines show the range across seeds for \"per run\" and \"mean of the runs\", and confidence intervals \
+        "Thin lines show the range across seeds for \"per run\" and \"mean across runs\", and confidence intervals \
          otherwise."
     } else {
         ""

@@ -25,9 +25,9 @@ use crate::scenario::values::scalars::{Size, Throttle};
 object! {
     /// Which node coordinates a request, and its timeouts.
     pub struct Coordination {
-        /// Which node coordinates a write: any owner; the first healthy node of the preference list; the fastest
-        /// responder to the preceding read; the contacted node, even if it is not in the list; or the first owner to
-        /// respond to a poll.
+        /// Which node coordinates a write: any of the first N healthy nodes of the preference list; the first healthy
+        /// node; the fastest responder to the preceding read; the contacted node, even if it is not in the list; or the
+        /// first owner to respond to a poll.
         write_coordinator: WriteCoordinator = "any_of_list",
         /// Time until the request fails; `{"get": "5s", "put": "2s"}` sets separate timeouts for reads and writes.
         timeout: OrNever as TimeoutsRepr and put_timeout: Option<OrNever> = "1s",

@@ -284,7 +284,8 @@ fn check_checker_not_required(checker: &mut ExpectationValidator<'_>, expectatio
     ];
     for (field, is_required) in fields {
         if is_required {
-            checker.fail(field, "requires the checker, but `measure.judge` is false".into());
+            checker
+                .fail(field, "requires the consistency checker, which is disabled; set `measure.judge` to true".into());
         }
     }
 }
@@ -361,7 +362,7 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
         }
     }
     if metric.needs_node() && expectation.node.is_none() {
-        checker.fail("metric", format!("`{metric}` requires `node`"));
+        checker.fail("metric", format!("`{metric}` is measured per node; add `node` to select one"));
     }
 }
 
@@ -429,11 +430,14 @@ None => "; see docs/reference/properties.md for all properties, such as no_lost_
     {
         checker.fail(
             "property",
-            format!("`{name}` cannot hold: {reason}; remove the expectation, or set `must` to \"break\""),
+            format!(
+                "property `{name}` cannot hold: {reason}; remove the expectation, or set `must` to \"break\" to \
+                 expect a violation"
+            ),
         );
     } else if let Some(reason) = reasons.first() {
         let text =
-            format!("property {name} is not asserted in {} of {} settings: {reason}", reasons.len(), matching.len());
+            format!("property `{name}` is not asserted in {} of {} settings: {reason}", reasons.len(), matching.len());
         // This kind lets reports that already list the affected settings leave the notice out.
         checker.cx.notice_of_kind(NoticeKind::OfOtherSettings, &text);
     }
@@ -450,7 +454,10 @@ fn check_along(checker: &mut ExpectationValidator<'_>, base: &Spec, expectation:
     for (field, _, bound) in bound_fields(expectation) {
         let Some(OneOrMany::Many(values)) = bound else { continue };
         match axis {
-            None => checker.fail(field, "a list of bounds requires `along`".into()),
+            None => checker.fail(
+                field,
+                "a list of bounds requires `along`, the name of the sweep axis that has one point per bound".into(),
+            ),
             Some(axis) if points_of(axis).len() != values.len() => {
                 let points = points_of(axis).len();
                 checker.fail(
@@ -517,7 +524,10 @@ fn check_settings(
     {
         checker.fail(
             "versus",
-            format!("cannot compare {}: the combination to compare it with is skipped", describe(&matching[0].values)),
+            format!(
+                "cannot compare {} because the combination that `versus` selects is invalid and was skipped",
+                describe(&matching[0].values)
+            ),
         );
     }
 }

@@ -137,7 +137,8 @@ impl Builder<'_> {
             return None;
         }
         Some(format!(
-            "roles: with seed {}, the node names in the script are remapped: {}",
+            "roles: with seed {}, the script's node names are remapped to match their places in the key's \
+             preference list: {}",
             self.seed,
             truncated_list(changes.iter().map(String::as_str), 6)
         ))

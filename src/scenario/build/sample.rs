@@ -186,8 +186,8 @@ fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<S
     let weight = match spec.cluster.data {
         Some(_) if bytes == 0.0 => {
             return Err(vec![
-                "cluster.data: there are no preloaded keys to represent this data; give a client group keys with \
-                 `preload`"
+                "cluster.data: this data size is spread over the preloaded keys, but there are none; set `preload` \
+                 on a client group"
                     .into(),
             ]);
         }

@@ -12,7 +12,7 @@ pub(crate) fn ambiguity_notice(path: &str, input: &str, decoded_tree: impl FnOnc
         return None;
     }
     let interpretation = match (list, path.rsplit('.').next()?) {
-        (Some(_), "r" | "w") => "a single consistency level whose counts must all be met".into(),
+        (Some(_), "r" | "w") => "one consistency level that requires all of these counts".into(),
         (Some(_), _) => return None,
         (None, _) => {
             let value = pretty_print::format_inline(&paths::get(&decoded_tree(), path)?.to_json());

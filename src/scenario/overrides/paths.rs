@@ -97,7 +97,8 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
             Value::Map(entries) => {
                 if *segment == "*" && entries.len() != 1 {
                     return Err(InputError::new(format!(
-                        "cannot resolve `*` because `{parent}` does not have exactly one variant"
+                        "`*` stands for the only field of `{parent}`, but `{parent}` does not have exactly one; \
+                         write the field name instead"
                     )));
                 }
                 let position = entries.iter().position(|entry| *segment == "*" || entry.name == *segment);
@@ -153,7 +154,10 @@ fn expand_shorthand(
             Some(default) if segment == "*" => *node = Node::from_json(default, origin),
             Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
             _ if segment == "*" => {
-                return Err(InputError::new(format!("cannot resolve `*` because `{parent}` is not set")));
+                return Err(InputError::new(format!(
+                    "`*` stands for the selected variant of `{parent}`, but `{parent}` is not set; write the \
+                     variant name instead"
+                )));
             }
             _ => *node = Node::empty_map(origin.clone()),
         }

@@ -76,7 +76,13 @@ fn check_replicate_step(rules: &mut RuleChecker<'_>, path: &str, change: &Replic
         && spec.cluster.replication.per_region.is_some()
         && name_table.regions.len() > 1
     {
-        rules.fail(path, format!("the cluster uses per-region replication factors; write {{\"per_region\": {n}}}"));
+        rules.fail(
+            path,
+            format!(
+                "the cluster uses per-region replication factors; write {{\"per_region\": {n}}} for {n} replicas in \
+             each region"
+            ),
+        );
     } else if change.per_region.is_some() && spec.cluster.replication.per_region.is_none() {
         rules.fail(path, "`cluster.replication.n` is not set per region; use a single replica count");
     } else if change.per_region.is_some() && !name_table.regions.iter().zip(&per_region).any(has_members) {
@@ -124,8 +130,8 @@ fn check_per_region(rules: &mut RuleChecker<'_>) -> bool {
             rules.notice(
                 PATH,
                 format!(
-                    "region {region:?} has {nodes} for a replication factor of {copies}, but consistency levels are \
-                     still computed from {copies}"
+                    "region {region:?} has only {nodes} for a replication factor of {copies}, but consistency \
+                     levels still assume {copies} replicas"
                 ),
             );
         }
@@ -267,7 +273,10 @@ fn check_driver(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
         );
     }
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
-        rules.notice(&format!("{path}.routing"), "clients that act as coordinators do not store hints");
+        rules.notice(
+            &format!("{path}.routing"),
+            "these clients coordinate their own writes and cannot store hints, so their writes create no hints",
+        );
     }
     let replicas = ReplicationFactors::new(rules.spec, rules.name_table);
     let mut responses =
@@ -335,7 +344,10 @@ fn check_hedge(rules: &mut RuleChecker<'_>, path: &str, hedge: Hedge) {
         return;
     };
     if warm && path.starts_with("clients") {
-        rules.fail(format!("{path}.warm"), "applies only to hedging by coordinators; use `warmup` instead");
+        rules.fail(
+            format!("{path}.warm"),
+            "applies only to hedged reads sent by coordinators, not by clients; set the scenario's `warmup` instead",
+        );
     }
     if of == HedgeSamples::Replies && path.starts_with("clients") {
         rules.fail(format!("{path}.of"), "only coordinators can observe replica responses; use `cluster.reads.hedge`");

@@ -125,7 +125,8 @@ impl RuleChecker<'_> {
                 format!("; {}", spare_hint(self.name_table))
             } else if let Some(unused_name) = self.suggest_node_for_role(name) {
                 format!(
-                    "; this name only labels a role, so replace it with `{unused_name}` in `roles` and in the script"
+                    "; a role must be named after an existing node, so rename it to `{unused_name}` in `roles` and \
+                     in the script"
                 )
             } else {
                 suggestion(name, self.name_table.node_names())

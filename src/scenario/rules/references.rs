@@ -170,7 +170,7 @@ fn check_operation(rules: &mut RuleChecker<'_>, action_path: &str, index: usize)
     if let Some(source) = resolve_earlier_step(rules, &path, name, index)
         && !rules.spec.script[source].action.is_operation()
     {
-        rules.fail(path, format!("step {:?} is not an operation, so it has no context", name.0));
+        rules.fail(path, format!("step {:?} is not a client operation, so it has no causal context to reuse", name.0));
     } else if let Some(other) = rules.spec.foreign_context_key(&rules.spec.script[index]) {
         let risk = "so it may overwrite versions that no client has read";
         rules.notice(

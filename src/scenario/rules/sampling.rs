@@ -11,7 +11,8 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         if spec.cluster.data.is_some() && spec.script.iter().any(changes_membership) {
             rules.notice(
                 "cluster.data",
-                "without `sample`, a membership change moves only the clients' keys, not this amount of data",
+                "a membership change streams only the keys that clients use, not this amount of data; set `sample` \
+                 to simulate the full amount",
             );
         }
         return;
@@ -22,7 +23,10 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     }
     for group in &spec.clients {
         if let Some((field, reason)) = group_sampling_error(group) {
-            rules.fail(format!("clients.{}.{field}", group.name), format!("cannot be sampled: {reason}"));
+            rules.fail(
+                format!("clients.{}.{field}", group.name),
+                format!("cannot be used with `sample` because {reason}"),
+            );
         }
     }
     if spec.cluster.hints.as_on().is_some_and(|hints| hints.throttle.is_none())
@@ -50,7 +54,7 @@ fn group_sampling_error(group: &ClientGroup) -> Option<(&'static str, &'static s
 pub(in crate::scenario) fn key_sampling_error(keys: &KeyChoice) -> Option<&'static str> {
     match keys {
         KeyChoice::Latest(_) => Some("`latest` keys have no fixed popularity ranking; use `zipf`"),
-        KeyChoice::Only(_) => Some("explicitly named keys cannot represent other keys"),
+        KeyChoice::Only(_) => Some("explicitly named keys cannot be scaled down to a subset"),
         _ => None,
     }
 }

@@ -80,8 +80,8 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
             && let Some([old, new]) = rules.name_table.nodes_if_racks_differ(&replace.node, &replace.with)
         {
             let message = format!(
-                "{} is in rack {} but {} is in rack {}, so more data may move than {} held; put both in the same \
-                 rack in `cluster.nodes`",
+                "{} is in rack {} but replaces {} in rack {}, so more data may move than {} held; put both in the \
+                 same rack in `cluster.nodes`",
                 new.name, new.rack, old.name, old.rack, old.name
             );
             rules.notice(&format!("{path}.replace.with"), message);

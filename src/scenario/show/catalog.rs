@@ -141,9 +141,9 @@ impl NameCatalog {
         match metric {
             Metric::Nines(_) => Err(InputError::new(format!("`{metric}` is not measured by simulation runs"))
                 .hint("use the `nines` command to compute it")),
-            _ if metric.needs_judge() && self.is_checker_disabled => {
-                Err(InputError::new(format!("`{metric}` requires the checker, but `measure.judge` is false")))
-            }
+            _ if metric.needs_judge() && self.is_checker_disabled => Err(InputError::new(format!(
+                "`{metric}` requires the consistency checker, which is disabled; set `measure.judge` to true"
+            ))),
             _ => Ok(()),
         }
     }

@@ -149,7 +149,9 @@ impl PlottedQuantity {
                 let pooled = text.trim().strip_prefix(POOLED_PREFIX);
                 let Query { metric, narrow } = crate::scenario::metrics::parse_query_unchecked(pooled.unwrap_or(text))?;
                 if pooled.is_some() && !matches!(metric.kind(), metrics::Kind::Share | metrics::Kind::Distribution) {
-                    return Err(InputError::new("only fractions, rates and distributions can be pooled"));
+                    return Err(InputError::new(
+                        "the `pooled.` prefix (combining all runs) applies only to fractions, rates and distributions",
+                    ));
                 }
                 let column = pooled.map_or("", |_| POOLED_PREFIX).to_string() + &metric.column();
                 return Ok(PlottedQuantity { source: DataSource::Metric(metric), narrow, column });
@@ -322,7 +324,8 @@ impl CustomFigure {
             if figure.y.iter().any(|y| y.is_pooled()) {
                 return Err((
                     "y",
-                    InputError::new("a time series cannot be pooled across runs").hint("omit `pooled.`"),
+                    InputError::new("a time series cannot be pooled across runs")
+                        .hint("remove the `pooled.` prefix from the metric"),
                 ));
             }
             figure.queries().iter().try_for_each(check_series).map_err(|error| ("y", error))?;
@@ -384,7 +387,9 @@ impl CustomFigure {
                     .hint("plot `load.share` or `stored.share` instead"));
             }
             Dimension::Node => (catalog.nodes.clone(), "nodes"),
-            Dimension::Window => (catalog.compared_windows(), "faults and no `windows`"),
+            Dimension::Window => {
+                (catalog.compared_windows(), "faults or `windows`, so there are no time windows to compare")
+            }
         };
         if values.is_empty() {
             return Err(InputError::new(format!("the scenario has no {noun}")));
@@ -423,7 +428,7 @@ fn is_filtered_by(dimension: &Dimension, query: &Query) -> bool {
 
 fn missing_axis_error() -> InputError {
     InputError::new("no sweep axis is available for the x-axis")
-        .hint("use `time`, `region`, `client`, `node` or `window`")
+        .hint("set x to `time`, `region`, `client`, `node` or `window`")
 }
 
 /// Parses an entry of `y` as a topic. In `y`, `siblings` means the distribution rather than the topic.

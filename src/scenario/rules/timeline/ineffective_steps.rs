@@ -51,13 +51,14 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
             vec![(
                 run.with.as_ref() == Some(&run.node),
                 "run.with",
-                "names the node that runs the task, so nothing is exchanged",
+                "is the node that runs the task, so nothing is exchanged; choose another node",
             )]
         }
         Action::Crash(crash) if crash.disk == DiskFate::TailLost => vec![(
             storage.flush == Flush::BeforeAck,
             "crash.disk",
-            "has the same effect as \"kept\" because `cluster.storage.flush` is \"before_ack\"",
+            "has the same effect as \"kept\" because writes are flushed before they are acknowledged \
+             (`cluster.storage.flush` is \"before_ack\")",
         )],
         Action::Slow(slow) => {
             let is_instant = storage.throughput.0.is_none()

@@ -219,8 +219,11 @@ impl<'a> Schema<'a> {
         }
         if let Some((resolved, location)) = topology.infer_replication() {
             if topology.may_show_system_shares() {
-                let text =
-                    format!("{}, inferred from the ownership percentages of nearly empty nodes", resolved.describe());
+                let text = format!(
+                    "{}, inferred from ownership percentages that may describe a system keyspace, as the nodes \
+                         are nearly empty",
+                    resolved.describe()
+                );
                 writer.report_assumed_field("copies", "cluster.replication.n", text, "--copies, or the schema");
             } else {
                 writer.report_taken(

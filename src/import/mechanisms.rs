@@ -153,8 +153,11 @@ fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
     };
     if let Some((_, found)) = old {
         writer.set_unless_default(PATH, json!("never"));
-        let text =
-            format!("none, as before Cassandra 4.1.6, because the configuration uses the old name {}", found.key);
+        let text = format!(
+            "none, because the old setting name {} suggests a Cassandra version before 4.1.6, which added this \
+                 timeout",
+            found.key
+        );
         writer.report_assumed_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));
     }
 }

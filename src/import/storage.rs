@@ -69,7 +69,7 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Scena
         }
         if let Some(bytes) = table.partition_bytes {
             let text = format!(
-                "median {}; a request may access only part of a partition",
+                "median {}; not used as the value size, because a request may access only part of a partition",
                 format_value(&to_json(&Size(bytes)))
             );
             writer.report_not_simulated("partition size", text, &table.location);

@@ -281,7 +281,7 @@ impl<'a> WorkloadImporter<'a> {
                 self.report_not_simulated("local data centre", text, &["scylla.local_dc"]);
                 ("local_quorum", "as in YCSB with scylla.local_dc")
             }
-            None => ("quorum", "as on YCSB's main branch; 0.17.0 uses ONE"),
+            None => ("quorum", "the default on YCSB's main branch; YCSB 0.17.0 uses ONE"),
         };
         for (side, field, option) in [("read", "r", "--level"), ("write", "w", "--write-level")] {
             let subject = format!("{side} level");

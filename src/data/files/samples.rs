@@ -130,7 +130,7 @@ impl SampleFile {
         };
         Some(format!(
             "interpreting the log as nanoseconds, which gives a median of {median}ns; if the values are in {unit}, \
-             write {{\"scaled\": {{\"by\": {factor}, \"of\": {{\"samples\": …}}}}}}"
+             convert them with {{\"scaled\": {{\"by\": {factor}, \"of\": {{\"samples\": …}}}}}}"
         ))
     }
 }
@@ -188,8 +188,8 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimens
     if let Some(weight) = sheet.headings.iter().find(|heading| WEIGHT_COLUMNS.contains(&&*heading.name)) {
         let column = excerpt(&weight.text);
         return reject(format!(
-            "column {column} weights the rows, so they are not individual samples; remove the column, or use \
-             `quantiles`"
+            "column {column} weights the rows, so they are not individual samples; remove the column, or use a \
+             `quantiles` distribution"
         ));
     }
     let chosen = likely_value_columns(&sheet.headings, first, dimension);

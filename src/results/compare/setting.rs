@@ -436,7 +436,8 @@ impl<'a> SettingComparison<'a> {
                 self.not_compared
                     .push(undecided_group_row(name, "no old client group has the same name, or the same keys and load"))
             } else {
-                self.notes.push(format!("not compared separately: client group {name}"))
+                self.notes
+                    .push(format!("not compared separately: client group {name}, which exists only in the new results"))
             }
         }
     }
@@ -449,8 +450,11 @@ impl<'a> SettingComparison<'a> {
         let specs = self.settings.map(|setting| setting.spec.as_ref());
         let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
         if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
-            let explanation =
-                "sweeps have stored per-group metrics since version 0.7 (for more than 32 groups, since version 0.9)";
+            let side = if old_has_several && old.is_empty() { "old" } else { "new" };
+            let explanation = format!(
+                "the {side} results lack per-group metrics, so rerun that sweep with version 0.7 or later (0.9 for \
+                 more than 32 groups)"
+            );
             let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| match_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
             self.not_compared.extend(

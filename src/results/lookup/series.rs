@@ -171,10 +171,10 @@ pub(crate) fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
     };
     let mut factors = (0..6).flat_map(|power| [1, 2, 3, 5].map(|digit| digit * 10usize.pow(power)));
     let advice = match factors.find(suffices) {
-        Some(1) => "the last bucket has fewer".into(),
+        Some(1) => "only the last bucket has too few".into(),
         Some(factor) if factor < sparse_run.len() => {
             format!(
-                "set measure.bucket={}",
+                "set measure.bucket={} for longer buckets",
                 duration_text(Span((sparse_run[0].to_ms * 1e6).round() as u64 * factor as u64))
             )
         }

@@ -443,8 +443,10 @@ impl Columns {
             let earlier = series.quantiles.first().filter(|first| first.line != row.line);
             if let (Some(LoadGenerator::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
                 let reason = format!("line {line} has the same request type, and percentiles cannot be merged");
-                return Err(InputError::new(reason)
-                    .hint("keep one row for reads and one for writes, or select a row, as in `get,tag:NAME=FILE`"));
+                return Err(InputError::new(reason).hint(
+                    "keep one row for reads and one for writes, or use `get,tag:NAME=FILE` to read only the row \
+                         named NAME, as get latencies",
+                ));
             }
             let fraction = match (role.content, self.quantile) {
                 (ColumnContent::Percentile(fraction), _) => fraction,

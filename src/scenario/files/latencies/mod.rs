@@ -287,7 +287,7 @@ impl SeriesCollector<'_> {
                 InputError::new(format!("unknown tag {tag:?}")).suggest(tag, operations.iter().map(|entry| entry.0))
             } else if tag.ends_with("-wt") {
                 InputError::new(format!("tag {tag:?} measures the wait before a request is sent"))
-                    .hint("use the -rt or -st tag")
+                    .hint("use the tag that ends in -rt (response time) or -st (service time)")
             } else {
                 return Ok(operations.iter().map(|(name, _)| name == tag).collect());
             };

@@ -91,7 +91,9 @@ pub(super) fn retain_reliable(series: &mut RawSeries) -> Result<Discarded, Unusa
     if !undersampled.is_empty() && series.samples.is_empty() {
         let names: Vec<_> = undersampled.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)).collect();
         let names = truncated_list(names.iter().map(String::as_str), 6);
-        discarded.notes.push(format!("ignoring {names}, because fewer than 10 of the {requests} lie beyond each"));
+        discarded.notes.push(format!(
+            "ignoring {names}, because fewer than 10 of the {requests} are slower than each such percentile"
+        ));
     }
     if well_sampled.iter().any(|row| !filter.is_unaffected_by_failures(row)) {
         discarded.failure_rate = Some(failure_rate.max(series.possible_failure_rate));

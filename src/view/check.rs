@@ -162,7 +162,7 @@ impl Report<'_> {
             fault_fraction.map(|fraction| format!("Faults were active {} of the time.", precise_percent(fraction)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
         let fault_note = fault_note.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
-        let advice = "To fail on a harm, add its `assert` line to \"expect\".";
+        let advice = "To make a harm fail the check, add its `assert` line to \"expect\".";
         let notes: Vec<_> = fault_note.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())).collect();
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
         lines

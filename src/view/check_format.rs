@@ -99,8 +99,8 @@ pub(super) fn inconclusive_line(seeds: &Seeds) -> Option<String> {
     let (name, (_, reason)) = seeds.inconclusive.first_key_value()?;
     let reason = format!("{reason} (first in seed {})", seeds.first_inconclusive_seeds[name]);
     Some(match seeds.inconclusive.len() {
-        1 => format!("inconclusive: {name}: {reason}"),
-        count => format!("inconclusive: {count} expectations, including {name}: {reason}"),
+        1 => format!("`{name}` is inconclusive: {reason}"),
+        count => format!("{count} expectations are inconclusive, including `{name}`: {reason}"),
     })
 }
 

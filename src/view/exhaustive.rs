@@ -209,7 +209,7 @@ impl Report {
     /// Builds the checklist of requested checks after all settings have been added. `expectations` are those written
     /// by the user.
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
-        let reason = "the exhaustive search does not support this fault, or any other that `chaos` enables";
+        let reason = "the exhaustive search supports none of the faults that `chaos` enables";
         let classes = &self.untried_classes;
         let removed: Vec<_> = classes
             .iter()

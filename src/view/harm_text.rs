@@ -27,9 +27,9 @@ pub(super) fn loss_cause_phrase(cause: LossCause) -> &'static str {
         LossCause::DiskLoss => " due to disk loss",
         LossCause::Unflushed => " in a crash before being flushed",
         LossCause::Tombstone => " due to a tombstone",
-        LossCause::Cleanup => " in a cleanup",
-        LossCause::Banned => " on a node that was replaced and banned",
-        LossCause::Stranded => " on non-owners that never perform a handoff",
+        LossCause::Cleanup => " when a former owner cleaned up its data",
+        LossCause::Banned => " on a node that was replaced and banned from the cluster",
+        LossCause::Stranded => " on non-owners that never hand them off to the owners",
         LossCause::NeverStored => " without ever being stored",
         LossCause::Unexplained => " for an unknown reason",
     }

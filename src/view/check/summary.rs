@@ -102,12 +102,12 @@ impl Report<'_> {
                     Some(harm) if harm.runs_with == failures.len() as u64 => {
                         format!("Failed: {}.", describe_frequency(harm))
                     }
-                    _ => format!("Failed: {name} was violated in {} of {runs}.", with_commas(failures.len() as u64)),
+                    _ => format!("Failed: `{name}` was violated in {} of {runs}.", with_commas(failures.len() as u64)),
                 },
                 None if self.outcome.coverage_broken().is_empty() => {
                     format!("Failed: an expectation aggregated over all {runs} was violated.")
                 }
-                None => format!("Failed: a coverage point was not reached in {runs}."),
+                None => format!("Failed: a required coverage point (a rare internal state) was not reached in {runs}."),
             },
         }
     }
@@ -272,7 +272,8 @@ impl Report<'_> {
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
         if has_passed {
             lines.push(
-                "Random faults rarely coincide on one key; --exhaustive combines up to three faults on one key.".into(),
+                "Random faults rarely hit the same key together; --exhaustive tries combinations of up to three."
+                    .into(),
             );
         }
         lines.push(totals_line(self.seeds));

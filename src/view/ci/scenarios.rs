@@ -195,7 +195,7 @@ impl ScenarioReport {
     /// Creates the report of a scenario with several result `folders`. Each of the `commands` compares one pair.
     pub fn ambiguous(name: &str, folders: &[String], commands: Vec<String>) -> ScenarioReport {
         let status = Status::Inconclusive;
-        let verdict = format!("multiple results, and no record of which is current: {}", folders.join(", "));
+        let verdict = format!("multiple result directories, and no record of which is current: {}", folders.join(", "));
         let alternative = if commands.is_empty() { "." } else { ", or compare one pair, such as:" };
         let mut advice = vec![format!("Move the outdated results out of the compared directories{alternative}")];
         advice.extend(commands);
@@ -253,7 +253,7 @@ impl ScenarioReport {
         let harms: Vec<_> = CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen).collect();
         let verdict = match status {
             Status::Passed if !harms.is_empty() => {
-                format!("{verdict}; seen: {}", truncated_list(harms.iter().copied(), 2))
+                format!("{verdict}; harms seen: {}", truncated_list(harms.iter().copied(), 2))
             }
             _ => verdict.into(),
         };

@@ -141,7 +141,9 @@ pub fn has_named_levels(settings: &[&Setting]) -> bool {
 pub fn mixed_levels_note(settings: &Settings) -> Option<String> {
     let mixed =
         settings.list.iter().flat_map(|setting| &setting.levels).find(|level| level.contains(Levels::SEPARATOR))?;
-    Some(format!("Clients use a mix of consistency levels, labelled like {mixed}. Values cover all clients."))
+    Some(format!(
+        "A label such as {mixed} means that clients use a mix of consistency levels. Values cover all clients."
+    ))
 }
 
 /// Supplies the values that curves and grids plot.

@@ -60,7 +60,7 @@ impl Request {
             let Some(label) = find_label(wanted, &values) else {
                 let values = format_list(&super::common::distinct(values.iter().map(String::as_str)));
                 return Err(InputError::new(format!(
-                    "no setting has {axis}={wanted}; each --where accepts one of {values}"
+                    "no setting has {axis}={wanted}; specify a single value out of {values}"
                 ))
                 .field("--where"));
             };

@@ -101,7 +101,9 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
     let mut notes = vec![settings.subtitle(&statistics_note(settings, criteria))];
     notes.extend(settings.warnings());
     if settings.answer.is_none() && visible.iter().any(|setting| setting.dominated_by.is_some()) {
-        notes.push("Faded: Pareto-dominated by another setting with at least as many replicas.".into());
+        notes.push(
+            "Faded: another setting with at least as many replicas is better on one metric and worse on none.".into(),
+        );
     }
 
     let losses: Vec<_> = visible.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)).collect();
@@ -121,7 +123,7 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
         bounds.filter(|(index, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*index)));
     let omitted_bounds: Vec<String> = omitted_bounds.map(|(_, bound)| bound.text.clone()).collect();
     if !omitted_bounds.is_empty() {
-        notes.push(format!("Not drawn because never violated: {}.", format_list(&omitted_bounds)));
+        notes.push(format!("Bounds that were never violated are not drawn: {}.", format_list(&omitted_bounds)));
     }
     if settings.list.len() > visible.len() {
         notes.push(format!(

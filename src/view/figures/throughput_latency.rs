@@ -200,7 +200,11 @@ fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) ->
     if failing.is_empty() {
         return None;
     }
-    Some(format!("Not drawn, because failed operations violate {}: {}.", bound.text, format_list(&failing)))
+    Some(format!(
+        "Not drawn, because so many operations failed that `{}` is violated: {}.",
+        bound.text,
+        format_list(&failing)
+    ))
 }
 
 /// Builds the panel for the latency that `bound` limits, from the same values that the verdicts use.

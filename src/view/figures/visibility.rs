@@ -29,9 +29,9 @@ const DECAY_FACTOR: f64 = 100.0;
 const EXTENSION_THRESHOLD: f64 = 0.1;
 const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
-pub const SPARSE_DATA_HINT: &str = "curves require at least ten stale reads at each of five delays after a write; \
-    clients with the mix `write_then_read` and \"keys\": \"new\" measure every delay, but only without read repair, \
-    hints, retries and disk latency";
+pub const SPARSE_DATA_HINT: &str = "curves require at least ten stale reads at each of five delays after a write; to measure all delays, use \
+     clients with the mix `write_then_read` and \"keys\": \"new\", and disable read repair, hints, retries and disk \
+     latency";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {

@@ -65,7 +65,7 @@ impl<'a> HarmTotal<'a> {
 
     fn format_mean(&self) -> String {
         let qualifier = if self.is_lower_bound { "at least " } else { "" };
-        let remark = if self.is_in_repair { " (repairing)" } else { "" };
+        let remark = if self.is_in_repair { " (repair in progress)" } else { "" };
         format!("{qualifier}{}{remark}", format_per_run(self.events as f64, self.setting.runs))
     }
 

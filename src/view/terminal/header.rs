@@ -112,7 +112,7 @@ fn tested_property(subject: Option<&ExpectationSubject>, decision: Option<Decisi
 }
 
 fn not_violated_headline(property: &str, runs: usize) -> (Verdict, String) {
-    (Verdict::Held, format!("{property} was not violated in {}", pluralize(runs, "run")))
+    (Verdict::Held, format!("`{property}` was not violated in {}", pluralize(runs, "run")))
 }
 
 fn step_verdict(held: bool) -> Verdict {

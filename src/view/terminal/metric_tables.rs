@@ -22,7 +22,8 @@ use crate::view::outcome_tables::{DetailLevel, Sheet, SheetColumn};
 use crate::view::percentile::Percentile;
 use crate::view::replicas::load_ends_in_fault;
 
-const ENDLESS_FAULT_NOTE: &str = "the time to sync excludes a fault that never ends";
+const ENDLESS_FAULT_NOTE: &str =
+    "the time to sync ignores a fault that never ends, so replicas may still be out of sync";
 
 /// Returns whether `show` selects the table's metrics.
 pub(super) fn has_custom_table(sweep: &SweepSummary) -> bool {

@@ -243,7 +243,9 @@ pub(super) fn write_precision(out: &mut String, precision: &Precision, width: us
             format!("precision not reached: at least {FIRST_ANALYSIS_SEEDS} seeds are required, got {seeds}")
         }
         (None, Some(f64::INFINITY)) => {
-            format!("precision not reached{scope}: a percentile may fall among the failed operations; {MORE}")
+            format!(
+                "precision not reached{scope}: so many operations failed that a percentile may have no value; {MORE}"
+            )
         }
         (None, Some(worst)) => {
             format!(

@@ -226,7 +226,10 @@ fn with_default_columns(
         (_, []) => Ok((FigureOptions { y, ..options.clone() }, Some(String::new()))),
         _ => Ok((
             FigureOptions { y, ..options.clone() },
-            Some(format!("The table cannot include {}.", format_list(&rejected))),
+            Some(format!(
+                "Omitted, because these metrics do not work with the table's options: {}.",
+                format_list(&rejected)
+            )),
         )),
     }
 }
@@ -286,7 +289,9 @@ fn chart_or_facets(
     let has_one_unit = figure.y.iter().all(|y| y.unit() == figure.y[0].unit()) || content.baseline.is_some();
     if figure.x == XAxis::Quantities && !has_one_unit {
         let error = InputError::new("side-by-side bars must all have the same unit").field("--y");
-        return Err(error.hint("set a baseline, or use a sweep axis as x to get one panel per unit").into());
+        return Err(error
+            .hint("use --baseline to plot ratios, or set --x to a sweep axis to get one panel per unit")
+            .into());
     }
 
     // Users' scripts rely on the figure's file if it plots a stored column, or a metric that was measured but withheld,

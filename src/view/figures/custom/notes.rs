@@ -26,9 +26,13 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
             Err(MissingReason::NoEvent) => {
                 add(&format!("No value for {name}, because the event that it measures never occurred"), "")
             }
-            Err(MissingReason::TooFewSamples) if cell.statistic == Statistic::Median && points.len() > 1 => {
-                add(&format!("At least one run has too few samples for {name}; use `--show` to pool the runs"), "")
-            }
+            Err(MissingReason::TooFewSamples) if cell.statistic == Statistic::Median && points.len() > 1 => add(
+                &format!(
+                    "At least one run has too few samples for {name}; rerun with this metric in `--show` to pool \
+                     the runs"
+                ),
+                "",
+            ),
             Err(MissingReason::NoData | MissingReason::TooFewSamples) => {
                 add(&format!("Not enough data for {name}"), "")
             }
@@ -64,7 +68,7 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
             add(&note, &pluralize(cell.unfinished_runs, "run"));
         }
         if cell.value.is_ok() && has_pooled && cell.statistic == Statistic::Median {
-            add("Medians across runs, because the runs stored too little data to pool", "");
+            add("Shown as medians across runs, because the runs stored too little data to pool their samples", "");
         }
     }
     let sentence = |note: String| {

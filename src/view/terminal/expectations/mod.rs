@@ -254,9 +254,9 @@ fn write_reasons(
     for verdict in verdicts {
         let reason = match (verdict.held, fits.get(&verdict.setting)) {
             (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
-                format!("met when pooled, but violated in {violated} of {runs} runs")
+                format!("met over all runs combined, but violated in {violated} of {runs} runs")
             }
-            (Verdict::Held, Some((Fit::Fails, ..))) => "passed, but violated when pooled".into(),
+            (Verdict::Held, Some((Fit::Fails, ..))) => "passed per run, but violated over all runs combined".into(),
             // The recommendation has already given the reason.
             (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => continue,
             _ => reason_with_seed(verdict, sweep),

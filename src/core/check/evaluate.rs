@@ -197,7 +197,7 @@ impl Evaluation<'_> {
         let left = to_number(self.runs.value(self.setting(), seed, query), query)?;
         let Some(versus) = versus else { return Ok(left) };
         let Some(setting) = versus.settings[self.position] else {
-            return Err("there is no setting to compare with".into());
+            return Err("the sweep has no matching setting to compare this setting with".into());
         };
         let right = to_number(self.runs.value(setting, seed, &versus.query), &versus.query)?;
         match versus.comparison {
@@ -354,8 +354,12 @@ fn combine_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> See
         [] => return HELD,
         // The expectation's text already names the property.
         [_] if findings.len() == 1 => reason.to_string(),
-        [only] => format!("{only}: {reason}"),
-        [first, ..] => format!("{} of {} properties, including {first}: {reason}", inconclusive.len(), findings.len()),
+        [only] => format!("`{only}` could not be checked because {reason}"),
+        [first, ..] => format!(
+            "{} of {} properties, including `{first}`, could not be checked because {reason}",
+            inconclusive.len(),
+            findings.len()
+        ),
     };
     (Verdict::NotJudged, message)
 }
@@ -421,8 +425,8 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("not measured: {HISTORY_TRUNCATED_REASON}"))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
-            Err("not measured: a client group had stale reads, but no reads as late after a write as `fresh_at` \
-                 specifies"
+            Err("not measured: a client group had stale reads, but none of its reads started long enough after a \
+                 write for this `fresh_at` delay"
                 .into())
         }
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
@@ -433,7 +437,8 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
 fn unfinished_reason(minimum: f64, query: &Query) -> String {
     if query.metric.distribution().is_some_and(|distribution| distribution.op_class().is_some()) {
         return format!(
-            "depends on unfinished operations; the value for finished operations is {}",
+            "the value depends on operations that were unfinished when the run ended; the finished operations alone \
+             give {}",
             shown(minimum, Unit::Ms)
         );
     }
@@ -518,10 +523,13 @@ mod tests {
     #[test]
     fn inconclusive_reason_matches_named_property() {
         let findings = vec![
-            (Property::Regular, Finding::NotJudged("no reads")),
+            (Property::Regular, Finding::NotJudged("no key was read")),
             (Property::Convergence, Finding::NotJudged("no rest")),
         ];
-        assert_eq!(combine_findings(findings, false).1, "2 of 2 properties, including regular: no reads");
+        assert_eq!(
+            combine_findings(findings, false).1,
+            "2 of 2 properties, including `regular`, could not be checked because no key was read"
+        );
     }
 
     struct FakeRuns(Vec<Vec<MetricValue>>, Finding);

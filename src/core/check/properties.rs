@@ -477,7 +477,8 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                     let member = &names[member.index()];
                     violations.add(|| {
                         format!(
-                            "{when}, {member} owns {owned} of the partitions, but its fair share is {fair_share:.1}"
+                            "{when}, {member} owns {owned} of the ring's partitions, but should own about \
+                             {fair_share:.1}"
                         )
                     });
                 }

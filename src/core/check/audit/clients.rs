@@ -199,7 +199,8 @@ impl ClientAudit {
                 ctx,
                 FailuresAreExplained,
                 found_no_node,
-                "ended an operation on {name} with `{outcome_name}` after {waited} for no valid reason"
+                "ended an operation on {name} with `{outcome_name}` after {waited} without a matching response or \
+                 timeout"
             );
         }
         let Some(Attempt { number, reply, .. }) = operation.attempt else { return };

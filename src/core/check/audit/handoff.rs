@@ -244,7 +244,7 @@ impl HandoffAudit {
             step,
             LossesAreExplained,
             step.node.hints().len() == hints.count,
-            "lost or created a hint for no valid reason"
+            "stores a number of hints that does not match the hints it has created and deleted"
         );
         if let Some(BackgroundTimer::HintRetry(batch_id)) = step.background_timer
             && let Some(batch) = self

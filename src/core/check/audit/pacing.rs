@@ -181,7 +181,7 @@ impl Operation {
             ctx,
             FailuresAreExplained,
             has_cause,
-            "ended an operation on {name} with `{}` for no valid reason",
+            "ended an operation on {name} with `{}` without a matching response or timeout",
             outcome.word()
         );
         self.check_hedged_if_due(ctx, group);

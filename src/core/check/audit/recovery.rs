@@ -53,7 +53,7 @@ impl RecoveryAudit {
                 step,
                 RecoveryWaitsForHints,
                 !step.node.waits_for_hints(),
-                "is waiting for hints for no valid reason"
+                "is waiting for hints although it has no post-crash recovery in progress"
             );
         };
         let mut is_answer = false;

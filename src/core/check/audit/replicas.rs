@@ -371,7 +371,7 @@ fn check_read_response(
             step,
             FailuresAreExplained,
             may_fail || step.node.waits_for_hints(),
-            "failed to read {name} for no valid reason"
+            "failed to read {name} although it had no disk fault"
         );
     };
     require!(
@@ -430,7 +430,12 @@ fn check_write_response(
     let (may_fail, must_fail) = disk_failure_modes(step, true);
     if let Message::WriteAck { stored: false, .. } = response {
         let has_cause = may_fail || hints.has_refused_hint(step, owner);
-        return require!(step, FailuresAreExplained, has_cause, "failed to write {name} for no valid reason");
+        return require!(
+            step,
+            FailuresAreExplained,
+            has_cause,
+            "failed to write {name} although it had no disk fault and had not refused a hint"
+        );
     }
     check_ownership(step, key, owner.is_none(), response, rings);
     require!(

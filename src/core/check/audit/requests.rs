@@ -254,7 +254,8 @@ fn check_refusal_cause(step: &AuditedStep<'_>, key: KeyId, targets: &Targets, pu
         step,
         FailuresAreExplained,
         has_cause,
-        "responded `{outcome_name}` for {name} without contacting a replica, for no valid reason"
+        "responded `{outcome_name}` for {name} without contacting a replica, although it should have accepted the \
+         request"
     );
 }
 

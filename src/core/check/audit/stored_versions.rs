@@ -251,7 +251,7 @@ impl ShadowTable {
             ctx,
             LossesAreExplained,
             is_same,
-            "changed its stored versions of {} for no valid reason",
+            "changed its stored versions of {} without a corresponding write or removal",
             ctx.names().key(key)
         );
     }
@@ -365,7 +365,7 @@ impl ShadowEntry {
                 step,
                 LossesAreExplained,
                 missing.is_tombstone() && change.is_reaped,
-                "lost version {dot} of {name} for no valid reason"
+                "lost version {dot} of {name} although no newer version superseded it"
             );
             let is_due = !missing.is_tombstone() || is_reaped_on_request || step.has_expired(missing, step.node);
             require!(step, LifetimesAreKept, is_due, "removed a tombstone of {name} before the tombstone expired");

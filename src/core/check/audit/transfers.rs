@@ -377,7 +377,13 @@ impl TransferAudit {
             let are_sources_removed = step.now >= active.since + REMOVED_SOURCE_TIMEOUT
                 && sources.all(|&source| step.changes.is_removed(step.node.view(), source));
             let has_arrived = !has_keys || active.received_segments.contains(&moved.segment) || are_sources_removed;
-            require!(step, RangesMoveWhole, has_arrived, "reported ready before receiving segment {}", moved.segment);
+            require!(
+                step,
+                RangesMoveWhole,
+                has_arrived,
+                "reported that it had received its new ranges before ring segment {} had arrived",
+                moved.segment
+            );
         }
     }
 

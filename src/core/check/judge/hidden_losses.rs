@@ -114,8 +114,8 @@ impl Judge<'_> {
             let session = self.session_name(op.session());
             self.violations.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
                 format!(
-                    "a write of {key}, acknowledged to {session}, was lost, but a later write masked the loss \
-                     (cause: {})",
+                    "a write of {key}, acknowledged to {session}, was lost (cause: {}), although a later write to \
+                     the key hides the loss",
                     cause.word()
                 )
             });

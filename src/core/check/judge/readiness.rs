@@ -93,7 +93,10 @@ impl Judge<'_> {
             let count = missing_keys.len();
             self.violated(Property::ReadyNodesAreWhole, &[node, key], || {
                 let writes = pluralize(count, "write");
-                format!("{node} reported ready but is missing {writes} that all owners had (first on key {key})")
+                format!(
+                    "{node} reported that it had received its new ranges, but is missing {writes} that all owners \
+                     had (first on key {key})"
+                )
             });
         }
     }

@@ -314,7 +314,10 @@ impl Judge<'_> {
             self.violated(Property::SiblingsBounded, &[node, key], || {
                 let siblings = pluralize(count, "sibling");
                 let chains = pluralize(chains, "chain");
-                format!("{node} stores {siblings} of {key}, but the key has only {chains} of causally ordered writes")
+                format!(
+                    "{node} stores {siblings} of {key}, but the key's writes form only {chains} in causal order, \
+                     and each chain can leave only one sibling"
+                )
             });
         }
         if is_covered {

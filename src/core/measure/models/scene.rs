@@ -148,7 +148,10 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     }
     let endpoints = locations.endpoints;
     if endpoints.len() * config.node_names.len() > MAX_PAIRS {
-        return Err(format!("coordinators and nodes are in too many distinct locations ({})", endpoints.len()));
+        return Err(format!(
+            "coordinators and nodes are in too many distinct network locations ({}) for the model",
+            endpoints.len()
+        ));
     }
     let (legs, between) = legs(&network, config, &endpoints);
     if legs.iter().all(|legs| [&legs.write, &legs.ack, &legs.read, &legs.response].iter().all(|leg| leg.is_zero())) {

@@ -223,7 +223,7 @@ impl InFlightRequest {
             step,
             RequestsReachReplicas,
             !has_new_target || has_cause,
-            "contacted an extra replica for {name} for no valid reason"
+            "contacted an extra replica for {name} although no replica had failed and no speculative retry was due"
         );
         if !self.is_undecided() {
             return;

@@ -79,7 +79,7 @@ impl InFlightRequest {
                 step,
                 HintsAreHandedOver,
                 has_cause,
-                "stored a hint for {} for no valid reason",
+                "stored a hint for {} although no hint was due for that replica",
                 names.node(owner)
             );
         }

@@ -291,7 +291,8 @@ impl Judge<'_> {
                 let old = self.dot_name(old.dot());
                 let example = || {
                     format!(
-                        "at the end a replica of {key} still stores version {old}, which an acknowledged {replaced_by} had replaced"
+                        "at the end a replica of {key} still stores version {old}, which an acknowledged \
+                         {replaced_by} had replaced"
                     )
                 };
                 self.violations.add_at(property, None, &[key], example);

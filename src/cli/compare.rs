@@ -31,8 +31,8 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, CliError> {
     let old = open_set(&arguments.old, &arguments.new)?;
     let mut new = open_set(&arguments.new, &arguments.old)?;
     if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| SuiteFolder(path).is_mixed()) {
-        let reason =
-            "contains results of both a single scenario and a suite; write the current results to an empty directory";
+        let reason = "mixes the results of a single scenario with those of a suite, so they cannot be compared; write the \
+             current results to an empty directory";
         return input_error(format!("{}: {reason}", mixed.display()));
     }
     new.add_later_results()?;

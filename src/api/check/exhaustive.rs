@@ -97,7 +97,9 @@ impl Scenario {
         let swarm = Swarm::read(self.sharing_source(), &self.set, Additions::Chaos)?;
         if swarm.is_built_in() {
             return Err(self.input_error(
-                "an exhaustive check requires a scenario, because the built-in profile has no fixed cluster".into(),
+                "an exhaustive check requires a scenario file; without one, `check` generates random clusters, \
+                 which cannot be searched exhaustively"
+                    .into(),
             ));
         } else if self.seeds.is_some() {
             return Err(self.input_error("an exhaustive check uses no randomness, so it does not accept seeds".into()));

@@ -332,7 +332,7 @@ impl Scenario {
             let rates = base.clients.iter().map(|group| match &group.arrival {
                 Arrival::Open(open) => Ok(open.rate.per_second()),
                 _ => Err(Error::input(format!(
-                    "cannot set the rate of client group {} because its arrival is not `open`",
+                    "cannot apply a request rate to client group `{}` because its `arrival` is not `open` (open-loop)",
                     group.name
                 ))),
             });

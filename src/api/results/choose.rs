@@ -78,7 +78,11 @@ impl Results {
             return Err(self.choose_error(&format!("these results are missing {}", journal::FINISHED), options));
         }
         if !self.has_same_settings(&campaign) {
-            return Err(self.choose_error("this version expands the stored scenario into different settings", options));
+            return Err(self.choose_error(
+                "this version of dynamo-sim derives different settings from the stored scenario, so the stored runs \
+                 cannot be reused",
+                options,
+            ));
         }
 
         campaign.needs_answer = true;
@@ -174,7 +178,11 @@ impl Results {
         }
         Ok(match out {
             Some(path) => format!("Draw: dynamo-sim plot {}", quoted(&path.join("").to_string_lossy())),
-            None => "Nothing was simulated or saved; use -o DIR to save this recommendation for `plot`".into(),
+            None => {
+                "The stored runs were reused and no files were written; use -o DIR to save this recommendation for \
+                 `plot`"
+                    .into()
+            }
         })
     }
 }

@@ -140,7 +140,10 @@ impl Results {
 
         let omitted = omitted.join(" and ");
         let command = self.replay_command(&policies);
-        Some(format!("running this file directly omits {omitted}; use `{command}` to reproduce a stored run"))
+        Some(format!(
+            "running this file directly omits {omitted}, which the stored runs used; use `{command}` to reproduce a \
+             stored run"
+        ))
     }
 
     fn replay_command(&self, policies: &Policies) -> String {

@@ -103,7 +103,7 @@ impl Setting {
                 Error::input(format!("a setting only has whole-run metrics; use `Results::values` for {name}"))
             }
             Err(unknown) if !self.columns.contains_key(name) => Error::input(unknown),
-            _ => Error::input(format!("{name} has no value in {self}: too few samples, or no data")),
+            _ => Error::input(format!("`{name}` has no value in {self}: too few samples, or no data")),
         })
     }
 

@@ -117,8 +117,8 @@ impl Source for StoredSource {
         found.ok_or_else(|| match (copy.symlink_metadata(), copy.display()) {
             (Ok(_), copy) => format!("{copy} differs from the {name} that was used to produce these results"),
             (Err(_), copy) => format!(
-                "the results do not include this file; copy it to {copy}. Since version 0.7.0, results include data \
-                 files of up to {} MiB",
+                "the results do not include this data file; copy it to {copy} (results omit data files if they \
+                 predate version 0.7.0, or if the files exceed {} MiB)",
                 MAX_COPY_BYTES >> 20
             ),
         })

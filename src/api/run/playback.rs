@@ -204,8 +204,8 @@ impl Results {
         let run = record_run(&selection.config, expected, &InitialView::default())
             .map_err(|error| scenario.input_error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
-            let reason = "the stored scenario now produces a different run; these results come from a different \
-                          build or different policies";
+            let reason = "cannot play back the run: these results come from a different build or different policies, so the \
+                 stored scenario now produces a different run";
             return Err(Error::for_file(&path.to_string_lossy())(reason));
         }
         let page = PlaybackPage {
@@ -227,8 +227,10 @@ fn measure_visibility(campaign: &Campaign, setting: usize) -> Result<Json, Input
     let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config).map_err(InputError::new);
     let first_config = config(first)?;
     let probe = VisibilityProbe::from_config(&first_config).ok_or_else(|| {
-        InputError::new("only some of these settings measure when a write becomes visible")
-            .hint("select them with --where or --setting")
+        InputError::new(
+            "cannot animate these settings together, because only some of them measure when a write becomes visible",
+        )
+        .hint("narrow the selection with --where or --setting")
     })?;
     let counts = probe.count_stale_reads(first..first.saturating_add(COUNTED_SEEDS), config)?;
     Ok(probe.encode(&first_config, COUNTED_SEEDS, &counts))

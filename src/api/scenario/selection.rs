@@ -78,7 +78,7 @@ impl Scenario {
             }
             if !settings.iter().any(|setting| has_axis_value(setting, axis, value)) {
                 let labels = axis_labels(settings, axis);
-                let error = InputError::new(format!("axis {axis} has no value {value:?}"));
+                let error = InputError::new(format!("axis `{axis}` has no value {value:?}"));
                 return Err(error.suggest(value, labels.iter().map(String::as_str)));
             }
         }

@@ -179,8 +179,8 @@ fn sets_quorum(step: &Json) -> bool {
 pub(in crate::api) fn test_caveats(extension: Option<&RegressionTest>) -> Option<String> {
     let Some(test) = extension else {
         return Some(
-            "the test contains its own copy of the cluster, because the counterexample does not fail when it extends \
-             your file; apply your fix to that copy too"
+            "the test contains its own copy of the cluster configuration, because the failure does not reproduce \
+             when the test inherits from your file; apply your fix to that copy too"
                 .into(),
         );
     };

@@ -115,10 +115,13 @@ impl Scenario {
         let axis_name = find_axis(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| original_axis_name(&axis.name)).collect();
         match (axes.iter().position(|axis| Some(&*axis.name) == axis_name), nearest(text, names.iter().copied())) {
-            (Some(index), _) if axes[index].cases => invalid("this axis lists test cases, all of which must pass"),
-            (Some(index), _) if Role::from_axis(&axes[index]) == Role::Load => {
-                invalid("this axis varies the load; omit --by to see the load range in which a bound starts to fail")
+            (Some(index), _) if axes[index].cases => {
+                invalid("this axis lists test cases that every setting must pass, not alternatives to choose from")
             }
+            (Some(index), _) if Role::from_axis(&axes[index]) == Role::Load => invalid(
+                "this axis varies the load, which is a test condition rather than a choice; omit --by to see \
+                     the load range in which a bound starts to fail",
+            ),
             (Some(index), _) => Ok(Some(RankBy::from_axis(&loaded, index))),
             (None, Some(suggestion)) => invalid(&format!("unknown metric or axis; did you mean `{suggestion}`?")),
             (None, None) if names.is_empty() => invalid(&metric_error),
@@ -193,8 +196,8 @@ impl Scenario {
         let scenario = self.clone().with_candidates()?;
         let mut campaign = scenario.build_campaign()?;
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path.ends_with(FIT_AXIS)) {
-            let notice = "only the best-fitting model is used; to test the alternative fits, run `sweep --require` with the \
-                 chosen setting";
+            let notice = "`choose` uses only the best fit from `dynamo-sim fit`; to test the alternative fits, run `sweep \
+                 --require` with the chosen setting";
             campaign.loaded.notices.push(format!("sweep.axes.{FIT_AXIS}: {notice}"));
         }
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path == AXES) {
@@ -356,8 +359,8 @@ fn fixed_quorum_notices(loaded: &Loaded) -> Vec<String> {
         let names = truncated_list(groups.iter().copied(), 4);
         let options: Vec<_> = groups.iter().map(|group| format!("--set clients.{group}.{field}=null")).collect();
         format!(
-            "clients {names} set their own `{field}`, so it is the same in every candidate setting; use `{}` to let \
-             it vary",
+            "client groups that set their own `{field}` ({names}) keep it in every candidate setting; use `{}` to \
+             let it vary",
             options.join(" ")
         )
     };

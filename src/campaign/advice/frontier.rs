@@ -350,7 +350,10 @@ impl<'a> CompetingGroup<'a> {
         let conditions = &members[0].contender.conditions;
         let qualifier = if conditions.is_empty() { String::new() } else { format!(" ({conditions})") };
         frontier.statements.push(match best.len() {
-            0 => format!("On the frontier{qualifier}: none (every setting is dominated by another)"),
+            0 => format!(
+                "On the frontier{qualifier}: none (the settings dominate each other in a cycle, because small \
+                 differences count as ties)"
+            ),
             count if count == members.len() => {
                 format!("On the frontier{qualifier}: all settings (none dominates another)")
             }

@@ -76,7 +76,7 @@ impl<'a> GoalTracker<'a> {
             if schedules.iter().all(Vec::is_empty) {
                 Some(GoalOutcome::NotTested("the clients issue no operations that exercise this property"))
             } else if scope.needs_longer_settle.contains(&goal.property) {
-                Some(GoalOutcome::NotTested("repair does not finish in time; raise `settle`"))
+                Some(GoalOutcome::NotTested("repair does not finish before the run ends; raise `settle`"))
             } else {
                 None
             }

@@ -176,8 +176,8 @@ impl Problem<'_> {
             notes.push(note.into());
         }
         if self.measured.iter().any(|series| series.measured_at == MeasurementPoint::Coordinator) {
-            let note = "proxyhistograms and these tables measure latency at the coordinator; `run` measures it at the \
-                 client, which adds network.client twice";
+            let note = "`nodetool proxyhistograms` and this comparison measure latency at the coordinator; `run` measures \
+                 it at the client, which adds the network.client delay in each direction";
             notes.push(note.into());
         }
         if self.measured.iter().any(|series| series.resolution == Resolution::Buckets) {

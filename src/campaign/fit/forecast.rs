@@ -123,5 +123,9 @@ pub(super) fn suggest_measurement(forecasts: &[Forecast], max_quantile: f64) -> 
     };
     let wide = forecasts.iter().filter(|forecast| is_wide(forecast)).map(|forecast| forecast.level);
     let level = wide.max_by(|left, right| disagreement(left).total_cmp(&disagreement(right)))?;
-    Some(format!("run the same load at {}, then fit again and add --measured level:{level}=FILE", level.to_uppercase()))
+    Some(format!(
+        "measure the same load at consistency level {}, then fit again and add the new measurements with --measured \
+         level:{level}=FILE",
+        level.to_uppercase()
+    ))
 }

@@ -153,11 +153,15 @@ fn early_stop_warning(problem: &Problem<'_>, search_result: &SearchResult) -> Op
     let text = match search_result.stop_reason {
         StopReason::Converged if has_range => return None,
         StopReason::Converged => {
-            format!("the budget of {} is too small to estimate an uncertainty range. Raise --budget", problem.budget)
+            format!(
+                "the budget of {} evaluations is too small to estimate an uncertainty range. Raise --budget",
+                problem.budget
+            )
         }
         StopReason::BudgetExhausted => {
             format!(
-                "the search exhausted its budget of {}: this is the best fit so far{range}. Raise --budget",
+                "the search exhausted its budget of {} evaluations: this is the best fit so far{range}. Raise \
+                 --budget",
                 problem.budget
             )
         }
@@ -244,7 +248,10 @@ fn undetermined_delay_warnings(
     for index in (0..free.len()).filter(|delay| is_uncertain(*delay) && !confounded.contains(delay)) {
         let delay = free[index].0;
         let finding = if matters(index) { "do not determine" } else { "are insensitive to" };
-        warnings.push(new_warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
+        warnings.push(new_warning(
+            WarningKind::Undetermined,
+            format!("these measurements {finding} {delay}, so its fitted value is unreliable"),
+        ));
     }
     warnings
 }

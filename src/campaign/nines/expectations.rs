@@ -122,7 +122,7 @@ impl Risks {
                 // The violation comes from a computed value, so there is no seed to name.
                 (Verdict::Broken, _) => {
                     let value = check::expectation::shown(judgement.value.unwrap_or(f64::INFINITY), judgement.unit);
-                    judgement.because = format!("computed {value}");
+                    judgement.because = format!("the computed value is {value}");
                     judgement.broken_by = None;
                 }
                 _ => {}

@@ -58,8 +58,11 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
         return None;
     }
     Some(
-        Notice::new(kind, format!("sample: too small to measure {labels} precisely"))
-            .with_subject(NoticeSubject::SampleSize),
+        Notice::new(
+            kind,
+            format!("sample: the simulated fraction of the load is too small to measure {labels} precisely"),
+        )
+        .with_subject(NoticeSubject::SampleSize),
     )
 }
 

@@ -326,7 +326,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
 /// Returns the error message for a run that has no violation to shrink.
 pub(crate) fn no_violation_message(wanted: Option<Property>) -> String {
     match wanted {
-        Some(property) => format!("{} is not violated in this run", property.name()),
+        Some(property) => format!("property `{}` is not violated in this run", property.name()),
         None => "this run violates no property or expectation".into(),
     }
 }
@@ -367,7 +367,10 @@ pub(crate) fn find_violation(
         let index = judgement.expectation as usize;
         let found = match &expectations[index].subject {
             Subject::Property { must_break: true, .. } => {
-                reasons.push(format!("{}: there is no violation to shrink", judgement.text));
+                reasons.push(format!(
+                    "{}: a violation was expected but did not occur, so there is nothing to shrink",
+                    judgement.text
+                ));
                 continue;
             }
             Subject::Property { .. } => {
@@ -383,7 +386,10 @@ pub(crate) fn find_violation(
         };
         match found {
             Some(found) => return Ok(Some(found)),
-            None => reasons.push(format!("{}: the expectation compares multiple settings or seeds", judgement.text)),
+            None => reasons.push(format!(
+                "{}: the expectation compares multiple settings or seeds, but `shrink` works on a single run",
+                judgement.text
+            )),
         }
     }
     for name in single.script.iter().filter(|step| step.expect.is_some()).filter_map(|step| step.name.as_deref()) {

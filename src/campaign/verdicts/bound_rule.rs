@@ -371,7 +371,7 @@ fn operation_noun(op: OpClass) -> &'static str {
 
 /// Explains why a mean latency meets no limit, given the failure rate.
 pub(crate) fn failed_mean_reason(failed: f64) -> String {
-    format!("{} failed, and failures count as slow", precise_percent(failed))
+    format!("{} of operations failed, and failures count as infinitely slow", precise_percent(failed))
 }
 
 /// Formats a reason such as `6% of gets failed, but this percentile tolerates only 1%`. `when` follows "failed".

@@ -258,7 +258,7 @@ fn idle_group_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<
     let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
     let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
     idle.map(|(group, _)| {
-        format!("client group {} started no operations in the measured period, so it has no results", group.name)
+        format!("client group `{}` started no operations in the measured period, so it has no results", group.name)
     })
 }
 
@@ -306,8 +306,8 @@ fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Meas
     let hides = |(q, _): &(f64, &str)| omitted_fraction >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
     let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
     Some(format!(
-        "closed-loop client group {} sent no requests while waiting up to {:.0} ms, so its {percentile} omits about \
-         {omitted:.0} slow operations (coordinated omission); use an `open` arrival",
+        "closed-loop client group `{}` sent no requests while waiting up to {:.0} ms, so its {percentile} omits \
+         about {omitted:.0} slow operations (coordinated omission); use an `open` arrival",
         group.name,
         latency.max() as f64 / 1e6
     ))

@@ -62,15 +62,15 @@ fn invalid_percentiles_are_rejected() {
     let folder = measurement_files();
     for (percentiles, message) in [
         (json!({ "p50": "1ms", "max": "2ms" }), "at least two"),
-        (json!({ "p95": "1ms", "p99": "2ms" }), "at or below P50"),
+        (json!({ "p95": "1ms", "p99": "2ms" }), "P50 or lower"),
         (json!({ "p50": "3ms", "p99": "2ms" }), "less than `p50`"),
         (json!({ "p50": "1ms", "p99": "2ms", "max": "1ms" }), "less than `p99`"),
         (json!({ "p50": "1ms", "p99": "2ms", "min": "2ms" }), "less than `min`"),
         (json!({ "p50": "0ms", "p99": "2ms" }), "greater than 0"),
-        (json!({ "p50": "1ms", "p99.9": "2ms", "p999": "3ms" }), "twice"),
-        (json!({ "p50": "1ms", "p101": "2ms" }), "not a percentile"),
-        (json!({ "p0.5": "1ms", "p0.99": "2ms" }), "per cent"),
-        (json!({ "mean": "1ms", "p99": "2ms" }), "not a percentile"),
+        (json!({ "p50": "1ms", "p99.9": "2ms", "p999": "3ms" }), "duplicate percentile"),
+        (json!({ "p50": "1ms", "p101": "2ms" }), "unknown percentile"),
+        (json!({ "p0.5": "1ms", "p0.99": "2ms" }), "from 0 to 100"),
+        (json!({ "mean": "1ms", "p99": "2ms" }), "unknown percentile"),
     ] {
         folder.write("x.json", scenario_with_read_time(json!({ "percentiles": percentiles })));
         folder.assert_refused("validate x.json", 2, message);
@@ -80,8 +80,8 @@ fn invalid_percentiles_are_rejected() {
 #[test]
 fn default_maximum_is_reported_and_warns_if_it_cuts_p999() {
     let run = |percentiles: Json| run_text(&scenario_with_read_time(json!({ "percentiles": percentiles })), &[]);
-    run(dashboard()).assert_prints("`max` is \"70ms\"").assert_does_not_print("give `max`");
-    run(json!({ "p50": "1ms", "p90": "5ms" })).assert_prints("give `max`");
+    run(dashboard()).assert_prints("`max` defaults to \"70ms\"").assert_does_not_print("set `max`");
+    run(json!({ "p50": "1ms", "p90": "5ms" })).assert_prints("set `max`");
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn linear_segment_to_distant_maximum_warns_without_median() {
 #[ignore = "slow"]
 fn advice_for_wide_linear_segment_gives_smooth_curve() {
     let folder = measurement_files();
-    let output = folder.assert_exit("validate sla.json", 0, &["straight line from P50 to P99"]);
+    let output = folder.assert_exit("validate sla.json", 0, &["linear interpolation from P50 to P99"]);
     let mut mine = folder.json("mine.json");
     for (access, rest) in ["read", "write"].into_iter().zip(output.split("Write ").skip(1)) {
         let mut values = serde_json::Deserializer::from_str(rest).into_iter::<Json>();
@@ -105,7 +105,9 @@ fn advice_for_wide_linear_segment_gives_smooth_curve() {
     folder.write("mine.json", mine.to_string());
     let [ours, smooth] = ["sla", "smooth"].map(|name| {
         assert!(
-            !folder.assert_exit(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[]).contains("straight")
+            !folder
+                .assert_exit(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[])
+                .contains("interpolation")
         );
         folder.json(&format!("{name}/summary.json"))["metrics"]["get.latency.p99_ms"].as_f64().unwrap()
     });
@@ -119,6 +121,6 @@ fn predict_fit_and_axes_accept_percentiles() {
     folder.write("x.json", scenario_with_read_time(json!({ "percentiles": dashboard() })));
     folder.run_ok("predict x.json");
     folder.run_ok("fit x.json --measured ycsb-without-a-median.txt --free storage --samples 4000 -o fitted.json");
-    assert!(!folder.assert_exit("validate fitted.json", 0, &[]).contains("straight"));
+    assert!(!folder.assert_exit("validate fitted.json", 0, &[]).contains("interpolation"));
     folder.assert_exit("sweep x.json --axis cluster.storage.read.percentiles.p99.9=35ms,90ms --seeds 2", 0, &["p999"]);
 }

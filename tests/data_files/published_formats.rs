@@ -64,7 +64,7 @@ fn small_timestamps_are_seconds_and_operations_may_be_letters() {
         config_debug_string(&longer, text),
         config_debug_string(&longer, "at,op,key\n0s,put,a\n2s,get,a\n3500ms,get,b\n")
     );
-    let is_guessed = |text| load_with_data(&longer, text).unwrap().notices.concat().contains("read in seconds");
+    let is_guessed = |text| load_with_data(&longer, text).unwrap().notices.concat().contains("assuming seconds");
     assert!(is_guessed(text) && !is_guessed("timestamp,op,key\n0,W,a\n2ms,R,a\n"));
 }
 
@@ -74,7 +74,7 @@ fn errors_use_file_column_names_and_report_missing_unit_once() {
     assert_terms(&error, &["data:2: time:", "\"1\"", "unit"]);
     assert!(!error.contains("data:3"), "{error}");
     let error = load_with_data(TRACE, "at,cmd,item\n1ms,x,a\n2ms,get,\n").unwrap_err();
-    assert!(error.contains("data:2: cmd: unknown") && error.contains("data:3: item: is empty"), "{error}");
+    assert!(error.contains("data:2: cmd: unknown") && error.contains("data:3: item: must not be empty"), "{error}");
 }
 
 #[test]

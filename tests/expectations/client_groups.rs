@@ -51,10 +51,10 @@ fn choose_warns_when_small_group_violates_bound() {
     let warning = answer
         .warnings
         .iter()
-        .find_map(|warning_text| warning_text.strip_prefix("with N=3 R=1 W=1, ops.success of clients billing "));
+        .find_map(|warning_text| warning_text.strip_prefix("with N=3 R=1 W=1, ops.success for client group billing "));
     let success: f64 = warning.and_then(|rest| rest.split('%').next()?.parse().ok()).expect("the group is named");
     assert!((success - 25.0).abs() < 12.0, "{success}");
-    assert!(!answer.warnings.concat().contains("clients app"), "{:?}", answer.warnings);
+    assert!(!answer.warnings.concat().contains("client group app"), "{:?}", answer.warnings);
 }
 
 #[test]
@@ -65,5 +65,5 @@ fn choose_omits_read_level_if_all_groups_override_it() {
     let sweep = scenario.budget(5).choose().expect("it is valid");
     let answer = sweep.answer().expect("a choice has one");
     assert!(answer.statement.starts_with("N=2 R=own W=1 is the cheapest"), "{}", answer.statement);
-    assert!(sweep.notices().iter().any(|notice| notice.starts_with("clients app, billing keep their own `r`")));
+    assert!(sweep.notices().iter().any(|notice| notice.starts_with("clients app, billing set their own `r`")));
 }

@@ -33,10 +33,10 @@ const COMMANDS: [&str; 4] = [
 fn fast_failures_violate_percentile_bound_in_every_command() {
     let place = fast_failure_fixture(r#"{ "metric": "get.latency.p90", "below": "1s" }"#);
     for command in COMMANDS {
-        assert_line(&place.run_expecting(command, 1), &["gets failed", "allows 10%"]);
+        assert_line(&place.run_expecting(command, 1), &["gets failed", "tolerates only 10%"]);
     }
     let over_seeds = fast_failure_fixture(r#"{ "metric": "get.latency.p90", "below": "1s", "over": "median" }"#);
-    assert_line(&over_seeds.run_expecting(COMMANDS[3], 1), &["✗ get.latency.p90", "median", "failed operations"]);
+    assert_line(&over_seeds.run_expecting(COMMANDS[3], 1), &["✗ get.latency.p90", "median", "operations failed"]);
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn failures_violate_percentile_bound_despite_too_few_samples() {
     fast_failure_fixture(r#"{ "metric": "get.latency.p999", "below": "1s" }"#).assert_exit(
         COMMANDS[0],
         1,
-        &["it allows 0.1%"],
+        &["tolerates only 0.1%"],
     );
     fast_failure_fixture(r#"{ "metric": "get.latency.p999", "window": "before", "below": "1s" }"#).assert_exit(
         COMMANDS[0],
@@ -88,7 +88,7 @@ fn choose_counts_failures_as_slow_except_for_latency_ok() {
     let (setting, bound) = (&answer.settings[0], &answer.settings[0].bounds[0]);
     assert_eq!((setting.fit, setting.seeds, bound.value), (Fit::Fails, 5, None), "it fails at the first look");
     assert!(bound.failed.is_some_and(|failed| (failed - 0.5).abs() < 0.04), "{bound:?}");
-    assert_has_all(&setting.text, &["gets failed", "allows 10%"]);
+    assert_has_all(&setting.text, &["gets failed", "tolerates only 10%"]);
     let successes_only =
         half_failing_scenario().require("get.latency_ok.p90<1s").and_then(|scenario| scenario.budget(5).choose());
     assert_eq!(successes_only.expect("it is valid").status(), Status::Passed);

@@ -22,9 +22,9 @@ fn longer_settle_decides_property_blocked_by_backlog() {
         ("cluster.cpu=1s", "CPU"),
         (
             &format!(r#"{crash} {no_repair} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#),
-            "anti-entropy still waited",
+            "anti-entropy was still waiting",
         ),
-        (&format!("{crash} {long_timeouts}"), "clients"),
+        (&format!("{crash} {long_timeouts}"), "client operations"),
         (&format!(r#"{join} expect=["hints_find_owners"]"#), "join"),
         (r#"network.bandwidth=1kB/s cluster.spares=1 script=[{"at":"1s","join":"n6"}]"#, "gossip"),
         ("network.bandwidth=1kB/s", "in flight"),
@@ -53,7 +53,7 @@ fn longer_settle_lets_exhaustive_check_await_rare_repairs() {
 #[test]
 fn longer_settle_is_not_advised_for_possibly_endless_time() {
     let down = r#"duration=300ms settle=1min script=[{"at":"0s","crash":"n2"}] expect=["hints.age_max<1d"]"#;
-    assert_eq!(invoke(CHOOSE, down).assert_prints("not over").assert_does_not_print(RAISE).status, 3);
+    assert_eq!(invoke(CHOOSE, down).assert_prints("still in progress").assert_does_not_print(RAISE).status, 3);
 }
 
 #[test]
@@ -78,8 +78,8 @@ fn late_reads_need_longer_duration_not_write_then_read() {
 #[test]
 fn larger_budget_reaches_verdict() {
     for (command, small, advice, large) in [
-        ("choose x.json --axis r=1,2 --require get.latency.p50<0.82ms", 5, "(--budget) may decide", 40),
-        ("sweep x.json --precision 2%", 40, "a larger --budget continues", 80),
+        ("choose x.json --axis r=1,2 --require get.latency.p50<0.82ms", 5, "a higher --budget", 40),
+        ("sweep x.json --precision 2%", 40, "raise --budget to continue", 80),
     ] {
         let folder = project();
         let with_budget = |budget| format!("{command} --set duration=200ms --budget {budget}");
@@ -106,13 +106,13 @@ fn suggested_command_checks_skipped_expectation() {
     let risk = r#"failures={"disk":{"afr":0.02,"replaced_after":"1h"}} expect=["loss.chance<0.01"]"#;
     let step = r#"script=[{"at":"0s","client":"ann","put":{"key":"K","value":"v"},"expect":{"outcome":"ok"}}]"#;
     for (first, cause, advice, second) in [
-        (CHOOSE, single_setting, "`sweep` judges it", "sweep x.json --axis r=1,2 --seeds 5"),
-        ("check x.json --seeds 1", risk, "`sweep` judges it", "sweep x.json --seeds 5"),
-        (exhaustive, step, "`run` judges it", "run x.json"),
+        (CHOOSE, single_setting, "use `sweep`", "sweep x.json --axis r=1,2 --seeds 5"),
+        ("check x.json --seeds 1", risk, "use `sweep`", "sweep x.json --seeds 5"),
+        (exhaustive, step, "use `run`", "run x.json"),
     ] {
         let cause = format!("clients.app.rate=50/s {cause}");
         invoke(first, &cause).assert_prints(advice);
-        invoke(second, &cause).assert_success().assert_does_not_print("not judged");
+        invoke(second, &cause).assert_success().assert_does_not_print("not evaluated");
     }
 }
 

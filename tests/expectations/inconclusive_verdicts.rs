@@ -46,6 +46,6 @@ fn following_advice_resolves_inconclusive_verdict() {
 fn exhaustive_check_reports_when_no_fault_was_injected() {
     for expect in [r#"["read_your_writes"]"#, r#"["read_your_writes","no_stale_reads"]"#] {
         let command = format!("check plain.json --exhaustive --faults 1 --set chaos=off --set expect={expect}");
-        gate_scenarios().assert_exit(&command, 0, &["without a fault"]);
+        gate_scenarios().assert_exit(&command, 0, &["without faults"]);
     }
 }

@@ -41,7 +41,7 @@ fn percentile_bound_pools_runs_and_reports_detection_limit() {
     // Latency is exponential with a mean of 2 ms, so the true P99.9 is 2 ms · ln 1000 = 13.816 ms.
     assert!(bound.low < Some(13.816) && Some(13.816) < bound.high && bound.high <= Some(17.0), "{bound:?}");
     // 80 runs could miss a problem that affects a fraction 1 − 0.025^(1/80) of all runs, which is 1 run of 22.
-    assert_has_all(&bound.note, &["80 runs", "of 22"]);
+    assert_has_all(&bound.note, &["80 runs", "1 in 22"]);
 }
 
 #[test]
@@ -81,9 +81,9 @@ fn old_verdicts_are_recomputed_from_journal_or_withdrawn() {
 #[test]
 fn window_with_too_few_samples_gets_advice_to_extend_it() {
     for (bound, advice) in [
-        ("put.latency.p99 in before < 1s", "begin later"),
-        ("put.latency.p99 in down < 1s", "`down` longer"),
-        ("siblings.p99 in during < 9", "`during` longer"),
+        ("put.latency.p99 in before < 1s", "first fault later"),
+        ("put.latency.p99 in down < 1s", "lengthen the window `down`"),
+        ("siblings.p99 in during < 9", "lengthen the window `during`"),
     ] {
         crate::common::run_text(crate::common::SHOP, &[&format!(r#"expect=["{bound}"]"#)]).assert_prints(advice);
     }
@@ -102,5 +102,5 @@ fn too_few_samples_reports_required_count_per_run() {
 fn choose_attributes_undecided_bound_to_run_variance() {
     let command = "choose sizes.json --set sweep.axes.nodes.values=[2] --set cluster.storage.read={\"lognormal\":{\"median\":\"325us\",\"sigma\":1.5}} \
         --require get.latency.p99<90ms --budget 5";
-    cluster_sizes_fixture().assert_exit(command, 3, &["the runs scatter from", "and the disk is"]);
+    cluster_sizes_fixture().assert_exit(command, 3, &["varies across runs from", "and the disk is"]);
 }

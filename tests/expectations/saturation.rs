@@ -5,7 +5,7 @@
 use dynamo_sim::{Answer, Fit};
 
 use super::{bound_scenario, choose_with_budget, cluster_sizes_fixture, scenario_with_overrides};
-use crate::common::{assert_has_all, has_all};
+use crate::common::{assert_has_all, assert_line, has_all};
 
 #[track_caller]
 fn assert_undecided(answer: &Answer, name: &str, reason_parts: &[&str]) {
@@ -21,7 +21,7 @@ fn saturated_disks_leave_bound_undecided_in_short_runs() {
     let sweep = scenario.and_then(|scenario| scenario.rank_by("nodes")?.budget(5).choose()).expect("it is valid");
     let answer = sweep.answer().expect("a choice has one");
     assert_eq!(answer.choice().map(|choice| choice.name.as_str()), Some("nodes=5"));
-    assert_has_all(&answer.statement, &["5 nodes", "fewest", "undecided", "nodes=4"]);
+    assert_has_all(&answer.statement, &["5 nodes", "minimum", "undecided", "nodes=4"]);
     assert_undecided(&answer, "nodes=4", &["busiest disk", "100%"]);
 }
 
@@ -84,12 +84,9 @@ fn latency_step_is_not_mistaken_for_growing_queue() {
 fn choice_with_busy_disks_warns_and_stays_on_frontier() {
     let place = cluster_sizes_fixture();
     let screen = place.run_ok("choose sizes.json --by nodes --require get.latency.p50<50ms --budget 5 -o out");
-    let (_, busy) = screen.split_once("! with nodes=2 the busiest disk is ").expect(&screen);
-    let busy = busy.lines().next().unwrap();
-    assert!(
-        (88..95).contains(&busy[..2].parse().unwrap()) && busy.ends_with("the first under 80% is nodes=4"),
-        "{screen}"
-    );
+    let (_, busy) = screen.split_once("! with nodes=2, the busiest disk is at ").expect(&screen);
+    assert!((88..95).contains(&busy[..2].parse().unwrap()), "{screen}");
+    assert_line(&screen, &["! with nodes=2", "below 80% utilization is nodes=4"]);
     assert!(screen.lines().count() <= 20 && !screen.contains("176%") && screen.contains("× 5 seeds"), "{screen}");
     assert!(place.run_ok("report out --text --details").contains("176%"));
     assert!(place.json("out/summary.json")["frontier"]["best"].as_array().unwrap().contains(&1.into()));

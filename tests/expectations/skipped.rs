@@ -11,7 +11,7 @@ fn verdicts_fixture() -> Folder {
 const EXHAUSTIVE_CHECK: &str = "check two.json --exhaustive --faults";
 
 /// Text that follows the number of skipped expectations in a verdict.
-const NOT_JUDGED: &str = "expectation not judged";
+const NOT_EVALUATED: &str = "expectation not evaluated";
 
 #[test]
 #[ignore = "slow"]
@@ -24,16 +24,16 @@ fn exhaustive_check_evaluates_every_bound_equivalent_to_zero() {
         folder.assert_exit(&stale(bound), 1, &[]);
     }
     for bound in [r#""below":2"#, r#""at_most":1"#, r#""below":1,"over":"mean""#, r#""above":0,"below":1"#] {
-        folder.assert_exit(&stale(bound), 3, &["? Inconclusive: nothing"]);
+        folder.assert_exit(&stale(bound), 3, &["? Inconclusive: none of"]);
     }
 }
 
 #[test]
 fn exhaustive_check_reports_skipped_latency_bound_in_each_format() {
     let (folder, command) = (verdicts_fixture(), format!("{EXHAUSTIVE_CHECK} 0 --set expect.2=get.latency.p99<5ms"));
-    let sentence = "get.latency.p99 below 5ms: not judged";
-    let count = format!("1 {NOT_JUDGED}");
-    folder.assert_exit(&command, 0, &["can judge", count.as_str(), sentence, "only properties"]);
+    let sentence = "get.latency.p99 below 5ms: not evaluated";
+    let count = format!("1 {NOT_EVALUATED}");
+    folder.assert_exit(&command, 0, &["could be checked", count.as_str(), sentence, "only properties"]);
     folder.assert_exit(&format!("{command} --format markdown"), 0, &[count.as_str(), sentence, "only properties"]);
     let case = r#"name="not judged: get.latency.p99 below 5ms" time="0"> <skipped"#;
     folder.assert_exit(&format!("{command} --format junit"), 0, &[case, r#"errors="0""#]);
@@ -46,14 +46,14 @@ fn exhaustive_check_reports_skipped_latency_bound_in_each_format() {
 fn exhaustive_check_is_inconclusive_if_sole_expectation_or_fault_is_skipped() {
     let folder = verdicts_fixture();
     let command = "check union.json --exhaustive --faults 0";
-    folder.assert_exit(command, 3, &["? Inconclusive: nothing", "resurrected.items equals 0: not judged"]);
+    folder.assert_exit(command, 3, &["? Inconclusive: none of", "resurrected.items equals 0: not evaluated"]);
     folder.assert_exit(&format!("{command} --format junit"), 3, &[r#"errors="1""#]);
     let only = |faults: u8, class: &str| {
         format!(r#"{EXHAUSTIVE_CHECK} {faults} --set expect=["convergence"] --set chaos=["{class}"]"#)
     };
-    folder.assert_exit(&only(1, "leave"), 3, &["chaos.leave: not judged"]);
+    folder.assert_exit(&only(1, "leave"), 3, &["chaos.leave: not evaluated"]);
     // The cluster has no spare node that could join.
-    folder.assert_exit(&only(1, "join"), 3, &["chaos.join: not judged"]);
+    folder.assert_exit(&only(1, "join"), 3, &["chaos.join: not evaluated"]);
     folder.assert_exit(&only(0, "leave"), 0, &[]);
 }
 
@@ -67,15 +67,19 @@ fn drill_and_choose_report_skipped_expectations() {
         folder.write("own.json", file);
         "drill own.json node-down=1s -o drills --force"
     };
-    folder.assert_exit(drill(demonstration), 3, &["? own-drills: nothing"]);
+    folder.assert_exit(drill(demonstration), 3, &["? own-drills: none of"]);
     let both = format!(r#"{demonstration}, "ops.success > 1%""#);
-    folder.assert_exit(drill(&both), 0, &["1 of 1 expectation passed; 1 expectation not judged", "get.count above 9"]);
+    folder.assert_exit(
+        drill(&both),
+        0,
+        &["1 of 1 expectation passed; 1 expectation not evaluated", "get.count above 9"],
+    );
     folder.assert_exit("replay drills", 0, &["Reproduced: the digests of 2 runs and all"]);
     folder.assert_exit("drill own.json node-down=1s --write written.json", 0, &["note: get.count above 9"]);
     folder.assert_exit(
         "choose own.json --budget 5 --set duration=1s",
         0,
-        &["1 expectation not judged", "get.count above 9"],
+        &["1 expectation not evaluated", "get.count above 9"],
     );
 }
 
@@ -83,8 +87,8 @@ fn drill_and_choose_report_skipped_expectations() {
 fn expectations_filtered_out_by_user_are_reported_and_pass() {
     let folder = verdicts_fixture();
     let command = "run linearizable.json --set duration=100ms --where read_repair=off -o out";
-    let output = folder.assert_exit(command, 0, &["read_repair=mode blocking: not judged"]);
-    assert!(!output.contains(NOT_JUDGED), "{output}");
+    let output = folder.assert_exit(command, 0, &["read_repair=mode blocking: not evaluated"]);
+    assert!(!output.contains(NOT_EVALUATED), "{output}");
     let summary = folder.json("out/summary.json");
     let omission = &summary["left_out"][0];
     assert_eq!(json!([omission["what"], omission["excuse"]]), json!(["read_repair=mode blocking", "user"]));
@@ -92,7 +96,7 @@ fn expectations_filtered_out_by_user_are_reported_and_pass() {
 
 #[test]
 fn expectations_replaced_by_require_are_reported() {
-    let (folder, named) = (verdicts_fixture(), ["lost.writes equals 0", "not judged", "--require"]);
+    let (folder, named) = (verdicts_fixture(), ["lost.writes equals 0", "not evaluated", "--require"]);
     for command in ["sweep lww.json", "drill lww.json node-down=1s"] {
         assert_line(&folder.run_expecting(&format!("{command} --require ops.success>1% -o out --force"), 0), &named);
         folder.assert_exit("replay out", 0, &["Reproduced"]);

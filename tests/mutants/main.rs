@@ -332,7 +332,7 @@ const SWEEP_SCENARIO: &str = r#"{
 }"#;
 
 /// The phrase by which an error blames the simulator rather than the scenario or a policy.
-const INTERNAL_ERROR_PHRASE: &str = "bug of the program";
+const INTERNAL_ERROR_PHRASE: &str = "internal error";
 
 /// Runs a command and returns its exit status and standard error.
 fn run_command(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
@@ -386,7 +386,7 @@ fn panicking_run_does_not_affect_other_runs() {
     }
     let (status, stderr) = run_command(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
     assert_eq!(status, Some(70), "{stderr}");
-    assert_terms(&stderr, &["1 is complete", "failed"]);
+    assert_terms(&stderr, &["1 is already complete", "failed"]);
     let (status, stderr) = run_command(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
     assert_eq!(status, Some(70), "{stderr}");
     assert_eq!(folder.read("merged/runs.csv"), actual);

@@ -34,7 +34,7 @@ fn command_line_axis_accepts_objects() {
 fn seed_range_accepts_hyphen() {
     assert_same_runs("--seeds 2-4", "--seeds 2..4");
     project().assert_refused("run x.json --seeds 4-2", 2, r#"did you mean "2..4""#);
-    project().assert_refused("run x.json --seeds=-3", 2, "not a seed");
+    project().assert_refused("run x.json --seeds=-3", 2, "invalid seed");
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn misplaced_field_hint_says_target_is_already_set() {
     for (field, intended) in [(r#""r": 1"#, "r"), (r#""quorum": "strict""#, "quorum"), (r#""rf": 2"#, "n")] {
         let fields = format!(r#"{field}, "replication": {{ "n": 3, "r": 2, "quorum": "sloppy" }}, "nodes""#);
         Invocation::new("validate x.json", &SCENARIO.replace(r#""nodes""#, &fields), &[])
-            .assert_prints(&format!("did you mean `cluster.replication.{intended}`? That is already"));
+            .assert_prints(&format!("did you mean `cluster.replication.{intended}`? That field is already"));
     }
 }
 
@@ -114,8 +114,8 @@ fn cross_field_errors_suggest_working_fix() {
 #[test]
 fn rejected_command_works_with_suggested_option() {
     for (command, wrong, start, end) in [
-        ("run x.json", "--nodes 7", "write '", "'"),
-        ("run x.json", "--json", "write '", "'"),
+        ("run x.json", "--nodes 7", "use '", "'"),
+        ("run x.json", "--json", "use '", "'"),
         ("run x.json", "--max-memory 1MiB", "use `", "`"),
         ("trace x.json --format svg -o x.svg", "", "like ", "\n"),
     ] {
@@ -129,7 +129,7 @@ fn rejected_command_works_with_suggested_option() {
 fn rejected_option_works_with_suggested_command() {
     let folder = project();
     let sweep = "sweep x.json --seeds 2 --set duration=200ms";
-    folder.assert_refused(&format!("{sweep} --shard 1/2 --show ops.success"), 2, "give it to `merge`");
+    folder.assert_refused(&format!("{sweep} --shard 1/2 --show ops.success"), 2, "option to `merge`");
     folder.run_ok(&format!("{sweep} --shard 1/2 -o a"));
     folder.run_ok(&format!("{sweep} --shard 2/2 -o b"));
     folder.run_ok("merge x.json a b --set duration=200ms -o out --show ops.success");
@@ -149,14 +149,14 @@ fn file_is_accepted_after_suggested_edit() {
             "validate data",
             r#"{"version":2,"cluster":{"nodes":3},}"#,
             2,
-            "take the comma out",
+            "remove the comma",
             r#"{"version":2,"cluster":{"nodes":3}}"#,
         ),
-        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "lines with ```", SCENARIO),
+        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "``` lines", SCENARIO),
         (sizes, "size_kb\n8\n16\n", 0, "kbit", "size_kbit\n8\n16\n"),
-        (sizes, "size_kB,count\n8,2\n16,1\n", 2, "remove it", "size_kB\n8\n16\n"),
+        (sizes, "size_kB,count\n8,2\n16,1\n", 2, "remove the column", "size_kB\n8\n16\n"),
         (trips, ",us,eu\nus,,0.08\neu,0.08,\n", 0, "`s`", "s,us,eu\nus,,0.08\neu,0.08,\n"),
-        ("import data --copies 1", &format!("{status_table}UN 198.51.100.2 1.2\n"), 2, "is the row cut", status_table),
+        ("import data --copies 1", &format!("{status_table}UN 198.51.100.2 1.2\n"), 2, "is truncated", status_table),
         (
             "history data",
             "read nil",

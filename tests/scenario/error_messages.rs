@@ -50,8 +50,8 @@ fn quorum_larger_than_n_is_rejected() {
     assert_errors(
         &errors(&scenario(r#""nodes": 5, "replication": { "w": 4, "r": 5 }"#, "")),
         &[
-            ("x.json:3:56: cluster.replication.r", &["5", "cluster.replication.n 3"]),
-            ("x.json:3:48: cluster.replication.w", &["4", "cluster.replication.n 3"]),
+            ("x.json:3:56: cluster.replication.r", &["5", "cluster.replication.n (3)"]),
+            ("x.json:3:48: cluster.replication.w", &["4", "cluster.replication.n (3)"]),
         ],
     );
 }
@@ -61,7 +61,7 @@ fn zero_quorum_is_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
         "x.json:3:48: cluster.replication.w",
-        &["≥ 1", "0"],
+        &["at least 1", "0"],
     );
 }
 
@@ -86,24 +86,24 @@ fn more_replicas_than_members_are_rejected() {
 fn partial_quorum_gets_notice() {
     let notices = notices(&scenario(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, ""));
     assert_eq!(notices.len(), 2, "{notices:?}");
-    assert_terms(&notices[0], &["cluster.replication:", "r 1", "w 1", "n 3", "`regular`", "`linearizable`"]);
+    assert_terms(&notices[0], &["cluster.replication:", "R + W = 1 + 1", "N = 3", "`regular`", "`linearizable`"]);
     assert_terms(&notices[1], &["cluster.replication.w:", "1", "majority", "3"]);
 }
 
 #[test]
 fn zero_counts_are_rejected() {
-    assert_first_error(&errors(&scenario(r#""nodes": 0"#, "")), "x.json:3:23: cluster.nodes", &["0", "≥ 1"]);
-    assert_only_error(&client_errors(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["≥ 1", "0"]);
+    assert_first_error(&errors(&scenario(r#""nodes": 0"#, "")), "x.json:3:23: cluster.nodes", &["0", "at least 1"]);
+    assert_only_error(&client_errors(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["at least 1", "0"]);
     assert_only_error(
         &client_errors(r#", "keys": { "uniform": { "count": 0 } }"#),
         "x.json:6:71: clients.users.keys",
-        &["0", "≥ 1"],
+        &["0", "at least 1"],
     );
     assert_only_error(&errors(&scenario(r#""nodes": 5"#, r#""duration": "0s""#)), "x.json:4:13: duration", &["0s"]);
     assert_first_error(
         &errors(&scenario(r#""nodes": 5, "replication": { "n": 0 }"#, "")),
         "x.json:3:48: cluster.replication.n",
-        &["≥ 1", "0"],
+        &["at least 1", "0"],
     );
 }
 
@@ -132,7 +132,7 @@ fn unknown_name_gets_suggestion() {
     assert_only_error(
         &script_errors(r#"{ "at": "0s", "crash": { "nodes": [] } }"#),
         "x.json:5:35: script.0.crash.nodes",
-        &["nothing"],
+        &["matches no nodes"],
     );
 }
 
@@ -153,7 +153,7 @@ fn signs_and_infinities_are_rejected() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5"#, r#""network": { "within_region": "-5ms" }"#)),
         "x.json:4:31: network.within_region",
-        &["sign", r#""-5ms""#, "ns us ms s min h d", r#""5ms""#],
+        &["negative", r#""-5ms""#, "ns, us, ms, s, min, h or d", r#""5ms""#],
     );
     for (value, keyword) in [("-0.5", "sign"), ("-0.0", "sign"), ("1e999", "large"), ("\"NaN\"", "number")] {
         let errors = errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "loss": {value} }}"#)));
@@ -163,7 +163,7 @@ fn signs_and_infinities_are_rejected() {
     assert_only_error(
         &client_errors(r#", "mix": { "get": -1 }"#),
         "x.json:6:79: clients.users.mix.get",
-        &["sign", "-1", "0"],
+        &["sign", "-1", "non-negative"],
     );
 }
 
@@ -183,7 +183,7 @@ fn impossible_distributions_are_rejected() {
     assert_only_error(
         &delay(r#"{ "uniform": { "min": "5ms", "max": "1ms" } }"#),
         "x.json:4:44: network.within_region.uniform",
-        &["`min` is greater", "`max`"],
+        &["`min` must not be greater", "`max`"],
     );
     assert_only_error(
         &delay(r#"{ "uniform": { "min": "0s", "max": "0s" } }"#),
@@ -198,12 +198,12 @@ fn impossible_distributions_are_rejected() {
     assert_only_error(
         &delay(r#"{ "normal": { "mean": "1ms", "sd": "-1ms" } }"#),
         "x.json:4:66: network.within_region.normal.sd",
-        &["sign", r#""-1ms""#, "ns us ms s min h d", r#""5ms""#],
+        &["negative", r#""-1ms""#, "ns, us, ms, s, min, h or d", r#""5ms""#],
     );
     assert_only_error(
         &delay(r#"{ "mixture": [{ "weight": 0, "of": "1ms" }] }"#),
         "x.json:4:44: network.within_region.mixture",
-        &["weights", "0"],
+        &["weight", "0"],
     );
     let text =
         scenario(r#""nodes": 5"#, r#""network": { "within_region": { "pareto": { "scale": "1ms", "shape": 1 } } }"#);
@@ -215,7 +215,7 @@ fn durations_need_a_unit() {
     assert_only_error(
         &errors(&scenario(r#""nodes": 5"#, r#""warmup": 5"#)),
         "x.json:4:11: warmup",
-        &["unit", "5", "ns us ms s min h d", r#""5ms""#],
+        &["unit", "5", "ns, us, ms, s, min, h or d", r#""5ms""#],
     );
     assert_only_error(
         &errors(&scenario(r#""nodes": 5"#, r#""warmup": "5m""#)),
@@ -251,7 +251,11 @@ fn misspelled_field_gets_suggestion() {
         "x.json:3:26: cluster.replicaton",
         &["unknown", "`replication`"],
     );
-    assert_only_error(&errors(&scenario(r#""nodes": 5, "nodes": 5"#, "")), "x.json:3:26: cluster.nodes", &["twice"]);
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "nodes": 5"#, "")),
+        "x.json:3:26: cluster.nodes",
+        &["duplicate"],
+    );
     assert_only_error(
         &errors(&scenario(r#""nodes": 5, "ring": "random_token""#, "")),
         "x.json:3:34: cluster.ring",
@@ -404,7 +408,7 @@ fn seeds_must_be_64_bit_integers() {
     assert_eq!(seeds("\"1..20\""), "");
     assert_only_error(&seeds("\"10..5\""), "x.json:4:21: sweep.seeds", &[r#""10..5""#, r#""5..10""#]);
     assert_only_error(&seeds("\"1..1000000000000\""), "x.json:4:21: sweep.seeds", &["1000000000000", "2^32"]);
-    assert_only_error(&seeds("0"), "x.json:4:21: sweep.seeds", &["at least one", "0"]);
+    assert_only_error(&seeds("0"), "x.json:4:21: sweep.seeds", &["at least 1", "0"]);
 }
 
 #[test]
@@ -451,7 +455,7 @@ fn data_file_errors_name_the_referring_field() {
     assert_only_error(&misspelt, &format!("{location}:2: op"), &[r#""gett""#, "`get`"]);
     memory.files.insert("ops.csv".into(), [b"at,op,key,size\n".to_vec(), b"1s,gett,a,\n".repeat(30)].concat());
     let all = read(&memory).expect_err("none is right");
-    assert!(all.lines().count() == 21 && all.ends_with("x.json: and 10 more\n"), "all in one round: {all}");
+    assert!(all.lines().count() == 21 && all.ends_with("x.json: and 10 more errors\n"), "all in one round: {all}");
     memory.files.insert("ops.csv".into(), b"at,op,key,size\n1s,get,a,\n".to_vec());
     let files = read(&memory).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!((files.traces["ops.csv"].rows.len(), files.hashes.len()), (1, 1));
@@ -560,8 +564,8 @@ fn sweep_error_names_axis_and_point() {
     assert_errors(
         &sweep("[4, 5]"),
         &[
-            (r#"x.json: axis "w", point 4: cluster.replication.w"#, &["4", "cluster.replication.n 3"]),
-            (r#"x.json: axis "w", point 5: cluster.replication.w"#, &["5", "cluster.replication.n 3"]),
+            (r#"x.json: axis "w", point 4: cluster.replication.w"#, &["4", "cluster.replication.n (3)"]),
+            (r#"x.json: axis "w", point 5: cluster.replication.w"#, &["5", "cluster.replication.n (3)"]),
         ],
     );
 }
@@ -571,7 +575,7 @@ fn up_to_twenty_errors_are_reported_at_once() {
     let steps: Vec<String> = (1..=30).map(|number| format!("{{ \"at\": {number} }}")).collect();
     let lines = script_errors(&steps.join(",\n"));
     assert_eq!(lines.lines().count(), 21);
-    assert!(lines.ends_with("x.json: and 40 more\n"), "{lines}");
+    assert!(lines.ends_with("x.json: and 40 more errors\n"), "{lines}");
 }
 
 #[test]

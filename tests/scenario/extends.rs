@@ -111,8 +111,8 @@ fn error_names_file_and_line_of_value() {
         ("common/base.json", "\"1s\",", "\"1s\"", &["common/base.json:1:"]),
         ("common/base.json", "delays.csv", "none.csv", &["common/base.json:3:"]),
         ("suite/own.json", "\"r\": 1", "\"r\": 9", &["suite/own.json:2:"]),
-        ("suite/own.json", "\"network\"", "\"expect\": [], \"network\"", &["expect: ", "twice"]),
-        ("suite/own.json", "\"network\"", "\"cluster\": {}, \"network\"", &["twice"]),
+        ("suite/own.json", "\"network\"", "\"expect\": [], \"network\"", &["expect: ", "duplicate"]),
+        ("suite/own.json", "\"network\"", "\"cluster\": {}, \"network\"", &["duplicate"]),
         ("common/base.json", "\"keys\": 2", "\"keys\": 2, \"keys\": 3", &["base.json:4:"]),
         ("suite/own.json", "base.json", "bass.json", &["suite/own.json:1:14"]),
         ("suite/own.json", "\"network\"", "\"version\": 1, \"network\"", &["base.json:1:14", "version: "]),
@@ -120,13 +120,13 @@ fn error_names_file_and_line_of_value() {
             "suite/own.json",
             "\"../common/base.json\"",
             "[\"a\", \"b\"]",
-            &["suite/own.json:1:14", "extends: ", "one file"],
+            &["suite/own.json:1:14", "extends: ", "single file"],
         ),
         (
             "common/base.json",
             "\"name\": \"base\"",
             "\"extends\": \"../suite/own.json\"",
-            &["cycle", "suite/own.json extends"],
+            &["circular", "suite/own.json extends"],
         ),
     ] {
         let original = folder.read(file);
@@ -154,7 +154,7 @@ fn chain_has_at_most_eight_bases() {
         folder.write(&format!("{number}.json"), format!(r#"{{ "extends": "{}.json" }}"#, number - 1))
     });
     folder.run_ok("validate 8.json");
-    folder.assert_refused("validate 9.json", 2, "at most 8 bases");
+    folder.assert_refused("validate 9.json", 2, "at most 8 base files");
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn stored_results_read_no_base_outside_their_folder() {
     let folder = scenario_files();
     folder.run("run merged.json -o out");
     replace_result_file(&folder.join("out"), "scenario.json", r#"{ "extends": "../merged.json" }"#);
-    folder.assert_refused("replay out", 2, "no copy");
+    folder.assert_refused("replay out", 2, "results do not include");
 }
 
 /// A quadratic merge would take minutes.
@@ -210,5 +210,5 @@ fn percentile_spellings_override_each_other() {
     });
     assert!(digests.iter().all(|digest| digest.is_string() && *digest == digests[0]), "{digests:?}");
 
-    percentile_files(json!({ "p999": "40ms", "p99.9": "50ms" })).assert_exit("validate own.json", 2, &["twice"]);
+    percentile_files(json!({ "p999": "40ms", "p99.9": "50ms" })).assert_exit("validate own.json", 2, &["duplicate"]);
 }

@@ -16,7 +16,7 @@ fn with_base(fields: &str) -> Folder {
 
 #[test]
 fn faults_after_load_get_notice_with_cause_and_fix() {
-    const TOO_LATE: &str = "after the load";
+    const TOO_LATE: &str = "after the client load";
     let (folder, run) = (copy_fixtures(&["verdicts"]), "run ci/scenarios/rolling.json --force");
     // The first restart is at 1 s, and the cluster needs 29 s to recover from it, but the load ends at 20 s.
     assert_line(&folder.run_expecting(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
@@ -51,7 +51,7 @@ fn null_axis_value_gets_notice() {
         folder.assert_exit(
             "run x.json",
             0,
-            &[&format!("! sweep.axes.{label}: `null` is no value"), r#""label": "without""#],
+            &[&format!("! sweep.axes.{label}: `null` values are ignored"), r#""label": "without""#],
         );
     }
     let folder = with_base(r#""sweep": { "axes": { "w": [null, 1, 2] } }"#);

@@ -15,7 +15,7 @@ fn assert_rejected(scenario: &str, data: impl Into<Vec<u8>>, terms: &[&str]) {
 
 #[test]
 fn histogram_log_with_bad_length_or_count_is_rejected() {
-    assert_rejected(SAMPLES, fixture_file("length.hlog"), &["data:3:", "damaged"]);
+    assert_rejected(SAMPLES, fixture_file("length.hlog"), &["data:3:", "corrupt"]);
     assert_rejected(SAMPLES, fixture_file("counts.hlog"), &["data:3:", "2^64"]);
 }
 
@@ -26,7 +26,7 @@ fn table_and_scenario_limits_match_manual() {
     assert_rejected(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), &["1024 regions"]);
     assert_rejected(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), &["4096 columns"]);
     assert_rejected(&json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(), "", &["256"]);
-    assert_rejected(&format!("[{}0]", "0,".repeat(1 << 22)), "", &["4194304 values"]);
+    assert_rejected(&format!("[{}0]", "0,".repeat(1 << 22)), "", &["4194304", "JSON values"]);
     let nested = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": [{ "at": "0s", "crash": { "nodes": "1 of ".repeat(50_000) + "all" } }] });
     assert_rejected(&nested.to_string(), "", &["16 times"]);
     let page = read("docs/reference/limits.md");

@@ -66,9 +66,9 @@ fn released_results_that_override_keys_can_be_replayed() {
 fn single_value_resembling_list_gets_notice() {
     let notices = |set| load_text(&with_keys(&json!(9)), &[set]).notices.join("\n");
     for (set, reading) in [
-        (("r", "[1,2,3]"), "must all be met"),
-        (("script.down.for", "1s,100ms"), "one value, 1.1s"),
-        (("clients.users.rate", "50,75/s"), "one value, 50.75/s"),
+        (("r", "[1,2,3]"), "requires all of these counts"),
+        (("script.down.for", "1s,100ms"), "single value 1.1s"),
+        (("clients.users.rate", "50,75/s"), "single value 50.75/s"),
     ] {
         assert!(notices(set).contains(reading) && notices(set).contains("--axis"), "{}", notices(set));
     }
@@ -146,9 +146,9 @@ fn advice_never_inverts_a_switch() {
 #[test]
 fn single_fractional_mix_weight_gets_notice() {
     let notices = |mix| load_text(&scenario(&json!({}), &json!({ "mix": mix })).to_string(), &[]).notices.join("\n");
-    assert!(notices(json!({ "put": 0.1 })).contains("all operations"));
-    assert!(!notices(json!({ "put": 1 })).contains("all operations"));
-    assert!(!notices(json!({ "put": 0.1, "get": 0.1 })).contains("all operations"));
+    assert!(notices(json!({ "put": 0.1 })).contains("100% of operations"));
+    assert!(!notices(json!({ "put": 1 })).contains("100% of operations"));
+    assert!(!notices(json!({ "put": 0.1, "get": 0.1 })).contains("100% of operations"));
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn axes_accept_loose_values_and_paths_with_same_suffix() {
     let folder = folder(&[("a.json", &with_keys(&json!(9)))]);
     let axes = "--axis cluster.hints=True,False --axis cluster.coordination.timeout=1s --axis clients.0.timeout=2s";
     folder.assert_exit(&format!("sweep a.json {axes} -o out"), 0, &["2 settings"]);
-    folder.assert_refused("sweep a.json --axis clients.0.keys=500,1,000", 2, "write 1000 for 1,000");
+    folder.assert_refused("sweep a.json --axis clients.0.keys=500,1,000", 2, "write 1000 instead of 1,000");
     folder.assert_exit("sweep a.json --axis script.down.for=01ms,05ms", 0, &["2 settings"]);
     let runs = folder.table("out/runs.csv");
     assert_eq!([&runs[0]["coordination_timeout"], &runs[0]["clients_0_timeout"]], ["1s", "2s"]);
@@ -257,7 +257,7 @@ fn no_snippet_is_suggested_if_it_could_change_mix() {
     for group in [json!({ "read_ratio": 0.8, "mix": { "get": 1, "put": 1 } }), json!({ "reads": 3, "writes": 1 })] {
         let message = errors(&scenario(&json!({}), &group));
         assert!(
-            message.contains("weights")
+            message.contains("ratio of operations")
                 && message.contains("`mix`")
                 && !message.contains("write `")
                 && !message.contains(DID_YOU_MEAN),
@@ -293,7 +293,7 @@ fn short_and_long_forms_combine_in_bases_overrides_and_axes() {
     }
     let sweep = load_text(TWO_REGIONS, &[("sweep.axes", r#"{"chaos.faults":["cut","pause"]}"#)]);
     assert!(sweep.settings[1].spec.chaos == load_text(TWO_REGIONS, &[("chaos", r#"["pause"]"#)]).base.chaos);
-    assert!(load_text(TWO_REGIONS, &[("n", r#"{"dc2":2}"#)]).notices.join("").contains("\"dc1\" is not named"));
+    assert!(load_text(TWO_REGIONS, &[("n", r#"{"dc2":2}"#)]).notices.join("").contains("\"dc1\" is not listed"));
 }
 
 #[test]
@@ -301,14 +301,14 @@ fn stale_reads_in_one_setting_are_reported() {
     let folder = folder(&[("a.json", TWO_REGIONS)]);
     let sweep = "sweep a.json --force --axis r=1,6 --set w=1 --set clients.0.keys=1 --set clients.0.count=2 --set clients.0.rate=200/s --set cluster.replication.quorum=strict";
     folder.assert_exit(&format!(r#"{sweep} --set expect=["no_stale_reads"]"#), 1, &[]);
-    folder.assert_exit(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["regular: not judged in r=1"]);
+    folder.assert_exit(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["regular: not evaluated in r=1"]);
 }
 
 #[test]
 fn fault_list_must_include_faults_configured_in_same_file() {
     let mut file = scenario(&json!({}), &json!({}));
     file["chaos"] = json!({ "faults": ["cut"], "crash": { "every": "2s" } });
-    assert!(errors(&file).contains("chaos.faults: leaves out \"crash\""), "{}", errors(&file));
+    assert!(errors(&file).contains("chaos.faults: does not list \"crash\""), "{}", errors(&file));
     let relisted = load_text(&file.to_string(), &[("chaos.faults", "crash")]).base;
     file["chaos"]["faults"] = json!(["crash"]);
     assert!(relisted == load_text(&file.to_string(), &[]).base);

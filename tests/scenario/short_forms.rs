@@ -79,8 +79,8 @@ fn command_line_axes_form_grid() {
     folder.assert_exit(&format!("{sweep} --axis seed=1,2"), 0, &["cannot vary `seed`"]);
     folder.assert_exit("replay out --setting 4", 0, &["Reproduced"]);
     assert_usage_error(&folder.run(&format!("{sweep} --axis r=1,2 --set r=1")), &["--set", "no effect"]);
-    folder.assert_refused(&format!("{sweep} --axis r=1,,2"), 2, "between commas");
-    folder.assert_refused(&format!("{sweep} --axis r=1 --axis cluster.replication.R=2"), 2, "given twice");
+    folder.assert_refused(&format!("{sweep} --axis r=1,,2"), 2, "comma-separated");
+    folder.assert_refused(&format!("{sweep} --axis r=1 --axis cluster.replication.R=2"), 2, "more than once");
 }
 
 #[test]
@@ -91,11 +91,7 @@ fn axis_replaces_same_path_and_keeps_bounds_with_points() {
                     { "metric": "get.count", "where": { "length": 10 }, "equals": 10 } ],
         "sweep": { "axes": [ { "name": "length", "path": "clients.users.operations", "values": [10, 20] } ] } }"#;
     let folder = folder(&[("a.json", file)]);
-    folder.assert_exit(
-        "sweep a.json --axis clients.0.operations=20,30 -o out",
-        0,
-        &["leaves out 1 expectation", "1 of 1"],
-    );
+    folder.assert_exit("sweep a.json --axis clients.0.operations=20,30 -o out", 0, &["drops 1 expectation", "1 of 1"]);
     assert_eq!(folder.table("out/runs.csv").iter().map(|row| &row["length"]).collect::<Vec<_>>(), ["20", "30"]);
     folder.assert_exit("sweep a.json --axis length=20,30 --require get.count<100", 0, &["1 of 1"]);
 }

@@ -21,7 +21,7 @@ fn version_2_keeps_siblings_and_version_1_suggests_fix() {
 fn healthy_wan_cluster_has_no_stale_reads() {
     let folder = copy_fixtures(&["first"]);
     folder.assert_exit("run wan.json", 0, &[" 1.46% "]);
-    folder.assert_exit("run wan.json --set version=2 -o out", 0, &["peer_timeout is 300ms"]);
+    folder.assert_exit("run wan.json --set version=2 -o out", 0, &["peer_timeout defaults to 300ms"]);
     let summary = folder.json("out/summary.json");
     assert_eq!(summary["metrics"]["ops.success"].as_f64(), Some(1.0));
     assert_eq!(summary["metrics"]["stale.reads"].as_f64(), Some(0.0));
@@ -31,10 +31,10 @@ fn healthy_wan_cluster_has_no_stale_reads() {
 fn sweep_and_compare_report_changed_default_timeout() {
     let (folder, sweep) = (copy_fixtures(&["first"]), "sweep wan.json --set version=2 --set duration=1s --seeds 2");
     folder.assert_exit(&format!("{sweep} --axis network.between_regions=10ms,50ms"), 0, &["from 100ms to 200ms"]);
-    folder.assert_exit(&format!("{sweep} -o old"), 0, &["peer_timeout is 300ms"]);
+    folder.assert_exit(&format!("{sweep} -o old"), 0, &["peer_timeout defaults to 300ms"]);
     folder.run_ok(&format!("{sweep} -o new --set network.between_regions=50ms"));
     let compared = crate::common::combined_output(&folder.run("compare old new"));
-    assert!(compared.contains("peer_timeout went from 300ms to 200ms"), "{compared}");
+    assert!(compared.contains("peer_timeout changed from 300ms to 200ms"), "{compared}");
 }
 
 #[test]

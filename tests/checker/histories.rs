@@ -451,16 +451,16 @@ fn invalid_histories_are_rejected_with_line_numbers() {
     assert_first_error(&in_flight, "h:3: process", &["4", "in flight", "line 1"]);
     let two = etcd(&["4\t:invoke\t:write\t1", "4\t:invoke\t:read\tnil"]);
     assert_first_error(&two, "h:2: process", &["4", "in flight", "line 1"]);
-    assert_only_error(&etcd(&["4\t:ok\t:write\t1"]), "h:1: process", &["4", "no line"]);
-    assert_first_error(&etcd(&["4\t:invoke\t:write\tx"]), "h:1: value", &["`x`", "number", "nil"]);
+    assert_only_error(&etcd(&["4\t:ok\t:write\t1"]), "h:1: process", &["4", "no matching invocation"]);
+    assert_first_error(&etcd(&["4\t:invoke\t:write\tx"]), "h:1: value", &["`x`", "integer", "nil"]);
     assert_first_error(&etcd(&["4\t:invoke\t:cas\t3"]), "h:1: value", &["cas", "[from to]"]);
     assert_first_error(&etcd(&["4\t:invoke\t:wri"]), "h:1", &["four fields"]);
     let other = etcd(&["4\t:invoke\t:write\t1", "4\t:ok\t:write\t2"]);
-    assert_only_error(&other, "h:2: value", &["`2`", "invoked"]);
+    assert_only_error(&other, "h:2: value", &["`2`", "does not match the invocation"]);
     assert_first_error(
         &parse_errors("{:process 1, :type :invoke, :f :read}\n{:process 1, :type :o"),
         "h:2",
-        &["file ends"],
+        &["end of file"],
     );
     assert_first_error(&parse_errors("{:process 1, :type :maybe, :f :read}"), "h:1: :type", &["`:maybe`"]);
     assert_first_error(&parse_errors("[1 2]"), "h:1", &["map"]);
@@ -518,7 +518,7 @@ fn invalid_native_histories_are_rejected_with_line_and_field() {
         (r#""write":3,"context""#, r#""write":2,"context""#, "h:6: write", &["2", "line 4"]),
         (r#""context":[1]"#, r#""context":[-1]"#, "h:4: context", &["-1"]),
         ("siblings", "text", "h:2: event", &["text", "first"]),
-        ("[2,3]}\n", "[2,", "h:10", &["cut off"]),
+        ("[2,3]}\n", "[2,", "h:10", &["truncated"]),
         (r#""values":[2]"#, r#""values":[2.5]"#, "h:8: values", &["`[2.5]`", "list"]),
     ] {
         assert_first_error(&parse_errors(&NATIVE_HISTORY.replacen(from, to, 1)), location, terms);
@@ -607,7 +607,7 @@ fn value_of_failed_write_is_not_suggested_as_initial() {
         let check = check_history(text, None);
         let output = check.text();
         assert_eq!(check.status(), Status::Violated, "{output}");
-        assert_terms(&output, &[&format!("7 in line {line}"), "failed"]);
+        assert_terms(&output, &[&format!("7 on line {line}"), "failed"]);
         assert!(!output.contains("--initial"), "{output}");
     }
     // A write explains neither a read that ended before it began nor a read of another key.
@@ -667,6 +667,6 @@ fn non_monotonic_times_are_ignored_with_note() {
     crate::common::copy_fixtures(&["verdicts"]).assert_exit(
         "history backwards.jsonl",
         0,
-        &["times are ignored", "line 1"],
+        &["ignoring timestamps", "line 1"],
     );
 }

@@ -13,10 +13,10 @@ fn lost_write_explanation_covers_each_replica() {
     let text = collapse_whitespace(&text);
     assert_eq!(code, 1, "{text}");
     for event in [
-        &["put of k5", "through n4", "acknowledged", "n1 and n4"][..],
-        &["n1", "power", "flushed"],
-        &["n4", "power", "flushed"],
-        &["n3", "network cut", "write"],
+        &["put of k5", "via n4", "acknowledged", "n1 and n4"][..],
+        &["n1", "power", "before flushing"],
+        &["n4", "power", "before flushing"],
+        &["n3", "network partition", "write"],
     ] {
         assert_one_with_terms(text.split(". "), event);
     }
@@ -26,15 +26,15 @@ fn lost_write_explanation_covers_each_replica() {
 #[test]
 fn stale_read_explanation_names_both_quorums_and_cause() {
     let causes = [
-        ("ce-3-sloppy-stale-after-ack", &["B and C answered", "stand-in", "sloppy"][..]),
-        ("ce-4-quorum-member-loses-disk", &["A and B acknowledged", "B and C answered", "both quorums", "lost"]),
-        ("ce-7-read-one-write-all --where acks=count", &["stand-in D acknowledged", "A answered", "counted"]),
+        ("ce-3-sloppy-stale-after-ack", &["B and C served", "stand-in", "sloppy"][..]),
+        ("ce-4-quorum-member-loses-disk", &["A and B acknowledged", "B and C served", "both quorums", "lost"]),
+        ("ce-7-read-one-write-all --where acks=count", &["stand-in D acknowledged", "A served", "counted"]),
     ];
     for (example, why) in causes {
         let (_, text) = status_and_output(&folder(&[]), &format!("trace {example}"));
         let stale = text.lines().find(|line| line.contains("STALE"));
         assert_terms(stale.expect(&text), why);
-        assert!(text.contains("answers itself: "), "{text}");
+        assert!(text.contains("reads locally: "), "{text}");
     }
 }
 
@@ -48,7 +48,7 @@ fn small_quorums_are_not_blamed_when_all_replicas_lost_write() {
         { "at": "50ms", "wipe": "all" },
         { "at": "60ms", "client": "ann", "get": { "key": "K", "via": "C" } } ] }"#;
     let trace = folder(&[("wiped.json", wiped)]).run_ok("trace wiped.json");
-    assert_one_with_terms(trace.lines(), &["A acknowledged", "C answered", "had stored"]);
+    assert_one_with_terms(trace.lines(), &["A acknowledged", "C served", "had stored"]);
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn check_explains_stale_reads_too_rare_for_experiment() {
     let result: serde_json::Value = serde_json::from_str(&text).unwrap();
     let stale = result["harms"].as_array().unwrap().iter().find(|harm| harm["kind"] == "stale_reads").unwrap();
     // The quorums are strict and overlap, and no disk is lost.
-    assert_terms(stale["cause"].as_str().unwrap(), &["both quorums", "down", "flushed"]);
+    assert_terms(stale["cause"].as_str().unwrap(), &["both quorums", "down", "before flushing"]);
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn lost_update_shrinks_to_two_updates() {
     let dir = check_fixture("lost-update.json");
     let (code, text) = status_and_output(&dir, "shrink lost-update.json --chaos --seed 1 -o small.json");
     let small = dir.read("small.json");
-    assert!(code == 0 && text.contains("its diagram is"), "{text}");
+    assert!(code == 0 && text.contains("diagram written to"), "{text}");
     assert_eq!([r#""update""#, r#""client""#].map(|word| small.matches(word).count()), [2, 2], "{small}");
 }
 
@@ -123,7 +123,7 @@ fn explanation_names_ended_skew_as_timestamp_cause() {
         { "at": "1.3s", "client": "bob", "get": { "key": "K" } }] }"#;
     let (code, text) = status_and_output(&folder(&[("skew.json", scenario)]), "check skew.json --as-is --seeds 1");
     assert!(
-        code == 1 && collapse_whitespace(&text).contains("(clock of n1 2000 ms ahead until shortly before"),
+        code == 1 && collapse_whitespace(&text).contains("(clock of n1 is 2000 ms ahead until shortly before"),
         "{text}"
     );
 }
@@ -136,6 +136,6 @@ fn two_writes_of_one_session_have_different_names() {
         "expect": [ "no_lost_acknowledged_writes" ] }"#;
     let output = crate::common::folder(&[("s.json", scenario)]).assert_exit("check s.json --as-is --seeds 1", 1, &[]);
     let (_, rest) = output.split_once("replica keeps ").expect(&output);
-    let (kept, dropped) = rest.split_once(", and drops ").expect(&output);
+    let (kept, dropped) = rest.split_once(" and drops ").expect(&output);
     assert!(!dropped.starts_with(kept), "{output}");
 }

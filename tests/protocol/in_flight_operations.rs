@@ -35,7 +35,7 @@ fn stuck_operations_count_as_unfinished_and_slowest() {
         run_file("unfinished/never-answered", &[&NO_TIMEOUTS[..], &[&format!("expect=[{expect}]")]].concat())
     };
     let stuck = run_with_expectation(r#"{"metric": "get.latency.p99", "at_most": "5ms"}"#);
-    stuck.assert_status(1).assert_prints("10.3% of gets failed, and it allows 1%");
+    stuck.assert_status(1).assert_prints("10.3% of gets failed, but this percentile tolerates only 1%");
     stuck
         .assert_details_contain("get 19,887 89.73%")
         .assert_details_contain("unfinished 2,042")
@@ -92,5 +92,5 @@ fn step_without_response_fails_its_expectation() {
         {"name": "g", "at": "1s", "client": "ann", "get": {"key": "K", "via": "n1", "timeout": "never"}, "expect": {"values": []}},
         {"name": "h", "after": "g", "client": "ann", "get": {"key": "K"}}]"#;
     let stuck = run_file("unfinished/never-answered", &[NO_TIMEOUTS[1], script, "clients=null", "expect=null"]);
-    stuck.assert_status(1).assert_prints("step g: it got no response").assert_prints("step h did not begin");
+    stuck.assert_status(1).assert_prints("step g: the step got no response").assert_prints("step h did not begin");
 }

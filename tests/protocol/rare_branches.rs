@@ -7,7 +7,7 @@ use crate::common::{assert_terms, run_text, three_owner_scenario};
 fn partial_read_counts_replicas_queried_after_timeout() {
     let file = r#"{ "version": 1, "duration": "10s", "clients": [{ "rate": "30/s", "mix": { "get": 1 } }],
       "cluster": { "nodes": 6, "reads": { "ask": "needed" }, "storage": { "read": "150ms" }, "detector": "perfect" } }"#;
-    run_text(file, &[]).assert_success().assert_warns(&["late", "stand-ins", "load"]);
+    run_text(file, &[]).assert_success().assert_warns(&["missed the peer timeout", "stand-ins", "load"]);
 }
 
 /// Half of the multi-gets fail, so their CDF ends at 0.5.
@@ -92,5 +92,6 @@ fn writes_from_same_context_can_reuse_dot() {
         format!(r#"{{ "at": "0s", "client": "{client}", "put": {{ "key": "X", "value": "{client}", "via": "A" }} }}"#)
     };
     let set = [r#"cluster.versioning={"vector_clock":{"next":"context"}}"#, r#"expect=["dots_unique"]"#];
-    run_text(&three_owner_scenario(&[put("a"), put("b")].join(",")), &set).assert_prints("A reused the dot A:1");
+    run_text(&three_owner_scenario(&[put("a"), put("b")].join(",")), &set)
+        .assert_prints("A reused the write ID (dot) A:1");
 }

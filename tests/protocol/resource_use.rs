@@ -279,7 +279,7 @@ fn exhausted_shrink_budget_keeps_scenario_with_unbounded_metric() {
       "expect": [ "get.latency.max < 50ms" ] }"#;
     let dir = folder(&[("a.json", endless)]);
     let stderr = String::from_utf8(dir.command("shrink a.json --budget 1 -o b.json").output().unwrap().stderr).unwrap();
-    assert_terms(&stderr, &["budget", "used up", "too many"]);
+    assert_terms(&stderr, &["budget", "exhausted", "too many"]);
     assert_eq!(dir.command("run b.json -o out").output().unwrap().status.code(), Some(1));
 }
 

@@ -15,7 +15,7 @@ fn ineffective_script_step_produces_notice() {
         ("", hints.into(), None, &["run.task:", "`cluster.hints`", "off"]),
         ("", hints.into(), Some(second_scan), &["run.task:", "`cluster.hints.deliver`", "second_scan"]),
         ("", hints.into(), Some("cluster.hints=on"), &["run.with:", "no effect"]),
-        ("", r#""run": { "task": "gossip", "node": "A", "with": "A" }"#.into(), None, &["run.with:", "itself"]),
+        ("", r#""run": { "task": "gossip", "node": "A", "with": "A" }"#.into(), None, &["run.with:", "runs the task"]),
         (
             "",
             r#""run": { "task": "anti_entropy", "node": "A", "with": "B" }"#.into(),

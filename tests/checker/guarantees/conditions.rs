@@ -4,7 +4,7 @@ use crate::commands::check::exit_status::{WRONG_GUARANTEE, check_fixture, status
 use crate::common::{assert_one_with_terms, copy_fixtures, folder, one_line};
 
 /// The text with which `choose` marks a bound that the configuration guarantees.
-pub(super) const BY_GUARANTEE: &str = "by a guarantee";
+pub(super) const BY_GUARANTEE: &str = "guaranteed by configuration";
 
 #[test]
 fn durability_is_not_guaranteed_with_timeouts_and_vector_clocks() {
@@ -89,6 +89,6 @@ fn long_partition_after_another_step_is_not_assumed_to_heal() {
 fn context_from_other_key_gets_notice_and_voids_guarantee() {
     let (code, text) = status_and_output(&check_fixture("foreign-context.json"), "run foreign-context.json");
     assert_eq!(code, 0, "{text}");
-    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#"write of "B""#, r#""A""#]);
+    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#"write to "B""#, r#""A""#]);
     assert!(text.contains("1 acknowledged write") && !text.contains(WRONG_GUARANTEE), "{text}");
 }

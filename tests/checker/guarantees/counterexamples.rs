@@ -109,7 +109,7 @@ fn violated_guarantee_is_withdrawn_from_every_view() {
     run("plot out --text --format svg -o figures");
     let figures = folder.files("figures").into_values().map(|svg| String::from_utf8(svg).unwrap());
     for text in outputs.into_iter().chain([run("compare out out --details")]).chain(figures) {
-        let claims = [" never ", ">never", "guaranteed", BY_GUARANTEE, "configuration guarantees"];
+        let claims = [" never ", ">never", "guaranteed", BY_GUARANTEE, "guaranteed by the configuration"];
         assert_eq!(claims.iter().find(|claim| text.contains(**claim)), None, "{text}");
     }
     let settings = folder.json("out/summary.json")["settings"].as_array().unwrap().clone();

@@ -59,13 +59,13 @@ fn predicted_overload(run: &Invocation) -> String {
 /// With three nodes, the mean of 0.51 ms keeps 12 workers 85 % busy. With one node down, 0.48 ms needs 120 % of 8.
 #[test]
 fn overload_notice_uses_busiest_phase() {
-    assert_terms(&predicted_overload(&run_three_nodes(&[])), &["n2", "down", "120%", "disks", "20000 of 16667"]);
+    assert_terms(&predicted_overload(&run_three_nodes(&[])), &["n2", "down", "120%", "disk", "20000 of 16667"]);
     let outage = predicted_overload(&run_three_nodes(&["script.down.at=50ms", "script.down.for=20ms"]));
     assert_terms(&outage, &["50ms", "n2", "down", "120%"]);
     let brief_outage = predicted_overload(&run_three_nodes(&["script.down.at=50ms", "script.down.for=1ms"]));
     assert!(has_term(&brief_outage, "85%") && !has_term(&brief_outage, "n2"), "{brief_outage}");
     let burst = r#"clients.app.arrival.open.phases=[{ "from": "50ms", "for": "50ms", "factor": 2 }]"#;
-    assert_terms(&predicted_overload(&run_three_nodes(&["script=[]", burst])), &["50ms", "170%", "disks", "40000 of"]);
+    assert_terms(&predicted_overload(&run_three_nodes(&["script=[]", burst])), &["50ms", "170%", "disk", "40000 of"]);
     let leave = r#"script=[{ "at": "50ms", "leave": { "node": "n4" } }]"#;
     assert_terms(&predicted_overload(&run_three_nodes(&["cluster.nodes=4", leave])), &["85%"]);
 }

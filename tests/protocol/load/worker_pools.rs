@@ -58,7 +58,7 @@ fn utilization_reports_busier_stage() {
 fn overload_notice_names_saturated_worker_pool() {
     let scenario = single_node_scenario(json!({ "write": "30ms", "workers": 10, "write_workers": 2 }));
     let notices = summary_notices_of_kind(&super::run_passing(&scenario), "offered_load");
-    assert_one_with_terms(notices, &["150%", "writes", "`cluster.storage.write_workers`", "2"]);
+    assert_one_with_terms(notices, &["150%", "write worker", "`cluster.storage.write_workers`", "2"]);
 }
 
 #[test]

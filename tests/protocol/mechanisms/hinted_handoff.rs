@@ -187,5 +187,5 @@ fn hint_outcomes_sum_to_hints_created() {
     let ends =
         ["delivered", "replaced", "expired", "lost", "pending"].map(|end| replaced.metric(&format!("hints.{end}")));
     assert_eq!(replaced.assert_details_contain(by_newer_hints).metric("hints.created"), ends.iter().sum::<f64>());
-    run_file("hints/hints-none-replaced", &["warmup=4s"]).assert_details_contain("left from the warm-up");
+    run_file("hints/hints-none-replaced", &["warmup=4s"]).assert_details_contain("left over from the warm-up");
 }

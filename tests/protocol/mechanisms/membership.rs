@@ -312,7 +312,7 @@ fn range_becomes_empty_when_its_only_owner_is_dead_and_removed() {
         "membership/two-dead-nodes-removed",
         &[r#"cluster.replication={"n": 1, "r": 1, "w": 1, "quorum": "strict"}"#],
     );
-    removed.assert_status(0).assert_prints("initial values got lost");
+    removed.assert_status(0).assert_prints("initial values lost");
     assert!(removed.metric("movement.time_ms") >= 30_000.0, "a live owner has half a minute to send it");
 }
 
@@ -325,8 +325,8 @@ fn blocked_membership_change_reports_its_blocker() {
         .assert_status(1)
         .assert_prints("2 changes not complete")
         .assert_prints("movement.time > 593 s expected ≤ 60 s");
-    stuck.assert_warns(&["leave of n2", "step first", "waiting for n3 (down)"]);
-    stuck.assert_warns(&["join of n7", "step second", "leave of n2"]);
+    stuck.assert_warns(&["removal of n2", "step first", "waiting for n3 (down)"]);
+    stuck.assert_warns(&["join of n7", "step second", "removal of n2"]);
 }
 
 #[test]
@@ -345,7 +345,7 @@ fn minimal_movement_is_asserted_only_where_guaranteed() {
     };
     let elsewhere = run_file("membership/replacement-in-another-rack", &[]);
     let field = "script.1.replace.with:";
-    elsewhere.assert_status(0).assert_warns(&[field, "n7 is in rack r1", "n2 in r2"]);
+    elsewhere.assert_status(0).assert_warns(&[field, "n7 is in rack r1", "n2 is in rack r2"]);
     let named = run_file("membership/replacement-in-another-rack", &[r#"expect=[{"property": "minimal_movement"}]"#]);
     named.assert_status(1).assert_prints("after the replacement of n2 by n7 segment");
     assert!(!is_asserted(&elsewhere) && !named.contains_text("NodeId"));

@@ -101,11 +101,11 @@ fn policy_chosen_levels_violate_no_invariant_under_faults() {
 #[test]
 fn invalid_level_policies_are_refused() {
     for (set, terms) in [
-        (("levels.r", "[1, 4]"), &["clients.users.levels.r:", "4", "exceeds"][..]),
+        (("levels.r", "[1, 4]"), &["clients.users.levels.r:", "4", "at most n (3)"][..]),
         (("levels.r", "[]"), &["clients.users.levels.r:", "at least one"]),
         (("levels.r", r#"["any"]"#), &[r#""any""#, "writes"]),
         (("levels.r", r#"[{ "count": 2, "of": "owners" }]"#), &["policy", r#""quorum""#]),
-        (("levels.by", "Coin"), &["not a policy"]),
+        (("levels.by", "Coin"), &["invalid policy"]),
     ] {
         let error = scenario(&[set]).run().unwrap_err().to_string();
         assert_terms(&error, terms);
@@ -117,6 +117,6 @@ fn invalid_level_policies_are_refused() {
         .set("failures", r#"{ "disk": { "mtbf": "1000d", "replaced_after": "1h" } }"#)
         .unwrap();
     for error in [scenario(&[]).predict().err(), failing.nines().err()] {
-        assert!(error.as_ref().is_some_and(|error| error.to_string().contains("a policy chooses")), "{error:?}");
+        assert_terms(&error.expect("levels chosen by a policy are refused").to_string(), &["fixed R and W", "policy"]);
     }
 }

@@ -62,5 +62,5 @@ fn results_record_policies_and_changed_code_prevents_reuse() {
     assert_eq!(manifest["policies"].as_object().unwrap().keys().collect::<Vec<_>>(), ["fewest"]);
     assert_eq!(sweep("one", 2).unwrap().reused_runs(), 2);
     let error = sweep("another", 3).unwrap_err().to_string();
-    assert!(error.contains("other code in policy:fewest"), "{error}");
+    assert!(error.contains("different code in policy:fewest"), "{error}");
 }

@@ -49,7 +49,7 @@ fn replacement_waits_one_minute_before_ring_delay() {
     let replace = json!({ "at": "2s", "replace": { "node": "n3", "with": "n4" } });
     let scenario = || scenario_with_spare("cassandra-4.1");
     run(scenario(), &[with(announced_crash(&["n3"]), "for", "30s"), replace.clone()])
-        .assert_prints("that node is alive");
+        .assert_prints("to be replaced is still up");
     run(with(scenario(), "duration", "5s"), &[announced_crash(&["n3"]), replace]).assert_prints("replacement_wait");
 }
 

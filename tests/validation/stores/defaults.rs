@@ -76,7 +76,7 @@ fn invalid_store_settings_are_rejected_with_field_path() {
     for (path, value, terms) in [
         ("store", json!("cassandra"), &["store:", r#""cassandra""#, r#""cassandra-4.1""#][..]),
         ("cluster.replication.n.per_region", json!({ "eest": 3 }), &["region", r#""eest""#, "`east`"]),
-        ("cluster.replication.n.per_region", json!(0), &["no region", "members"]),
+        ("cluster.replication.n.per_region", json!(0), &["at least one region", "members"]),
         ("cluster.replication.n.per_region", json!(u32::MAX), &["255"]),
         ("cluster.replication.r", json!("any"), &["cluster.replication.r:", r#""any""#, "writes"]),
         ("cluster.replication.r", json!("local_qourum"), &[DID_YOU_MEAN, r#""local_quorum""#]),
@@ -113,5 +113,5 @@ fn traces_and_diagrams_show_digests_relays_and_speculative_retries() {
         0,
         &["digest request K", "speculative retry: also asks E3", "for W1, W2, W3", "stores a hint for E2"],
     );
-    folder.assert_exit("trace s.json --format mermaid", 0, &["read, digest", "to relay"]);
+    folder.assert_exit("trace s.json --format mermaid", 0, &["read, digest", "to forward"]);
 }

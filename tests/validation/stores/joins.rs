@@ -55,7 +55,7 @@ fn join_fails_only_if_source_is_down_when_needed() {
 fn crash_during_leave_gets_notice() {
     let steps = [json!({ "at": "1s", "leave": { "node": "n4" } }), fault("crash", "45s", "1s")];
     let scenario = with(fixture("source-dies-during-a-join"), "cluster.transfer.throttle", "20kB/s");
-    assert!(has_notice(&with(scenario, "script", steps), "either end"));
+    assert!(has_notice(&with(scenario, "script", steps), "sender or receiver"));
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn leave_resurrects_deleted_value_in_cassandra_but_not_scylladb() {
 fn joining_seed_and_two_rack_join_get_notices() {
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 4, "spares": 1 }, "script": [join("1s")] });
     let seeds = |seeds: [&str; 2]| with(scenario.clone(), "cluster.membership.seeds", seeds);
-    assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|names| has_notice(&seeds(names), "a seed joins")), [true, false]);
+    assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|names| has_notice(&seeds(names), "seed node joins")), [true, false]);
     let racks = |count: u32| with(scenario.clone(), "cluster.racks", count);
     assert_eq!([1, 2, 3].map(|count| has_notice(&racks(count), "in two racks")), [false, true, false]);
     assert!(!has_notice(&with(racks(2), "cluster.placement.tokens", "random"), "in two racks"));

@@ -27,10 +27,10 @@ fn find_failure(scenario: &Json, gap: Option<&str>) -> Option<String> {
 #[ignore = "slow"]
 fn known_mismatches_are_fixed_or_get_notice() {
     let gaps = [
-        ("hint-not-yet-flushed", "hints of its last 10 s"),
+        ("hint-not-yet-flushed", "hints that it stored in the last 10 s"),
         ("each-quorum-read", "reads at `each_quorum`"),
         ("wiped-node-restarts", "lost its disk"),
-        ("delete-without-context", "without a context"),
+        ("delete-without-context", "without a causal context"),
     ];
     let files = json_files("tests/data/stores/operations");
     assert_eq!(files.len(), 34);
@@ -60,7 +60,7 @@ fn weekly_repair_prevents_resurrection_unless_node_misses_it() {
         scenario["script"][0]["for"] = json!(down);
         let run = parse_scenario(&scenario).run().unwrap();
         assert_eq!(run.metric("resurrected.items").unwrap() > 0.0, is_missed, "{down}");
-        let has_notice = count_with_terms(run.notices(), &["repair", "failed", "from n2"]) > 0;
+        let has_notice = count_with_terms(run.notices(), &["repair", "failed because n2"]) > 0;
         assert_eq!(has_notice, is_missed, "{down}");
     }
 }
@@ -115,7 +115,7 @@ fn gap_notice_requires_matching_store_and_affected_run() {
 #[test]
 #[ignore = "slow"]
 fn runs_affected_by_cassandra_gaps_get_notices() {
-    let gaps = ["takes 128 at a time", "half the real one", "after a loss"];
+    let gaps = ["128 requests at a time", "half the real P99", "after packet loss"];
     for (name, reached) in [
         ("queue-50", &gaps[..0]),
         ("queue-80", &gaps[1..2]),
@@ -134,7 +134,7 @@ fn lightweight_transactions_ttls_and_batches_are_rejected() {
     for (step, terms) in [
         (get("X", "SERIAL"), &["get.r:", "lightweight transactions"][..]),
         (put("X", "local_serial"), &["put.w:", "lightweight transactions"]),
-        (with(put("X", "one"), "put.ttl", "60s"), &["put.ttl:", "expire"]),
+        (with(put("X", "one"), "put.ttl", "60s"), &["put.ttl:", "expiring values"]),
         (json!({ "at": "1s", "batch": [] }), &["batch:", "batches"]),
     ] {
         let error = parse_scenario(&with(one_region(), "script", [step])).run().unwrap_err().to_string();

@@ -108,7 +108,7 @@ fn multi_get_latencies_are_pooled_by_choose_and_plotted() {
       "expect": [{ "metric": "multi_get.latency.p50", "window": "late", "below": "3ms" }, { "metric": "multi_get.success", "above": 0.5 }],
       "sweep": { "axes": [{ "name": "workers", "path": "cluster.storage.workers", "values": [1, 2, 4] }] } }"#;
     let folder = folder(&[("s.json", scenario)]);
-    folder.assert_exit("choose s.json --by workers -o out", 0, &["2 workers are the fewest"]);
+    folder.assert_exit("choose s.json --by workers -o out", 0, &["2 workers is the minimum"]);
     let results = dynamo_sim::Results::open(folder.join("out")).unwrap();
     let pooled = results.settings().iter().map(|setting| setting.pooled("multi_get.latency.p50").unwrap());
     assert_eq!(Vec::from_iter(pooled), [4.0, 2.0, 1.0]);

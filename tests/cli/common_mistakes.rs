@@ -19,13 +19,13 @@ fn scenario_without_operations_suggests_adding_clients() {
 #[test]
 fn fraction_written_as_percentage_gets_notice() {
     let folder = copy_fixtures(&["first"]);
-    folder.assert_exit("run percent.json", 0, &["cannot fail", r#""5%""#]);
+    folder.assert_exit("run percent.json", 0, &["can never fail", r#""5%""#]);
     folder.assert_exit(
         r#"run percent.json --set expect.0={"metric":"ops.success","above":99.9}"#,
         1,
-        &["cannot pass", "99.9%"],
+        &["can never pass", "99.9%"],
     );
-    assert!(!folder.run_ok("run percent.json --set expect.0.below=1").contains("cannot"));
+    assert!(!folder.run_ok("run percent.json --set expect.0.below=1").contains("can never"));
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn usage_errors_come_with_a_hint() {
     assert_rejected(&[], "Usage");
     assert_rejected(&["run", "a.json", "--seed", "1", "--seeds", "2"], "cannot be used with");
     assert_rejected(&["run", "a.json", "--seeds", "1..0"], "1..0");
-    assert_rejected(&["run", "a.json", "--seeds", "1..1000000000000"], "more than");
+    assert_rejected(&["run", "a.json", "--seeds", "1..1000000000000"], "at most 1000000,");
     assert_rejected(&["run", "a.json", "--seed", "-1"], "");
     assert_rejected(&["run", "a.json", "--seed", "18446744073709551616"], "seed");
     assert_rejected(&["run", "a.json", "--seed", "random"], "seed");
@@ -78,7 +78,7 @@ fn named_pipe_input_does_not_hang() {
         assert_command_refused(&run(&[command, "."], directory.path()), 2, ".: is a directory");
     }
     let listed = run(&["list", "."], directory.path());
-    assert!(text(&listed.stdout).starts_with("pipe  (has errors"), "{}", text(&listed.stderr));
+    assert!(text(&listed.stdout).starts_with("pipe  (invalid;"), "{}", text(&listed.stderr));
 }
 
 #[test]
@@ -119,9 +119,9 @@ fn output_directory_is_created_but_not_overwritten() {
     assert_command_refused(
         &run(&["run", "b.json", "-o", "deep/er/out", "--seed", "2"], path),
         4,
-        "results of other seeds; --force",
+        "results for different seeds; use --force",
     );
-    assert_command_refused(&run(&["run", "a.json", "-o", "file"], path), 4, "is a file");
+    assert_command_refused(&run(&["run", "a.json", "-o", "file"], path), 4, "found a file");
     assert_command_refused(&run(&["run", "a.json", "-o", "file/below"], path), 4, "file/below");
     if Path::new("/proc/version").exists() {
         assert_command_refused(&run(&["run", "a.json", "-o", "/proc/out"], path), 4, "/proc/out");

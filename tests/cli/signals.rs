@@ -104,12 +104,12 @@ fn rerun_after_full_disk_succeeds() {
     let directory = folder(&[]);
     run_with_full_disk(&directory, 150, run);
     assert!(directory.join("out/summary.json").exists());
-    directory.assert_refused("report out", 2, "holds unfinished results");
+    directory.assert_refused("report out", 2, "contains unfinished results");
     directory.run_ok(run);
     directory.write("out/notes.txt", "mine");
     let complete = directory.files("out");
     run_with_full_disk(&directory, 150, run);
-    directory.assert_refused("run smallest -o out", 4, "holds other files");
+    directory.assert_refused("run smallest -o out", 4, "contains unrelated files");
     directory.run_ok(run);
     assert_same_files(&directory.files("out"), &complete);
 }

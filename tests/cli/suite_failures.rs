@@ -96,11 +96,11 @@ fn interrupted_suite_keeps_finished_verdicts_and_resumes() {
         assert_eq!(statuses(&output.stdout), [0, 1, 2].map(|position| if position < index { 0 } else { 130 }));
         let stderr = text(&output.stderr);
         assert!(status(&output) == 130 && stderr.starts_with(&format!("{name}.json: interrupted")), "{stderr}");
-        assert!(stderr.contains("; the same command continues it"), "{stderr}");
+        assert!(stderr.contains("; to resume, run the same command\n"), "{stderr}");
         folder.assert_refused(
             &format!("run {name}.json -o out/{name} --set cluster.nodes=4"),
             4,
-            "repeat its own command",
+            "repeat its original command",
         );
         assert_matches_fresh_run(&folder);
     }

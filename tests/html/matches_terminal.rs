@@ -86,13 +86,14 @@ fn page_key_numbers_match_terminal_output() {
         );
     }
     let tile = |page: usize, metric: &str| pages[page]["tiles"][metric].as_str().expect("there is a tile").to_string();
+    let harm_headings = "total runs affected rate 95 % interval";
     for (output, expected) in [
         (&details, format!("stale reads {} (", tile(0, "stale.reads"))),
         (&details, format!("lost writes {} ", tile(0, "lost.writes"))),
         (&details, format!("{} read repairs ", tile(0, "read_repair.total.writes"))),
         (&sweep, format!("W=1 {} 2 of 2 ", tile(1, "stale.reads"))),
         (&sweep, format!("W=3 {} 2 of 2 ", tile(1, "failed"))),
-        (&choice, format!("stale reads total in runs share 95 % interval #0 N=3 R=1 W=1 {} ", tile(2, "stale.reads"))),
+        (&choice, format!("stale reads {harm_headings} #0 N=3 R=1 W=1 {} ", tile(2, "stale.reads"))),
     ] {
         assert!(output.contains(&expected), "{expected} in {output}");
     }

@@ -339,7 +339,7 @@ fn options_inapplicable_to_html_are_rejected() {
     };
     refused(&["--format", "html", "--node", "A"], &["--node", "--format html"]);
     refused(&["--format", "html", "--key", "cart"], &["cart_123"]);
-    refused(&["--format", "html", "--key", "new-ffffffff"], &["nothing", "new-ffffffff"]);
+    refused(&["--format", "html", "--key", "new-ffffffff"], &["no events", "new-ffffffff"]);
     refused(&["--format", "html", "--from", "1000s"], &["--from", "end"]);
     refused(&["--setting", "0", "--out", "x.html"], &["--out", "text", "json"]);
 }

@@ -155,7 +155,7 @@ fn each_result_in_folder_gets_a_page() {
     assert_eq!((&run["kind"], &run["summary"]), (&json!("run"), &serde_json::from_str(&summary).expect("it is JSON")));
     let single_output = common::run(&["report", "results/choice", "-o", "one.html"], folder.path());
     assert_eq!(single_output.status.code(), Some(2));
-    assert!(text(&single_output.stderr).contains("several results"), "{}", text(&single_output.stderr));
+    assert!(text(&single_output.stderr).contains("multiple results"), "{}", text(&single_output.stderr));
     assert!(!folder.path().join("one.html").exists());
 }
 
@@ -172,7 +172,7 @@ fn io_error_is_reported_and_leaves_no_partial_file() {
         assert!(!folder.path().join("results/choice/report.html").exists());
     };
     folder.write("empty/notes.txt", "");
-    refused(2, &["no results"], &["empty"]);
+    refused(2, &["no run or sweep results"], &["empty"]);
     refused(2, &["nowhere"], &["nowhere"]);
     refused(2, &["--playback", "single run"], &["results/choice", "--playback"]);
     refused(4, &["no/such/page.html"], &["results/choice", "-o", "no/such/page.html"]);
@@ -194,9 +194,9 @@ fn io_error_is_reported_and_leaves_no_partial_file() {
     };
     damage("summary.csv", "\n1,", "\none,", &["summary.csv:3: setting", "number"]);
     damage("windows.csv", "\n0,", "\n0,0,", &["windows.csv:2:"]);
-    damage("summary.json", "\"settings\"", "\"wettings\"", &["summary.json: ", "damaged"]);
+    damage("summary.json", "\"settings\"", "\"wettings\"", &["summary.json: ", "is corrupt"]);
     damage("summary.json", "{", "", &["summary.json:"]);
-    damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", &["manifest.json: ", "damaged"]);
+    damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", &["manifest.json: ", "is corrupt"]);
     report_page(folder.path());
 }
 

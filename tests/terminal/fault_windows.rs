@@ -60,9 +60,9 @@ fn partition_leaves_earlier_latency_intact_and_shows_failure_rate() {
     assert!((failed("R=2") - 100.0 / 3.0).abs() < 3.0 && failed("R=3") > 97.0, "{screen}");
     assert!(screen.lines().count() <= 33, "{screen}");
 
-    assert!(combined_output(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
+    assert!(combined_output(&place.run("plot out --format svg")).contains("figures first: out-fault-trade-off,"));
     let figure = svg(&place, "fault-trade-off");
-    for words in ["Before the fault", "During the fault", "After the fault", "or share that fails"] {
+    for words in ["Before the fault", "During the fault", "After the fault", "or failure rate"] {
         assert!(figure.contains(words), "{words}");
     }
     assert!(svg(&place, "fault-quorums").contains("% fail"));
@@ -97,7 +97,7 @@ fn fault_axis_gives_one_figure_with_row_per_value() {
     let figure = svg(&place, "fault-trade-off");
     assert!(figure.contains("Healthy") && figure.contains("Ap cut, during the fault"));
     assert!(!svg(&place, "trade-off-fault-healthy").contains("cut&quot;"));
-    assert!(svg(&place, "trade-off-fault-ap-cut --percentile 99").contains("or share that fails"));
+    assert!(svg(&place, "trade-off-fault-ap-cut --percentile 99").contains("or failure rate"));
 }
 
 /// The quorum is sloppy, so reads can be stale even if R + W > N.
@@ -106,7 +106,7 @@ fn fault_axis_gives_one_figure_with_row_per_value() {
 fn stale_reads_despite_quorum_overlap_are_explained() {
     let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
     let screen = inputs().run_ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
-    assert_line(&screen, &["R+W>N", "no guarantee", "sloppy"]);
+    assert_line(&screen, &["R+W>N", "does not guarantee", "sloppy"]);
 }
 
 #[test]

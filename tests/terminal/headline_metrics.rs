@@ -29,7 +29,7 @@ fn output_shows_description_then_measured_and_expected_values() {
     for text in [output, folder.read("figures/scorecard.svg")] {
         assert!(!text.contains("No verdict") && !text.contains("with failures"), "{text}");
     }
-    folder.assert_exit("sweep a.json --require get.success>=99%", 0, &["No recommendation from 2 seeds"]);
+    folder.assert_exit("sweep a.json --require get.success>=99%", 0, &["No recommendation: ran only 2 seeds"]);
 }
 
 #[test]
@@ -51,10 +51,10 @@ fn lost_writes_show_cause_and_tied_settings() {
     let folder = folder(&[]);
     let screen = folder.run_expecting("run ce-6-same-coordinator -o out", 0);
     assert_line(&screen, &["Lost writes: 1 with versions=vector_clock", "1 with versions=context_plus_one"]);
-    assert_line(&screen, &["collision", "vector clocks"]);
+    assert_line(&screen, &["vector clock collision"]);
     folder.run_ok("plot out --figure lost-writes");
     assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
-    assert_example("buffer-lost", &["before the flush"], &[]);
+    assert_example("buffer-lost", &["before being flushed"], &[]);
     assert_example("trace-replay", &[], &["were lost"]);
 }
 
@@ -75,7 +75,7 @@ fn numeric_axis_is_plotted_and_convergence_needs_settle() {
     let folder = data_fixture("slices/avail.json");
     folder.run_ok("run a.json --seeds 1 --set duration=20s -o out");
     folder.assert_exit("plot out", 0, &["failed-operations-fraction-against-p.svg"]);
-    assert!(folder.read("figures/convergence.svg").contains("cannot tell"));
+    assert!(folder.read("figures/convergence.svg").contains("cannot be measured"));
     folder.run_ok("report out");
     assert!(!folder.read("out.html").contains(r#""name":"convergence""#));
 }
@@ -90,20 +90,20 @@ fn drill_rows_do_not_wrap_and_resurrections_come_first() {
     assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{output}");
     assert!(output.lines().all(|line| line.chars().count() <= 100), "{output}");
     let output = output_at_100_columns(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
-    assert!(output.starts_with("Deleted data can return"), "{output}");
+    assert!(output.starts_with("Deleted data can reappear"), "{output}");
 }
 
 /// The metric of each harm, and the phrases of which the output must contain at least one.
 const HARM_PHRASES: [(&str, &[&str]); 11] = [
     ("lost.writes", &["were lost", "was lost", "lost write"]),
-    ("shadowed.writes", &["shadowed write", "under last write wins"]),
+    ("shadowed.writes", &["shadowed write", "due to last-write-wins"]),
     ("masked.writes", &["masked write"]),
     ("lost.initial_values", &["initial value"]),
     ("unreachable.writes", &["unreachable", "only on nodes"]),
     ("lost.items", &["lost items", "merge"]),
-    ("stale.reads", &["were stale", "was stale", "stale read"]),
+    ("stale.reads", &["returned stale data", "stale read"]),
     ("session.read_your_writes.violations", &["read-your-writes"]),
-    ("resurrected.items", &["came back"]),
+    ("resurrected.items", &["reappeared"]),
     ("divergent_keys.lasting", &["differed between replicas"]),
     ("ops.failures.timeout", &[" timeout", "failed gets", "failed operation"]),
 ];

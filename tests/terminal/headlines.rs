@@ -51,12 +51,12 @@ fn warmup_failures_are_mentioned() {
         copy_fixtures(&["headlines"]).run_expecting("run size.json --set sweep=null --set duration=600ms --details", 0);
     assert_line(&screen, &["Only", "warm-up", "failed"]);
     assert_line(&screen, &["No stale reads", "lost writes"]);
-    assert_line(&screen, &["failed (begun before"]);
+    assert_line(&screen, &["failed (started before"]);
 }
 
 #[test]
 fn sweep_of_sampled_runs_mentions_sampling() {
-    copy_fixtures(&["headlines"]).assert_exit("sweep a1.json --seeds 1 --set sample=10", 0, &["seen in a sample."]);
+    copy_fixtures(&["headlines"]).assert_exit("sweep a1.json --seeds 1 --set sample=10", 0, &["seen (sampled)."]);
 }
 
 /// Every write at ALL needs the node that is down, and half of the clients write at ALL.
@@ -145,7 +145,7 @@ fn sweep_explains_per_run_status_and_keeps_axis_names() {
     // No single run has the 1,000 gets that a P99 needs.
     place.write("sla.json", r#"{ "extends": "shop.json", "expect": ["get.latency.p99 < 1s"] }"#);
     let output = place.assert_exit(&format!("sweep sla.json {axis} --seeds 8"), 3, &["meets the bound"]);
-    assert!(output.contains("each run: ? get.latency.p99"), "{output}");
+    assert!(output.contains("per-run verdicts: ? get.latency.p99"), "{output}");
     let by_name = format!(
         "{axis} --set sweep.axes.level.path=cluster.reads.ask --set sweep.axes.level.values=[\"all\",\"needed\"]"
     );

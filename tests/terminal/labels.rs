@@ -42,7 +42,7 @@ fn old_results_note_missing_fault_latencies() {
         let screen = folder(&[]).run(&format!("report {} --text", released_path(release).join("sweep").display()));
         let screen = one_line(&combined_output(&screen));
         assert!(
-            !screen.contains("within 10%") && (screen.contains("results lack") || screen.contains(" max ")),
+            !screen.contains("within 10%") && (screen.contains("not recorded") || screen.contains(" max ")),
             "{screen}"
         );
     }
@@ -75,11 +75,11 @@ fn only_lasting_resurrections_are_reported() {
     let place = inputs();
     for command in ["run carts.json -o out", "run carts.json --seeds 2 --details", "run quickstart"] {
         let screen = one_line(&place.run_ok(command));
-        assert!(!screen.contains("came back,") && !screen.contains("items came back"), "{screen}");
+        assert!(!screen.contains("reappeared"), "{screen}");
     }
     let metrics = &place.json("out/summary.json")["metrics"];
     assert!(metrics["resurrected.items"] == 28 && metrics["resurrected.lasting"] == 0, "{metrics}");
-    place.assert_exit("run carts.json --set clients.0.data.set.merge=union", 0, &["removed items came back"]);
+    place.assert_exit("run carts.json --set clients.0.data.set.merge=union", 0, &["removed items reappeared"]);
 }
 
 /// Measured with write-then-read pairs, `visibility.p999` is 24 to 26 ms. Without such pairs, one run has only 20 reads
@@ -89,7 +89,7 @@ fn only_lasting_resurrections_are_reported() {
 fn visibility_time_needs_reads_near_that_time() {
     let place = inputs();
     let run = "run visibility.json --set expect=[\"visibility.p999<20ms\"]";
-    place.assert_exit(run, 3, &["too few samples", "reads near that time"]);
+    place.assert_exit(run, 3, &["too few samples", "around the time a write becomes visible"]);
     let pairs = r#"--set clients.0.mix={"write_then_read":1} --set clients.0.keys=new
         --set cluster.hints=off --set cluster.read_repair=off"#;
     let paired = place.assert_exit(&format!("{run} {pairs}"), 1, &[]);
@@ -144,16 +144,17 @@ fn drill_counts_all_regions_and_distinguishes_remote_writes() {
 fn drill_names_decisive_assumptions() {
     let place = inputs();
     let riak = "drill killed.json node-down=5s --set store=riak-3";
-    place.assert_exit(riak, 0, &["No failure is seen", "clients know at once"]);
+    place.assert_exit(riak, 0, &["No operations fail", "detect unreachable nodes immediately"]);
     let by_effects = one_line(&place.run_ok(&format!("{riak} --set clients.0.failures_known=by_effects")));
-    assert!(by_effects.contains("operations fail") && !by_effects.contains("know at once"), "{by_effects}");
+    assert!(by_effects.contains("operations fail") && !by_effects.contains("No operations fail"), "{by_effects}");
+    assert!(!by_effects.contains("detect unreachable nodes immediately"), "{by_effects}");
 
     let killed = place.assert_exit("drill killed.json node-killed=5s -o out", 0, &["loses unflushed writes"]);
     let settled = place.run_ok("sweep out/scenario.json --set settle=20min");
-    let [keys, later] = [killed, settled].map(|screen| number_after(&screen, "differ until a repair: "));
+    let [keys, later] = [killed, settled].map(|screen| number_after(&screen, "divergent until repaired: "));
     assert_eq!(keys, later);
     let repairing = r#"drill killed.json node-killed=5s --set cluster.anti_entropy={"every":"100h"} -o repairing"#;
-    place.assert_exit(repairing, 0, &["differ at the end"]);
+    place.assert_exit(repairing, 0, &["Divergent keys at the end"]);
 }
 
 #[test]
@@ -163,7 +164,7 @@ fn violated_sweep_does_not_ask_for_more_seeds() {
         1,
         &["✓ 1000/s", "✗ 4000/s"],
     );
-    assert!(!screen.contains("more seeds") && !screen.contains('?'), "{screen}");
+    assert!(!screen.contains("adds seeds") && !screen.contains('?'), "{screen}");
 }
 
 #[test]
@@ -174,7 +175,7 @@ fn replicas_are_not_in_sync_while_node_is_down() {
     assert!(!run.contains("in sync"), "{run}");
     assert_line(
         &place.run_expecting(&format!("sweep hints-off.json --seeds 1 {script}"), 0),
-        &["time to sync", "does not end"],
+        &["time to sync", "never ends"],
     );
 }
 
@@ -268,5 +269,5 @@ fn drill_shows_stale_reads_of_quiet_region() {
 fn single_seed_scorecard_notes_latencies_exclude_failures() {
     let place = inputs();
     place.run_ok("sweep pause.json --seeds 1 -o out");
-    place.assert_exit("plot out --figure scorecard --no-title -o card.svg", 0, &["of successful requests only"]);
+    place.assert_exit("plot out --figure scorecard --no-title -o card.svg", 0, &["only successful requests"]);
 }

@@ -11,7 +11,7 @@ fn fast_failures_do_not_hide_the_latency_of_successes() {
         .assert_status(1)
         .assert_details_contain("with failures")
         .assert_prints("gets failed")
-        .assert_prints("allows 50%");
+        .assert_prints("tolerates only 50%");
     assert!(refused.metric("get.latency.p50_ms") < 1.0 && refused.metric("get.latency_ok.p50_ms") > 11.0);
     run_file("latency/quick-failures", &[r#"expect=[{"metric": "get.latency_ok.p50", "at_most": "2ms"}]"#])
         .assert_status(1);
@@ -24,7 +24,7 @@ const OPEN_LOOP: &str = r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#;
 fn closed_loop_clients_get_coordinated_omission_warning() {
     let closed = run_file("latency/closed-pause", &[]);
     let open = run_file("latency/closed-pause", &[OPEN_LOOP]);
-    closed.assert_prints("their p99 lacks").assert_prints("`open` arrival");
+    closed.assert_prints("its p99 omits").assert_prints("`open` arrival");
     assert!(closed.metric("get.latency.p99_ms") < 5.0 && open.metric("get.latency.p99_ms") > 300.0);
     assert!(
         !open.contains_text("coordinated omission")

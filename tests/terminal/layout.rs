@@ -18,7 +18,7 @@ fn sweep_leads_with_fault_failures_and_omits_idle_counters() {
     assert!(screen.contains("n2, n3 are down from 10 s to 25 s"), "{screen}");
     let (tables, _) = screen.split_once("Draw:").unwrap();
     assert!(!tables.contains("divergent") && !tables.contains("clock"), "{screen}");
-    assert!(combined_output(&place.run("plot out --format svg")).contains("look first at scorecard"));
+    assert!(combined_output(&place.run("plot out --format svg")).contains("figures first: scorecard"));
 }
 
 #[test]
@@ -27,7 +27,9 @@ fn flapping_node_latency_appears_in_output_and_first_figure() {
     let place = inputs();
     let screen = place.run_ok("sweep flapping.json -o out");
     assert_eq!(["(1)", "at 10s crash n2"].map(|row| cell(&screen, row, "during", "get P99").text), ["26.9", "30.2"]);
-    assert!(combined_output(&place.run("plot out --format svg --text -o figures")).contains("look first at scorecard"));
+    assert!(
+        combined_output(&place.run("plot out --format svg --text -o figures")).contains("figures first: scorecard")
+    );
     assert!(["26.9 ms", "30.2 ms"].iter().all(|p99| place.read("figures/scorecard.svg").contains(p99)));
 }
 
@@ -48,7 +50,7 @@ fn retry_storm_shows_after_phase_and_one_warning() {
     assert_eq!(cell(&screen, "3", "after", "failed gets").text, "100%");
     assert!(screen.contains("tries per"), "{screen}");
     assert!(
-        screen.matches("  ! ").count() == 1 && screen.contains("the load alone takes 88% of the disks"),
+        screen.matches("  ! ").count() == 1 && screen.contains("load alone needs 88% of disk capacity"),
         "{screen}"
     );
 }
@@ -80,14 +82,14 @@ fn random_faults_are_counted_by_kind() {
     let place = inputs();
     let screen = one_line(&place.run_ok("sweep random-crashes.json --set sweep.axes=null --set clients.0.rate=1/s"));
     for expected in
-        ["0–2 crashes (in 1 of 3 seeds)", "0–67 partitions", "also on by default: pause, slow, cut, link", "nines"]
+        ["0–2 crashes (in 1 of 3 seeds)", "0–67 partitions", "also enabled by default: pause, slow, cut, link", "nines"]
     {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }
     let only = one_line(
         &place.run_ok("run random-crashes.json --set sweep=null --set chaos.faults=crash --set clients.0.rate=1/s"),
     );
-    assert!(!only.contains("also on") && !only.contains("partition"), "{only}");
+    assert!(!only.contains("also enabled") && !only.contains("partition"), "{only}");
 }
 
 #[test]
@@ -112,9 +114,9 @@ fn numbers_precede_warnings_and_no_warning_is_omitted() {
 #[ignore = "slow"]
 fn examples_print_results_without_false_notices() {
     let place = folder(&[]);
-    assert!(!place.run_ok("run ring-example").contains("changes no run"));
+    assert!(!place.run_ok("run ring-example").contains("produced identical runs"));
     assert!(!place.run_ok("run join-waits-for-the-disk").contains("  ! "), "only the transfer waits for the disk");
-    assert!(place.run_ok("run racks-and-regions").contains("Durability in a year"));
+    assert!(place.run_ok("run racks-and-regions").contains("Durability over one year"));
 }
 
 /// The longest round trip is twice 110 ms.
@@ -122,8 +124,9 @@ fn examples_print_results_without_false_notices() {
 fn write_forwarded_across_regions_gets_warning() {
     let file = root().join("tests/data/numbers/region-lost.json");
     let run = format!("run {} --set sweep=null --set script=null --set duration=2s", file.display());
-    let warns =
-        |set: &str| one_line(&folder(&[]).run_ok(&format!("{run} {set}"))).contains("another region (up to 220ms)");
+    let warns = |set: &str| {
+        one_line(&folder(&[]).run_ok(&format!("{run} {set}"))).contains("another region (round trip up to 220ms)")
+    };
     let usual = "--set cluster.coordination.write_coordinator=null";
     assert_eq!(
         [&format!("--set w=1 {usual}"), &format!("--set w=2 {usual}"), "--set w=1"].map(warns),
@@ -146,7 +149,8 @@ fn run_explains_what_its_numbers_include() {
         "cluster": { "nodes": 3, "replication": { "quorum": "strict", "r": 3, "w": 1 } },
         "script": [ { "at": "1s", "for": "3s", "cut": [ ["n1", "n2"], ["n3"] ] } ] }"#;
     let place = folder(&[("s.json", file)]);
-    let expected = ["(clients reach every side)", "Failures after the warm-up:", "an update fails"];
+    let expected =
+        ["(clients can reach all sides)", "Failures after the warm-up:", "an update's write counts as failed"];
     place.assert_exit("run s.json", 0, &expected);
     let by_racks = r#"run s.json --set cluster.racks=3 --set script.0.cut=["rack:r1","rack:r2"]"#;
     assert!(!one_line(&place.run_ok(by_racks)).contains(expected[0]));

@@ -12,7 +12,7 @@ fn run_counts_hedges_retries_and_shed_requests() {
     let [hedges, refused] = ["hedges.sent", "queue.refused"].map(|name| metrics[name].as_u64().expect("it is counted"));
     assert!(hedges > 0 && refused > 0 && screen.contains(" retries "), "{screen}");
     assert!(
-        screen.contains(&format!("hedges {hedges} sent")) && screen.contains(&format!("shed {refused} refused")),
+        screen.contains(&format!("hedges {hedges} sent")) && screen.contains(&format!("shed {refused} rejected")),
         "{screen}"
     );
 }
@@ -26,7 +26,7 @@ fn failures_of_operations_begun_before_a_fault_are_labelled() {
         &[brief, among_all, "clients.u.arrival.open.rate=10000/s", "duration=6s", "expect=null"],
     );
     assert_eq!(crashed.summary["windows"]["out"]["ops.success"], 1.0);
-    crashed.assert_details_contain("failed (begun before the fault)");
+    crashed.assert_details_contain("failed (started before the fault)");
 }
 
 #[test]

@@ -134,7 +134,7 @@ fn run_trial(seed: u64) -> Trial {
         }
     }
     if let (Some((_, line)), Some(ms)) = (
-        run.split_once("cknowledged writes of").or(run.split_once("cknowledged writes were")),
+        run.split_once("cknowledged writes to").or(run.split_once("cknowledged writes were")),
         settled_sync_time(&place, 0),
     ) {
         trial.check_sync_time(&one_line(line.split("\n\n").next().unwrap()), ms);

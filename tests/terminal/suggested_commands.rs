@@ -8,7 +8,7 @@ fn suggested_commands_succeed() {
     let folder = project();
     for (command, start, end) in [
         ("run x.json --set r=3 -o one", "Repeat: ", "\n"),
-        ("run one/scenario.json", "; `", "`"),
+        ("run one/scenario.json", "; use `", "`"),
         ("sweep x.json --seeds 2 --set duration=500ms", "Draw: ", "\n"),
         ("choose x.json --require get.latency.p50<9ms --budget 5 --axis r=1,2 --set duration=200ms", "Report: ", "\n"),
         ("example ring-example", "run it: ", "\n"),
@@ -25,7 +25,7 @@ fn suggested_trace_option_shows_next_match() {
     let trace =
         "trace x.json --failed --format svg -o x.svg --set network.loss=0.05 --set duration=300ms --set settle=3s";
     let first = folder.assert_exit(trace, 0, &[]);
-    let option = between(&first, "is shown; ", " shows the next");
+    let option = between(&first, "is shown; use ", " to see the next");
     assert!(!folder.assert_exit(&format!("{trace} {option}"), 0, &["failed"]).contains(option));
 }
 
@@ -36,8 +36,8 @@ fn suggested_options_reveal_omitted_output() {
     folder.assert_exit("example --all", 0, &["trace-replay"]);
 
     let check = "check x.json --seeds 1 --set r=1 --set w=1 --set clients.app.rate=20/s";
-    folder.assert_exit(check, 0, &["--details has the lines"]);
-    let details = folder.assert_exit(&format!("{check} --details"), 0, &[" assert ", "more, in `--format json`"]);
+    folder.assert_exit(check, 0, &["--details shows what to add"]);
+    let details = folder.assert_exit(&format!("{check} --details"), 0, &[" assert ", "more (see `--format json`)"]);
     assert!(!details.contains("blocking_repair_waited"));
     folder.assert_exit(&format!("{check} --format json"), 0, &["blocking_repair_waited"]);
 }

@@ -75,7 +75,7 @@ fn detector_sweep_shows_detection_time() {
     assert!(screen.contains("mean time to detect") && screen.contains("healthy nodes"), "{screen}");
     assert!(
         combined_output(&place.run("plot out --format svg"))
-            .contains("look first at scorecard, detection-latency-mean-ms")
+            .contains("figures first: scorecard, detection-latency-mean-ms")
     );
 }
 
@@ -107,11 +107,11 @@ fn ineffective_axis_gets_notice() {
     let screen =
         one_line(&place.run_ok("sweep s.json --axis network.between_regions=1ms,100ms --axis r=1,2 --seeds 2"));
     assert!(
-        screen.contains("the axis between_regions changes no run") && !screen.contains("axis r changes"),
+        screen.contains("axis `between_regions` produced identical runs") && !screen.contains("axis `r`"),
         "{screen}"
     );
     let ring = "sweep s.json --set clients=[] --axis cluster.ring.random_tokens.per_node=1,64 -o ring";
-    assert!(!place.run_ok(ring).contains("changes no run"), "no event differs, but the ring does");
+    assert!(!place.run_ok(ring).contains("produced identical runs"), "no event differs, but the ring does");
 }
 
 #[test]

@@ -81,7 +81,8 @@ fn per_run_verdicts_move_to_details_if_table_has_them() {
     folder.run("sweep constant.json --seeds 5 --axis network.client=1ms,2ms --require get.latency.p50<5ms -o out");
     let output = folder.run_ok("report out --text");
     assert_eq!([rows(&output, "✓  1ms").len(), rows(&output, "✗  2ms").len()], [1, 1], "{output}");
-    assert!(!output.contains("each run") && folder.run_ok("report out --text --details").contains("each run"));
+    assert!(!output.contains("per-run verdicts"), "{output}");
+    assert!(folder.run_ok("report out --text --details").contains("per-run verdicts"));
 }
 
 #[test]

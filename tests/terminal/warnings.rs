@@ -9,9 +9,9 @@ const HOT_KEY: &str = "clients.app.keys=1";
 
 /// Each case is the overrides that trigger a warning, its advice, and the overrides that apply the advice.
 const CASES: [(&str, &str, &str); 13] = [
-    (DISKS, "lower it", "clients.app.rate=50/s"),
+    (DISKS, "lower the load", "clients.app.rate=50/s"),
     (DISKS, "raise `cluster.storage.workers`", "cluster.storage.workers=4"),
-    ("cluster.storage.throughput=100kB/s", "lower it", "clients.app.rate=15/s"),
+    ("cluster.storage.throughput=100kB/s", "lower the load", "clients.app.rate=15/s"),
     ("cluster.reads.hedge=5ms", r#"set `ask` to "needed""#, "cluster.reads.ask=needed"),
     ("cluster.reads.order=random", r#"set `ask` to "needed""#, "cluster.reads.ask=needed"),
     (r#"clients.app.mix={"get":0.9}"#, "weight", "clients.app.mix.put=0.1"),
@@ -30,13 +30,13 @@ const CASES: [(&str, &str, &str); 13] = [
     (r#"duration=50ms expect=["get.latency.p50<20ms"]"#, "raise `duration`", "duration=1s"),
     (
         r#"windows={"w":{"from":"0s","to":"50ms"}} expect=[{"metric":"get.latency.p50","window":"w","below":"20ms"}]"#,
-        "`w` longer",
+        "lengthen the window `w`",
         "windows.w.to=1s",
     ),
     (
         r#"script=[{"at":"50ms","for":"50ms","pause":"n1"}]
            expect=[{"metric":"get.latency.p50","window":"before","below":"20ms"}]"#,
-        "begin later",
+        "start the first fault later",
         "script.0.at=1s",
     ),
 ];
@@ -58,9 +58,9 @@ fn unreliable_or_harmful_remedies_are_not_advised() {
     let cold_hedge = r#"cluster.reads={"ask":"needed","hedge":{"percentile":0.99,"of":"reads","warm":false}}"#;
     let rolling_kill = r#"script=[{"at":"100ms","for":"300ms","crash":"all","in_turn":{}}]"#;
     for (cause, fact, remedy) in [
-        ("cluster.storage.throughput=100kB/s", "the load alone takes", "workers"),
+        ("cluster.storage.throughput=100kB/s", "load alone needs", "workers"),
         ("cluster.coordination.admission.limit=1", "waited for admission", "raise"),
-        (&format!("{DISKS} {HOT_KEY}"), "the load alone takes", "add nodes"),
+        (&format!("{DISKS} {HOT_KEY}"), "load alone needs", "add nodes"),
         (&format!("cluster.cpu=6ms {HOT_KEY}"), "the CPU is saturated", "add nodes"),
         (&format!("{CRASH} cluster.nodes=3"), "no hints are stored", "cluster.nodes"),
         (&format!("{CRASH} {cold_hedge}"), "before coordinators first compute", "warm up"),
@@ -69,7 +69,7 @@ fn unreliable_or_harmful_remedies_are_not_advised() {
         run(cause).assert_prints(fact).assert_does_not_print(remedy);
     }
     invoke("run x.json --axis network.within_region=1ms,60ms", "")
-        .assert_prints("default differs")
+        .assert_prints("default varies")
         .assert_does_not_print("set it");
 }
 
@@ -79,11 +79,11 @@ fn ineffective_hints_axis_suggests_effective_value() {
         let cause = format!("{CRASH} {STRICT} cluster.nodes={nodes}");
         let sweep = |value: &str| invoke(&format!("run x.json --axis cluster.hints=off,{value}"), &cause);
         let idle = sweep("on");
-        let value = between(&idle.assert_prints("! cluster.hints: has no effect").output, "the value ", " ");
-        sweep(value).assert_success().assert_does_not_print("no effect").assert_does_not_print("changes no run");
+        let value = between(&idle.assert_prints("! cluster.hints: has no effect").output, "set it to ", " ");
+        sweep(value).assert_success().assert_does_not_print("no effect").assert_does_not_print("identical runs");
 
         let after = run(&format!("{cause} cluster.hints={value}"));
-        assert_advice_resolves("no hints", &run(&format!("{cause} cluster.hints=on")), &after);
+        assert_advice_resolves("to store hints", &run(&format!("{cause} cluster.hints=on")), &after);
         assert!(after.metric("hints.created") > 0.0);
     }
 }
@@ -113,10 +113,11 @@ fn ineffective_skew_notice_names_timestamp_source() {
     };
     for (clock, idle, effective) in [("client", "n1", "client:app"), ("node", "client:app", "n1")] {
         let versioning = format!(r#"{{"last_write_wins":{{"clock":"{clock}"}}}}"#);
-        assert_has_all(&skew(&versioning, idle).expect("a notice"), &[format!("{clock}s give").as_str(), "timestamps"]);
+        let source = format!("timestamps are assigned by {clock}s");
+        assert_has_all(&skew(&versioning, idle).expect("a notice"), &[source.as_str()]);
         assert_eq!(skew(&versioning, effective), None);
     }
-    assert_has_all(&skew("dotted", "n1").expect("a notice"), &["no timestamps"]);
+    assert_has_all(&skew("dotted", "n1").expect("a notice"), &["does not order writes by timestamp"]);
 }
 
 #[test]
@@ -138,8 +139,8 @@ fn nearer_coordinator_advice_mentions_staleness_cost() {
 #[test]
 fn advice_names_group_level_that_overrides_cluster_level() {
     let before = run("clients.app.r=2 r=3");
-    let path = between(&before.output, "keeps it; set ", " ");
-    assert_advice_resolves("keeps it", &before, &run(&format!("{path}=3")));
+    let path = between(&before.output, "its own `r`; set ", " ");
+    assert_advice_resolves("group overrides this", &before, &run(&format!("{path}=3")));
 }
 
 #[test]
@@ -147,8 +148,8 @@ fn choose_advice_clears_levels_of_all_groups() {
     let groups = r#"n=2 duration=200ms clients=[{"name":"a","rate":"50/s","r":2},{"name":"b","rate":"50/s","r":2}]"#;
     let choose = "choose x.json --require get.latency.p50<20ms --budget 5";
     let before = invoke(choose, groups);
-    let overrides = between(&before.output, "candidate; `", "`").replace("--set", "");
-    invoke(choose, &format!("{groups} {overrides}")).assert_prints("R=1").assert_does_not_print("keep their own");
+    let overrides = between(&before.output, "candidate setting; use `", "`").replace("--set", "");
+    invoke(choose, &format!("{groups} {overrides}")).assert_prints("R=1").assert_does_not_print("set their own");
 }
 
 #[test]
@@ -157,8 +158,8 @@ fn advice_restores_values_overridden_by_base_sweep() {
     let sweep = r#"{ "sweep": { "seeds": "1..2", "axes": { "r": [1, 2] } },"#;
     folder.write("base.json", SCENARIO.replacen('{', sweep, 1));
     for (field, start, end, result) in [
-        (r#""seed": 50"#, "`sweep.seeds`; ", " runs this", "1 seed"),
-        (r#""cluster": { "replication": { "r": 3 } }"#, "every run; ", " removes", "1 setting"),
+        (r#""seed": 50"#, "`sweep.seeds`; add ", " to run this", "1 seed"),
+        (r#""cluster": { "replication": { "r": 3 } }"#, "every run; add ", " to remove", "1 setting"),
     ] {
         folder.write("x.json", format!(r#"{{ "extends": "base.json", {field} }}"#));
         let output = folder.assert_exit("validate x.json", 0, &["no effect"]);
@@ -185,8 +186,8 @@ fn suggested_clients_section_generates_load() {
 fn message_loss_is_not_blamed_for_crash_failures() {
     let crash = format!("{CRASH} {STRICT} w=3");
     let rare_loss = run(&format!("{crash} network.loss=0.000001"));
-    assert!(rare_loss.assert_does_not_print("nothing resends").metric("ops.success") < 1.0);
-    run(&format!("{crash} duration=4s network.loss=0.02")).assert_prints("nothing resends");
+    assert!(rare_loss.assert_does_not_print("not retransmitted").metric("ops.success") < 1.0);
+    run(&format!("{crash} duration=4s network.loss=0.02")).assert_prints("not retransmitted");
 }
 
 #[test]
@@ -205,10 +206,10 @@ fn advice_replaces_null_axis_value_with_point() {
         folder.assert_exit("validate x.json", 0, &[])
     };
     let before = validate(r#"{ "chaos": [null, ["crash"]] }"#);
-    let without = between(&before, "`points`, with ", " x.json").replace("PATH", r#""chaos""#);
+    let without = between(&before, "`points` with ", " x.json").replace("PATH", r#""chaos""#);
     let with = r#"{ "label": "with", "set": { "chaos": ["crash"] } }"#;
     let after = validate(&format!(r#"[{{ "name": "chaos", "points": [{without}, {with}] }}]"#));
-    assert!(after.contains("2 settings") && !after.contains("no value"), "{after}");
+    assert!(after.contains("2 settings") && !after.contains("values are ignored"), "{after}");
 }
 
 #[test]
@@ -222,7 +223,7 @@ fn suggested_field_resolves_store_fidelity_notice() {
         (
             r#"store=cassandra-4.1 r=2 w=2 clients.app.failures_known.by_effects.driver=python
                cluster.coordination.admission={"limit":1,"queue":0}"#,
-            "only `retries` does",
+            "only with `retries`",
             "clients.app.retries=3",
         ),
         ("store=riak-3 duration=100ms clients.app.rate=7000/s", "set `cluster.cpu`", "cluster.cpu=10us"),
@@ -244,8 +245,8 @@ fn per_run_expectation_advises_longer_runs_not_more_seeds() {
 
 #[test]
 fn sweep_notice_names_affected_settings() {
-    const REPAIR: &str = "here it costs only what differs";
-    const TIMEOUT: &str = "here they do not";
+    const REPAIR: &str = "only the data that differs has a cost";
+    const TIMEOUT: &str = "the model's drivers do not";
     let folder = fixture("outage");
     // At ALL, a paused replica lets reads time out at their coordinator after 5 s, which these clients wait for.
     let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB \

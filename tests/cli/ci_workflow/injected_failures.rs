@@ -98,7 +98,7 @@ fn reports_unchecked(output: &Output, format: &str, word: &str) -> bool {
         }),
         _ => {
             let shown = one_line(report.split("<details>").next().unwrap()).replace('\\', "");
-            shown.contains(word) && ["not judged", "skipped"].iter().any(|phrase| shown.contains(phrase))
+            shown.contains(word) && ["not evaluated", "skipped"].iter().any(|phrase| shown.contains(phrase))
         }
     }
 }

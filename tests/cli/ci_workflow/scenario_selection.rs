@@ -31,7 +31,11 @@ fn chaos_off_disables_fault_injection() {
 fn skip_sla_ignores_latency_bounds_but_checks_safety() {
     let dir = gate_scenarios();
     dir.assert_exit(&format!("check {PAIR} --seeds 10"), 1, &["random faults were added"]);
-    dir.assert_exit(&format!("check {PAIR} --seeds 10 --skip-sla"), 0, &["get.latency.p99 below 10ms", "not judged"]);
+    dir.assert_exit(
+        &format!("check {PAIR} --seeds 10 --skip-sla"),
+        0,
+        &["get.latency.p99 below 10ms", "not evaluated"],
+    );
     let weak = r#"--set r=1 --set w=1 --set expect=["stale.reads=0","get.latency.p50<1ns"]"#;
     dir.assert_exit(&format!("check plain.json --seeds 10 --skip-sla {weak}"), 1, &["stale reads"]);
 }

@@ -50,7 +50,7 @@ pub(crate) fn wrong_rule_message(property: Property) -> String {
                 .into()
         }
         _ => format!(
-            "a run violated `{}`, although the simulator had classified it as guaranteed for this configuration",
+            "a run violated `{}`, which the simulator wrongly expected to hold in this configuration",
             property.name()
         ),
     }

@@ -42,7 +42,7 @@ fn decode_number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
     let mut reject = |problem: &str| cx.refuse(&node.origin, format!("{problem}: expected {allowed}, got {text}"));
     match text.parse::<f64>() {
         Ok(value) if !value.is_finite() => reject("number too large"),
-        Ok(value) if value.is_sign_negative() => reject("invalid value"),
+        Ok(value) if value.is_sign_negative() => reject("a minus sign is not allowed"),
         Ok(value) => Some(value),
         Err(_) => wrong(node, cx, "invalid number", allowed),
     }

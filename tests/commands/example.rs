@@ -117,7 +117,7 @@ fn built_in_examples_need_no_files() {
     let directory = folder(&[]);
     let path = directory.path();
     let first = text(&run(&["example"], path).stdout);
-    assert!(first.starts_with("To begin with:\ntour ") && first.lines().count() < 12, "{first}");
+    assert!(first.starts_with("Getting started:\ntour ") && first.lines().count() < 12, "{first}");
     assert!(first.contains("example --all") && !first.contains("trace-replay"), "{first}");
     let listed = text(&run(&["example", "--all"], path).stdout);
     assert!(listed.contains("\nCounterexamples:\nnew-old-inversion "), "{listed}");
@@ -128,7 +128,7 @@ fn built_in_examples_need_no_files() {
     // Near misses of the name of an example or of an existing file get a suggestion.
     assert_command_refused(&run(&["run", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
     assert_command_refused(&run(&["run", "scenarios/trace-replay.json"], path), 2, "did you mean `trace-replay`?");
-    assert_command_refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` lists examples");
+    assert_command_refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` to list");
     std::fs::create_dir(path.join("mine")).expect("it can be made");
     std::fs::write(path.join("mine/trace-relay.json"), PAIR).expect("it can be written");
     assert_command_refused(
@@ -143,15 +143,15 @@ fn example_writes_data_files_and_does_not_overwrite() {
     let directory = folder(&[("trace-replay.csv", "mine")]);
     let path = directory.path();
     let read = |name: &str| std::fs::read_to_string(path.join(name)).expect("it is there");
-    assert_command_refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
+    assert_command_refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; use --force");
     assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
     assert_command_refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
-    directory.assert_refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "no such directory"]);
+    directory.assert_refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "parent directory"]);
     let written = run(&["example", "trace-replay", "--force"], path);
     assert_eq!(text(&written.stdout), "trace-replay.json\ntrace-replay.csv\n", "{}", text(&written.stderr));
     assert!(read("trace-replay.csv").starts_with("at,op,key,size\n"));
     assert_eq!(status(&run(&["run", "trace-replay.json"], path)), 0);
     // The bare name refers to the built-in example, not to the file with that stem.
     let both = run(&["validate", "trace-replay"], path);
-    assert!(text(&both.stderr).contains("your file is trace-replay.json"), "{}", text(&both.stderr));
+    assert!(text(&both.stderr).contains("your file, specify trace-replay.json"), "{}", text(&both.stderr));
 }

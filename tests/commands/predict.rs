@@ -565,7 +565,7 @@ fn unsupported_scenarios_are_rejected_with_reason() {
         (
             r#""duration": "1s", "cluster": { "nodes": 3 },
                "clients": [ { "name": "users", "mix": { "get": 1 }, "arrival": { "closed": { "think": "1ms" } } } ]"#,
-            "no client writes",
+            "no client sends writes",
         ),
         (
             r#""duration": "1s", "cluster": { "nodes": 3 }, "network": { "loss": 1 },

@@ -40,7 +40,7 @@ fn run_replays_after_source_files_are_deleted() {
     let dir = standalone_results(project(), &format!("run in/study/a.jsonc --seed 7 {set}"));
     let summary = dir.json("paper/summary.json");
     dir.assert_exit("replay paper", 0, &[REPRODUCED, "a: 3 nodes", "seed 7", summary["digest"].as_str().unwrap()]);
-    dir.assert_exit("replay paper --verify", 0, &["two processes"]);
+    dir.assert_exit("replay paper --verify", 0, &["both processes produced the same run"]);
     dir.assert_exit("report paper --playback", 0, &["playback.html"]);
     dir.assert_refused_with("replay paper --seed 1", 2, &["seed 1", "7"]);
     dir.assert_refused_with("replay paper --set duration=1s", 2, &["--set", "stored run"]);
@@ -93,7 +93,7 @@ fn edited_number_in_any_file_fails_replay() {
         let digit = if &text[offset + 1..offset + 2] == "7" { "8" } else { "7" };
         replace_result_file(&dir.join("paper"), name, &[&text[..=offset], digit, &text[offset + 2..]].concat());
         let stdout = dir.run_expecting("replay paper", 1);
-        assert_line(&stdout, &["Not reproduced", "4 runs", "the same", "1 value"]);
+        assert_line(&stdout, &["Not reproduced", "4 runs match", "1 value"]);
         assert_line(&stdout, &[name.as_str()]);
         replace_result_file(&dir.join("paper"), name, &text);
         edited += 1;
@@ -109,10 +109,10 @@ fn only_digests_decide_for_results_of_another_build() {
     let forged = runs.replacen(&format!(",{count},"), ",999,", 1);
     replace_result_file(&dir.join("paper"), "runs.csv", &forged);
     edit_sealed_manifest(&dir.join("paper"), |manifest| manifest["build"] = "0123456789ab".into());
-    dir.assert_exit("replay paper", 0, &["1 value differs, which another build", &format!("stored 999, now {count}")]);
+    dir.assert_exit("replay paper", 0, &["1 value differs, possibly because this build", &format!("stored 999, now {count}")]);
     let digest = &dir.table("paper/runs.csv")[3]["digest"];
     replace_result_file(&dir.join("paper"), "runs.csv", &runs.replace(digest.as_str(), &"0".repeat(32)));
-    dir.assert_exit("replay paper", 1, &["another digest in 1 of 4 runs", "--setting 1 --seed 2"]);
+    dir.assert_exit("replay paper", 1, &["digest differs in 1 of 4 runs", "--setting 1 --seed 2"]);
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn large_data_file_is_requested_and_verified() {
     let output = dir.assert_exit("replay paper", 2, &["../data/my delays.csv", "8 MiB"]);
     let wanted = output.split_once("copy it to ").unwrap().1.split_once(". ").unwrap().0;
     dir.write(wanted, DELAYS);
-    dir.assert_refused_with("replay paper", 2, &[wanted, "not the ../data/my delays.csv"]);
+    dir.assert_refused_with("replay paper", 2, &[wanted, "differs from the ../data/my delays.csv"]);
     dir.write(wanted, large);
     dir.assert_exit("replay paper", 0, &[REPRODUCED]);
 }
@@ -143,15 +143,15 @@ fn large_data_file_is_requested_and_verified() {
 fn different_digest_from_old_build_fails_replay() {
     let dir = folder(&[]);
     copy(&crate::common::released_path("be0eea6/run"), &dir.join("old"));
-    dir.assert_exit("replay old", 1, &["✗ Not reproduced", "The results are from dynamo-sim 0.1.0 (build be0eea6)"]);
+    dir.assert_exit("replay old", 1, &["✗ Not reproduced", "produced by dynamo-sim 0.1.0 (build be0eea6)"]);
 }
 
 #[test]
 fn running_stored_scenario_warns_about_omitted_options() {
     let dir = standalone_results(folder(&[]), "run smallest --seed 7 --set duration=100ms");
-    dir.assert_exit("run paper/scenario.json --set duration=50ms", 0, &["leaves out --seed 7;", "replay paper"]);
-    dir.assert_exit("sweep paper/scenario.json --seed 7 --dry-run", 0, &["leaves out --set duration=100ms;"]);
-    assert!(!dir.assert_exit("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("leaves out"));
+    dir.assert_exit("run paper/scenario.json --set duration=50ms", 0, &["omits --seed 7;", "replay paper"]);
+    dir.assert_exit("sweep paper/scenario.json --seed 7 --dry-run", 0, &["omits --set duration=100ms;"]);
+    assert!(!dir.assert_exit("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("directly omits"));
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn mismatched_replay_reports_largest_change() {
             &scenario.replace(r#""client": "1ms""#, r#""client": "2ms""#),
         );
         for replay in ["replay paper", "replay paper --seed 1"] {
-            dir.assert_exit(replay, 1, &["largest change", "get.latency.p50, from 4 ms to 6 ms (50% more)"]);
+            dir.assert_exit(replay, 1, &["Largest change", "get.latency.p50, from 4 ms to 6 ms (50% more)"]);
         }
     }
 }
@@ -247,7 +247,7 @@ fn mismatched_replay_names_original_program_version() {
     copy(&crate::common::released_path("46b460d/drill"), &dir.join("old"));
     let manifest = dir.json("old/manifest.json");
     let stdout = dir.run_expecting("replay old", 1);
-    assert_has_all(&one_line(&stdout), &["Not reproduced", "largest change"]);
+    assert_has_all(&one_line(&stdout), &["Not reproduced", "Largest change"]);
     assert_line(&stdout, &["stored runs", manifest["program"].as_str().unwrap()]);
 }
 
@@ -273,7 +273,7 @@ fn two_processes_simulate_the_same_run() {
     for arguments in [&["replay", CE1, "--where", "w=three", "--verify"][..], &chaos] {
         let (status, out, stderr) = run_in_root(arguments);
         assert_eq!(status, 0, "{out}{stderr}");
-        assert!(out.contains("the same run: digest ") && stderr.is_empty(), "{out}{stderr}");
+        assert!(has_all(&out, &["the same run: ", " events, digest "]) && stderr.is_empty(), "{out}{stderr}");
     }
     let (status, _, stderr) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
     assert_eq!(status, 1, "{stderr}");
@@ -287,7 +287,7 @@ fn verify_reports_first_differing_event() {
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines.len(), 5, "{out}");
     assert!(has_all(lines[0], &["differ", "event"]), "{out}");
-    assert!(lines[1].starts_with("  here:  event ") && lines[3].starts_with("  there: event "), "{out}");
+    assert!(lines[1].starts_with("  this process:  event ") && lines[3].starts_with("  other process: event "), "{out}");
     assert_ne!(lines[2], lines[4], "both say what they saw");
 }
 
@@ -308,7 +308,7 @@ fn unmerged_shards_make_replay_inconclusive() {
     for number in [1, 2] {
         folder.assert_exit(&format!("sweep a.json --seeds 2 --set r=3 --shard {number}/2 -o new/c/{number}"), 0, &[]);
     }
-    folder.assert_exit("replay new", 3, &["new/c/1, new/c/2: not judged, since it is a shard"]);
+    folder.assert_exit("replay new", 3, &["new/c/1, new/c/2: not evaluated because it is a shard"]);
     folder.assert_exit("merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
     folder.assert_exit("replay new", 0, &["3 reproduced"]);
 }

@@ -281,7 +281,7 @@ const GOLDEN: &str = "\
   failed       0
   lost writes  0
   stale reads  0
-  clocks       no read had siblings; at most 1 entry in a clock
+  clocks       no read had siblings; at most 1 entry per clock
 
   ✗ get.count    1  expected > 1
   ✓ lost.writes  0  expected 0

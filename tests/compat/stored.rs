@@ -170,12 +170,12 @@ fn assert_plotted_and_reported(releases: &[&str]) {
     for &release in releases {
         let folder = Folder::from_release(release);
         let output = folder.assert_exit("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
-        assert_eq!(output.contains("Left out"), release == "be0eea6", "{output}");
+        assert_eq!(output.contains("Omitted"), release == "be0eea6", "{output}");
         folder.assert_exit("report .", 0, &[]);
         for (page, results) in [("run.html", "run"), ("report.html", "sweep")] {
             let (page, manifest) = (folder.read(page), folder.json(&format!("{results}/manifest.json")));
             assert!(page.contains(&format!("(build {})", manifest["build"].as_str().unwrap_or(release))), "{release}");
-            assert_eq!(page.contains("Left out, because"), release == "be0eea6");
+            assert_eq!(page.contains("Omitted because"), release == "be0eea6");
         }
     }
 }
@@ -236,7 +236,7 @@ fn opening_old_sweep_recomputes_pareto_front() {
         // file. That of `plain.json` has one, but it names no best setting, because `runs.csv` has no latencies to
         // pool.
         let lacks = |answer: dynamo_sim::Answer| {
-            answer.best.is_empty() && answer.settings[0].text.contains("lack its latencies")
+            answer.best.is_empty() && answer.settings[0].text.contains("lack the required latencies")
         };
         assert_eq!(earlier.answer().map(lacks), (name == "plain").then_some(true));
     }
@@ -294,11 +294,11 @@ fn corruption_is_detected_in_results_of_every_release() {
     for release in RELEASES {
         let folder = Folder::from_release(release);
         folder.write("run/latency.csv", folder.read("run/latency.csv").replacen("200", "201", 1));
-        folder.assert_exit("plot run", 2, &["latency.csv: was damaged"]);
+        folder.assert_exit("plot run", 2, &["latency.csv: is corrupt"]);
     }
     let folder = Folder::from_release("1b82a3f");
     folder.write("run/manifest.json", folder.read("run/manifest.json").replace("xxh3", "xxh2"));
-    folder.assert_exit("plot run", 2, &["manifest.json: was damaged"]);
+    folder.assert_exit("plot run", 2, &["manifest.json: is corrupt"]);
 }
 
 #[test]
@@ -378,7 +378,11 @@ fn suggested_command_salvages_old_interrupted_sweeps() {
         let manifest = folder.json("interrupted-partial/manifest.json");
         assert_eq!(manifest["partial"], json!({ "runs": finished, "of": 10_000 }));
         folder.assert_exit("sweep stored.json -o interrupted", 4, &[build, "--partial"]);
-        folder.assert_exit("merge stored.json interrupted --partial -o interrupted --force", 2, &["one of the shards"]);
+        folder.assert_exit(
+            "merge stored.json interrupted --partial -o interrupted --force",
+            2,
+            &["one of the input shards"],
+        );
     }
 }
 
@@ -399,7 +403,7 @@ fn unknown_metrics_are_kept_and_reported() {
         folder.assert_exit(
             MERGE,
             0,
-            &["in runs.csv only: hints.mislaid", "out of windows.csv: hints.mislaid", "dynamo-sim 7."],
+            &["only in runs.csv: hints.mislaid", "omitted from windows.csv: hints.mislaid", "dynamo-sim 7."],
         );
         let mut expected = folder.table("sweep/runs.csv");
         for row in &mut expected {
@@ -443,7 +447,7 @@ fn property_unchecked_by_other_build_is_inconclusive() {
         *line = serde_json::from_str(&line.to_string().replace("no_invented_values", "no_miracles")).expect("JSON");
     });
     folder.edit_manifest("shard", |_| {});
-    folder.assert_exit("merge data.json shard -o merged", 3, &["did not check it", "out of the verdicts: no_miracles"]);
+    folder.assert_exit("merge data.json shard -o merged", 3, &["did not check this", "from the verdicts: no_miracles"]);
     let verdicts = &folder.json("merged/summary.json")["expect"];
     assert_eq!([&verdicts[0]["held"], &verdicts[1]["held"]], [&json!(true), &Json::Null]);
 }
@@ -486,7 +490,7 @@ fn merge_and_resume_reject_changed_data_file() {
     folder.write("delays.csv", FAST.replace('\n', "\r\n"));
     folder.write("data.json", WITH_DATA.replace('\n', "\r\n"));
     folder.assert_exit("merge data.json one two", 2, &["two/runs.jsonl", "delays.csv"]);
-    folder.assert_exit("sweep data.json --shard 1/2 --resume -o one", 0, &["is complete"]);
+    folder.assert_exit("sweep data.json --shard 1/2 --resume -o one", 0, &["already complete"]);
     folder.assert_exit("sweep data.json --shard 2/2 -o two --force", 0, &[]);
     folder.assert_exit("merge data.json one two", 0, &[]);
 }
@@ -528,9 +532,9 @@ fn partial_merge_skips_unpaired_comparisons_and_keeps_complete_results() {
     folder.assert_exit(
         "merge data.json half --partial -o some",
         3,
-        &["different seeds", "up to 2 seeds", "3 of the sweep's 6 runs"],
+        &["different sets of seeds", "up to 2 seeds", "3 of the sweep's 6 runs"],
     );
-    folder.assert_exit("merge data.json half --partial -o whole", 4, &["results of more runs"]);
+    folder.assert_exit("merge data.json half --partial -o whole", 4, &["results with more runs"]);
     folder.assert_exit("sweep data.json --shard 1/6 -o sixth", 0, &[]);
     folder.assert_exit("merge data.json sixth --partial -o one", 3, &["1 of the sweep's 6 runs"]);
     folder.assert_exit("report one", 0, &[]);

@@ -19,7 +19,7 @@ fn results_of_another_build_are_moved_aside_intact() {
             workspace.assert_exit(
                 &format!("{command} -o {out}"),
                 0,
-                &["held results of", &format!("they are now in {aside}")],
+                &["contained results from", &format!("moved them to {aside}")],
             );
             assert_eq!(
                 (workspace.files(&aside), &workspace.json(&format!("{out}/manifest.json"))["build"]),
@@ -27,7 +27,7 @@ fn results_of_another_build_are_moved_aside_intact() {
             );
         }
         assert_eq!(Results::open_all(workspace.join("earlier")).expect("they open").len(), 2);
-        assert!(!workspace.assert_exit("run stored.json -o sweep", 0, &[]).contains("held results"));
+        assert!(!workspace.assert_exit("run stored.json -o sweep", 0, &[]).contains("contained results"));
         workspace.assert_exit("run stored.json --set duration=1s -o shard-2-of-2", 4, &[build_id, "--force"]);
         assert_eq!(entries(workspace.join("earlier")).len(), 3, "another scenario moves nothing");
     }

@@ -143,7 +143,7 @@ fn keys_behind_storage_backlog_are_not_permanently_divergent() {
     // Without anti-entropy, the property `all` does not include convergence, so `check` passes (exit 0) instead of
     // being inconclusive (exit 3).
     for (repair, status, expected) in
-        [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "needs a longer `settle`")]
+        [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "`settle` was too short")]
     {
         let place = guarantees_fixture("backlog");
         let outputs = [
@@ -152,7 +152,9 @@ fn keys_behind_storage_backlog_are_not_permanently_divergent() {
             combined_output(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
             place.assert_exit("compare out out --details", 0, &["keys that differ"]),
         ];
-        assert!(!outputs.concat().contains("stay different"), "{outputs:#?}");
+        for phrase in ["stay different", "remain divergent"] {
+            assert!(!outputs.concat().contains(phrase), "{outputs:#?}");
+        }
     }
 }
 
@@ -209,11 +211,11 @@ fn guarantee_of_fresh_reads_comes_with_warning_about_lost_writes() {
         &["1 read-your-writes violation occurred", "1 acknowledged write (50%) was lost"],
     );
     let choose = "choose a.json --set cluster.replication.n=3 --require stale.reads=0";
-    guarantees_fixture("never").assert_exit(choose, 0, &["by a guarantee", "still be lost", CAVEAT]);
+    guarantees_fixture("never").assert_exit(choose, 0, &["guaranteed by configuration", "still be lost", CAVEAT]);
     let safe = guarantees_fixture("never").assert_exit(
         &format!("{choose} --set cluster.versioning=dotted"),
         0,
-        &["by a guarantee"],
+        &["guaranteed by configuration"],
     );
     assert!(!safe.contains(CAVEAT), "{safe}");
 }

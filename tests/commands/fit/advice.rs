@@ -32,7 +32,7 @@ fn freeing_or_setting_assumed_value_removes_warning() {
     let network = "--free network --budget 1";
     assert_remedies_resolve(
         network,
-        "Add them to --free",
+        "Add the delays to --free",
         &["--free cluster.storage.read", "--set cluster.storage.read=1ms"],
     );
 
@@ -62,7 +62,7 @@ fn label_supplies_missing_unit() {
 #[test]
 fn measured_client_delay_is_held_fixed() {
     let origin = r#"--set origins={"network.client":"measured"}"#;
-    assert_remedies_resolve("--free network --budget 1 --set network.client=200us", "To hold it fixed", &[origin]);
+    assert_remedies_resolve("--free network --budget 1 --set network.client=200us", "To keep it fixed", &[origin]);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn client_label_resolves_mixed_region_warning() {
     folder.assert_exit(&format!("{command} --measured m.csv"), 0, &["pass client:NAME=FILE"]);
     let groups = r#"[{"name":"a","rate":"5000/s","location":"region:us"},{"name":"b","rate":"50/s"}]"#;
     let after = folder.assert_exit(&format!("{command} --set clients={groups} --measured client:a=m.csv"), 0, &[]);
-    assert!(!after.contains("all regions together"), "{after}");
+    assert!(!after.contains("all regions combined"), "{after}");
 }
 
 #[test]
@@ -83,9 +83,9 @@ fn client_label_resolves_mixed_region_warning() {
 fn freeing_delays_resolves_mismatch() {
     let local = r#"--budget 12 --set r=1 --set network.client=0s --set origins={"network.client":"measured"}"#;
     assert!(fit(local).contains("--free network,storage"));
-    assert!(fit(&format!("{local} --free network")).contains("Storage in --free"));
+    assert!(fit(&format!("{local} --free network")).contains("Adding storage to --free"));
     let after = fit(&format!("{local} --free network,storage"));
-    assert!(!after.contains("the model misses"), "{after}");
+    assert!(!after.contains("the model deviates"), "{after}");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn larger_budget_gives_range_and_second_level_narrows_it() {
     );
     folder.assert_exit(&format!("{command} --budget 1"), 0, &["Raise --budget"]);
 
-    let caveats = ["--measured level:one=FILE", "network from storage"];
+    let caveats = ["--measured level:one=FILE", "network delay from storage"];
     assert!(!folder.assert_exit(&command, 0, &caveats).contains("Raise --budget"));
     let after = folder.assert_exit(&format!("{command} --measured level:one=one.csv"), 0, &[]);
     assert!(caveats.iter().all(|caveat| !after.contains(caveat)), "{after}");

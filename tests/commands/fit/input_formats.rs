@@ -52,7 +52,7 @@ fn parses_unedited_load_generator_and_dashboard_output() {
         assert_eq!(points(&text), points(table), "{text}");
     }
     assert!(reports.iter().all(|text| debug_measurements(text).contains(r#"level: Some("local_one")"#)
-        && debug_measurements(text).contains("the load in line")));
+        && debug_measurements(text).contains("ignoring the request rate")));
     assert_eq!(points(&fixture("dashboard-p99.csv")), points("quantile,get_ms,put_ms\n0.99,9.56,6.51\n"));
     for name in ["ycsb-raw.csv", "stress-tags.hdr"] {
         assert_eq!(debug_measurements(&fixture(name)).matches("count: Some(300)").count(), 2, "{name}");
@@ -68,7 +68,7 @@ fn uses_only_latency_column_and_names_it() {
     for text in [&extra, &upper, &upper.replace("outcome", "Status"), &(upper.clone() + "read,5000,TIMEOUT\n")] {
         assert_eq!(points(text), points(&plain));
     }
-    assert!(debug_measurements(&extra).contains(r#"those of \"latency_ms\"; left out: \"read_timeout_ms\""#));
+    assert!(debug_measurements(&extra).contains(r#"from \"latency_ms\"; ignored columns: \"read_timeout_ms\""#));
 }
 
 #[test]
@@ -147,18 +147,18 @@ fn hdr_listing_may_repeat_rounded_percentiles() {
 #[test]
 fn malformed_file_is_rejected_with_line_number() {
     for (text, expected) in [
-        ("quantile,get_ms\n0.5,4\n0.9,3\n", &["m.txt:3:", "faster", "line 2"][..]),
-        ("quantile,get_ms\n0.5,4\n0.5,4\n", &["m.txt:3:", "repeats", "line 2"]),
+        ("quantile,get_ms\n0.5,4\n0.9,3\n", &["m.txt:3:", "lower than", "line 2"][..]),
+        ("quantile,get_ms\n0.5,4\n0.5,4\n", &["m.txt:3:", "duplicate quantile", "line 2"]),
         ("quantile,get\n0.5,4\n", &["unit"]),
         ("get_ms\n1\n2\n", &["at least 20"]),
         ("a letter\nto somebody\n", &["m.txt:", "no latencies", "nodetool proxyhistograms"]),
         ("", &["m.txt:", "no latencies", "nodetool proxyhistograms"]),
         ("read_local_ms,read_remote_ms\n1,2\n", &["m.txt:1:", "read_local_ms", "read_remote_ms"]),
         ("time,read_avg_ms\n1,2\n", &["m.txt:1:", "read_avg_ms", "samples", "percentiles"]),
-        ("op,mode,p50_ms\nread,a,1\nread,b,2\n", &["m.txt:3:", "repeats", "line 2"]),
+        ("op,mode,p50_ms\nread,a,1\nread,b,2\n", &["m.txt:3:", "duplicate quantile", "line 2"]),
         ("Latency median : 1.0 ms\nLatency median : 2.0 ms\n", &["m.txt:2:", "line 1", "percentile"]),
         ("a/b histograms\nPercentile Read Latency\n50% 10\n", &["m.txt:2:", "tablehistograms", "storage"]),
-        ("proxy histograms\nPercentile Read Latency\n50% 0.00\n", &["no latencies"]),
+        ("proxy histograms\nPercentile Read Latency\n50% 0.00\n", &["no request latencies"]),
     ] {
         let error = Measurements::default().with("", &InputFile::from_text("m.txt", text)).unwrap_err().to_string();
         assert!(has_all(&error, expected), "{text:?}: {error}");
@@ -182,9 +182,9 @@ fn go_ycsb_uses_last_line_per_operation() {
     ]
     .concat();
     assert_eq!(points(&run), points("quantile,get_ms,put_ms\n0.5,1.1,1.2\n0.99,2.1,2.2\n"));
-    assert!(debug_measurements(&run).contains("line 4 counts errors"));
+    assert!(debug_measurements(&run).contains("line 4 reports failed requests"));
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &run.repeat(2))).unwrap_err();
-    assert!(error.to_string().starts_with("m.txt:7: a second run"), "{error}");
+    assert!(error.to_string().starts_with("m.txt:7: the file contains more than one run"), "{error}");
     // These percentiles are the upper edges of 1 ms buckets. Clipped to the reported minimum and maximum, the buckets
     // span 0.5 to 1 ms and 2 to 2.4 ms, and their midpoints are used.
     let in_buckets = line("READ", 2_000, "95th(us): 1000, 99th(us): 3000");
@@ -204,8 +204,8 @@ fn latte_output_with_multi_request_cycles_is_rejected() {
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();
     assert!(error.starts_with("m.txt:10: req/op:"), "{error}");
     let one = three.replace(" 3.0\n", " 1.0\n").replace(" 800", " 008");
-    assert!(debug_measurements(&one).contains("line 8 counts errors") && !debug_measurements(&one).contains("req/op"));
-    assert!(!debug_measurements(&one.replace(" 008", " 0")).contains("errors"));
+    assert!(debug_measurements(&one).contains("line 8 reports failed requests") && !debug_measurements(&one).contains("req/op"));
+    assert!(!debug_measurements(&one.replace(" 008", " 0")).contains("failed requests"));
     assert!(debug_measurements(include_str!("../../data/fit/files/latte.txt")).contains("req/op"));
 }
 
@@ -221,7 +221,7 @@ fn ycsb_histogram_values_are_read_as_lower_bucket_edges() {
     assert_eq!([points(&text), points(&old)], [expected.clone(), expected]);
     let fast = text.replace("1100", "200").replace("3400", "2400").replace("(us), 1000\n", "(us), 0\n");
     assert_eq!(points(&fast), points("quantile,get_ms\n0.95,0.6\n0.99,2.2\n"));
-    assert!(debug_measurements(&(text + "[READ], Return=ERROR, 7\n")).contains("line 11 counts errors"));
+    assert!(debug_measurements(&(text + "[READ], Return=ERROR, 7\n")).contains("line 11 reports failed requests"));
 }
 
 #[test]

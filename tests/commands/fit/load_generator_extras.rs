@@ -52,10 +52,10 @@ fn parses_reports_as_printed_and_as_pasted() {
         assert_parses(label, &format!("$ ./load\n{text}").replace('\n', "\r\n> "), expected);
         assert_rejected(label, &text.repeat(2), "each run");
     }
-    assert_rejected("get", &read_report("wrk-plain.txt"), "run it with --latency");
-    assert_rejected("level:all", &read_report("scylla-bench-write.txt"), "it was measured at one");
+    assert_rejected("get", &read_report("wrk-plain.txt"), "run wrk with --latency");
+    assert_rejected("level:all", &read_report("scylla-bench-write.txt"), "measured at consistency level one");
     assert_rejected("", &read_report("scylla-bench-write.txt").replace(" write", " scan"), "m:4: Mode");
-    assert_rejected("get", &read_report("vegeta.txt").replace(" 13.508ms", "\n13.508ms"), "m:3: each name");
+    assert_rejected("get", &read_report("vegeta.txt").replace(" 13.508ms", "\n13.508ms"), "m:3: expected one latency");
     assert_rejected("get", r#"{"latencies": {"50th": 7, "99th": 18}}"#, "text report or CSV");
 }
 
@@ -112,7 +112,7 @@ fn k6_hey_and_vegeta_tables_use_whole_request_latency() {
         column("k6.csv", "http_req_wait", 2, "get_ms")
     );
     assert_eq!(labelled_points("get,unit:s", &read_report("hey.csv")), column("hey.csv", "0", 0, "get_s"));
-    assert_rejected("get,unit:ms", &read_report("hey.csv"), "writes units of 1s");
+    assert_rejected("get,unit:ms", &read_report("hey.csv"), "in units of 1s");
     let rows = "vus,1,9,,,\nhttp_req_duration,1,4,true,GET,404\nhttp_req_duration,1,0,false,GET,0\nhttp_req_duration,1,7,true,POST,201";
     assert_parses(
         "",
@@ -200,7 +200,7 @@ fn percentages_timestamps_and_totals_are_not_latencies() {
     assert_parses("get", "Percentage served,Time in ms\n0,4.5\n50,11.6\n99,46\n", "get_ms 50,11.6 99,46");
     assert_rejected("get,unit:s", "mid point,percentile,count\n0.0015,58,58\n0.0025,96,38\n", "no latencies");
     assert_parses("get", "Samples: 900 with 2% failures\nquantile,ms\n0.5,4\n0.99,900\n", "get_ms 50,4");
-    assert_rejected("get", &table("seconds", "1798691386"), "are they timestamps");
-    assert_rejected("get", &table("id,took", "1,4"), "m:1: the column \"took\" has no unit");
+    assert_rejected("get", &table("seconds", "1798691386"), "values are timestamps");
+    assert_rejected("get", &table("id,took", "1,4"), "m:1: column \"took\" has no unit");
     assert_parses("get", "Type,Name,p50_ms\nGET,/a,12\nPUT,/a,30\n,All,15\n", "get_ms 50,12");
 }

@@ -80,7 +80,7 @@ fn elapsed_time_column_is_not_read_as_latency() {
     measurement_folder(&format!("elapsed,threads\n{clock}")).assert_refused(
         "fit s.json --measured get,unit:ms=m",
         2,
-        "rises in even steps",
+        "increases in regular steps",
     );
 }
 

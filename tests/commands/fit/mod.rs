@@ -186,7 +186,7 @@ fn insensitive_delay_is_unchanged_and_reported() {
     let fit = only_gets()
         .fit(&parse_measurements(&[("level:one", "quantile,get_ms\n0.5,0.3\n")]), &["cluster.storage.write"])
         .unwrap();
-    assert!(fit.warnings()[0].text.contains("hardly depend on cluster.storage.write"), "{:?}", fit.warnings());
+    assert!(fit.warnings()[0].text.contains("insensitive to cluster.storage.write"), "{:?}", fit.warnings());
     assert!(fit.delays()[0].p99_ms == 0.1 && fit.delays()[0].uncertainty > 2.0, "{:?}", fit.delays());
 }
 
@@ -225,7 +225,7 @@ fn comparison_covers_whole_scenario_duration() {
 fn faults_are_excluded_from_comparison_but_kept_in_scenario() {
     let scenario = small().set("script", r#"[{"at": "0s", "crash": {"nodes": "all"}}]"#).unwrap();
     let fit = compare_measured(&scenario, "quantile,get_ms\n0.5,1.4\n");
-    assert!(!warning_kinds(&fit).contains(&FitWarningKind::Failures) && fit.notes()[0].contains("without its script"));
+    assert!(!warning_kinds(&fit).contains(&FitWarningKind::Failures) && fit.notes()[0].contains("ignored the scenario's script"));
     assert!(fit.scenario_json(None).unwrap().contains("crash"));
     let failing = small().set("cluster.coordination.timeout", "500us").unwrap();
     assert!(warning_kinds(&compare_measured(&failing, "quantile,get_ms\n0.5,1\n")).contains(&FitWarningKind::Failures));

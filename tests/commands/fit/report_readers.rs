@@ -217,7 +217,7 @@ fn ycsb_summary_uses_larger_of_found_and_not_found() {
         );
         let fit = compare_report(label, &text);
         assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(median), 0), "{label} {text}");
-        assert!(!fit["notes"].to_string().contains("requests failed"), "{fit}");
+        assert!(!fit["notes"].to_string().contains("reports failed requests"), "{fit}");
     }
 }
 

@@ -144,7 +144,7 @@ fn every_reader_drops_unreliable_percentiles() {
             (2_000, 0, Ok([true, true])),
             (2_000, 1, Ok([true, true])),
             (2_000, 20, Ok([true, false])),
-            (1_000, 1_000, Err("may decide each percentile")),
+            (1_000, 1_000, Err("distort every percentile")),
             (500, 0, Ok([true, false])),
             (5, 0, Err("at least 20")),
         ] {
@@ -171,7 +171,7 @@ fn fast_failures_do_not_invalidate_percentiles() {
 #[test]
 fn real_reports_follow_failure_and_sample_size_rules() {
     assert_rejected("get", &read_report("hey-timed-out.txt"), "49.50% of the requests failed");
-    assert_rejected("get", &read_report("k6-one-request.txt"), "1 request (allowed at least 20");
+    assert_rejected("get", &read_report("k6-one-request.txt"), "1 request, but need at least 20");
     assert_parses("get", &read_report("wrk2-stalls.txt"), "get_ms 50,0.9");
     assert!(warnings(&read_report("wrk2-stalls.txt")).contains(&"measured_failures"));
 }
@@ -223,7 +223,7 @@ fn report_truncated_before_summary_is_rejected() {
         assert_rejected(
             "get",
             text.split(end).next().unwrap(),
-            &format!("this output of {tool} ends before its summary"),
+            &format!("this {tool} output ends before the summary"),
         );
     }
 }
@@ -233,5 +233,5 @@ fn report_truncated_before_failures_is_detected() {
     let text = read_report("hey-timed-out.txt");
     let before = |section| text.split(section).next().unwrap();
     assert_rejected("get", before("Error distribution"), "% of the requests failed");
-    assert!(format!("{:?}", parse_measurements(&[("get", before("Status code"))])).contains("is it cut short?"));
+    assert!(format!("{:?}", parse_measurements(&[("get", before("Status code"))])).contains("may be truncated"));
 }

@@ -20,7 +20,7 @@ fn suggested_option_or_file_replaces_each_assumption() {
     let limit = "--set cluster.coordination.admission.timeout=12s";
     let assumptions = |arguments: &str| {
         let output = folder.assert_exit(&format!("import --force {arguments}"), 0, &[]);
-        between(&output, "Assumed, and", "scenario in").to_string()
+        between(&output, "Assumed values", "scenario written to").to_string()
     };
     let mut by_file = BTreeMap::new();
     for (file, advice, remedy) in [
@@ -71,5 +71,5 @@ fn suggested_run_accepts_crash_and_join_steps() {
 fn suggested_fit_accepts_imported_files() {
     let folder = cluster_files();
     let output = folder.assert_exit(&format!("import old.yaml proxyhistograms.txt --rate 9000/s {SHORT}"), 0, &[]);
-    folder.run_ok(&format!("{} --budget 1", between(&output, "measured requests: dynamo-sim ", "\n")));
+    folder.run_ok(&format!("{} --budget 1", between(&output, "measured latencies: dynamo-sim ", "\n")));
 }

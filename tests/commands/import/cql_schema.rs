@@ -10,7 +10,7 @@ fn replication_follows_cassandra_cql_semantics() {
     let (factor, twice) = (fixture("default-factor.cql"), fixture("if-not-exists.cql"));
     let status = STATUS.replace("west", "analytics");
     assert_eq!(copies(&[&factor, &status]), json!({ "per_region": { "analytics": 1, "East": 3 } }));
-    assert!(finding_text(import(&[&factor]).not_simulated(), "replication_factor").starts_with("3 in every other"));
+    assert!(finding_text(import(&[&factor]).not_simulated(), "replication_factor").starts_with("3 in each unlisted"));
     assert_eq!([copies(&[&twice]), copies(&[&twice.replacen(";\n", ";\nDROP KEYSPACE shop;\n", 1)])], [3, 1]);
     assert!(finding_text(import(&[&fixture("everywhere-first.cql")]).assumed(), "keyspace").starts_with("shop,"));
 }
@@ -20,10 +20,10 @@ fn partial_rack_list_is_reported_as_not_simulated() {
     let listed = |schema: &str| {
         let import = import(&[&fixture("status-two-centres.txt"), schema]);
         let findings = import.not_simulated().iter().filter(|finding| finding.subject == "list of racks");
-        findings.map(|finding| finding.text.split(';').next().unwrap().to_string()).collect::<Vec<_>>()
+        findings.map(|finding| finding.text.split(", but").next().unwrap().to_string()).collect::<Vec<_>>()
     };
     let schema = fixture("rack-list.cql");
-    assert_eq!(listed(&schema), ["the copies of dc1 are only in r1, r2", "the copies of dc2 are only in r3"]);
+    assert_eq!(listed(&schema), ["dc1 has replicas only in r1, r2", "dc2 has replicas only in r3"]);
     assert_eq!(listed(&schema.replace("'r2'", "'r3', 'r2'").replace("['r3']", "[]")), [""; 0]);
 }
 

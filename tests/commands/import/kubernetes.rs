@@ -35,11 +35,11 @@ fn only_k8ssandra_defaults_to_multiple_tokens() {
     let bare = fixture("datacenter-without-tokens.yaml");
     let tokens = |texts: &[&str]| finding_text(import(texts).taken(), "tokens").to_string();
     assert_eq!(cluster(&[&bare])["ring"], json!({ "random_tokens": { "per_node": 1 } }));
-    assert_eq!(tokens(&[&format!("{bare}  config:\n    cassandra-yaml:\n      num_tokens: 8\n")]), "8 for each node");
-    assert_eq!(tokens(&[&bare, "num_tokens: 4"]), "4 for each node");
+    assert_eq!(tokens(&[&format!("{bare}  config:\n    cassandra-yaml:\n      num_tokens: 8\n")]), "8 per node");
+    assert_eq!(tokens(&[&bare, "num_tokens: 4"]), "4 per node");
     let k8ssandra_manifest =
         "kind: K8ssandraCluster\nspec:\n  cassandra:\n    datacenters:\n    - { metadata: { name: a }, size: 3 }\n";
-    assert_eq!(finding_text(import(&[k8ssandra_manifest]).assumed(), "tokens"), "16 for each node");
+    assert_eq!(finding_text(import(&[k8ssandra_manifest]).assumed(), "tokens"), "16 per node");
 }
 
 #[test]

@@ -116,7 +116,7 @@ fn report_lists_sources_options_and_unsimulated_settings() {
         assert!(options.contains(&option), "{option} is not in {options:?}");
     }
     assert!(finding_text(import.assumed(), "storage tail").contains("P99.9 is not measured"));
-    assert!(finding_text(import.taken(), "token allocation").contains("for 3 copies"));
+    assert!(finding_text(import.taken(), "token allocation").contains("for replication factor 3"));
     assert!(finding_text(import.not_simulated(), "down").starts_with("n3:"));
     assert!(import.not_simulated().iter().all(|finding| finding.subject != "counter"));
     assert_eq!(import.unknown_delays(), ["network"]);
@@ -218,15 +218,15 @@ fn ring_tokens_reproduce_printed_ownership() {
     // n1 and n2 share the one replica in rack `a`. n1 owns an eighth of the ring before its first token and a quarter
     // before its second, which is 37.5 %.
     let whole = import(&[RING]);
-    assert_eq!(finding_text(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, as printed");
+    assert_eq!(finding_text(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, matching the ownership in the nodetool output");
     assert_eq!(scenario_tree(&whole)["cluster"]["ring"]["tokens"]["n1"], json!([i64::MIN, 0]));
     assert_eq!(scenario_tree(&whole)["cluster"]["nodes"][2]["rack"], "second-long-rack");
 
     let simple = "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}";
-    assert!(finding_text(import(&[RING, simple]).not_simulated(), "shares").contains("the printed ones differ"));
+    assert!(finding_text(import(&[RING, simple]).not_simulated(), "shares").contains("differs from the nodetool"));
     let cut = import(&[&RING.lines().take(8).collect::<Vec<_>>().join("\n")]);
-    assert!(finding_text(cut.not_simulated(), "tokens").contains("lacks rows"));
-    assert!(finding_text(cut.assumed(), "positions of tokens").starts_with("made up"));
+    assert!(finding_text(cut.not_simulated(), "tokens").contains("is incomplete"));
+    assert!(finding_text(cut.assumed(), "positions of tokens").starts_with("generated"));
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn random_partitioner_tokens_are_scaled() {
                 b dc r Up Normal 1 KB 25.00% 42535295865117307932921825928971026432\n";
     let import = import(&[ring]);
     assert_eq!(scenario_tree(&import)["cluster"]["ring"]["tokens"]["n2"], json!([format!("0x4{}", "0".repeat(31))]));
-    assert_eq!(finding_text(import.taken(), "shares"), "n1 75.00%, n2 25.00%, as printed");
+    assert_eq!(finding_text(import.taken(), "shares"), "n1 75.00%, n2 25.00%, matching the ownership in the nodetool output");
 }
 
 #[test]
@@ -264,28 +264,28 @@ fn options_override_assumed_values() {
     ] {
         assert_eq!(tree.pointer(pointer), Some(&value), "{pointer}");
     }
-    assert!(finding_text(import.not_simulated(), "counter").contains("last write wins"));
+    assert!(finding_text(import.not_simulated(), "counter").contains("last-write-wins"));
     assert_eq!(import.unknown_delays(), ["storage"]);
 }
 
 #[test]
 fn malformed_or_contradictory_files_are_rejected_with_line() {
     let cases: [(&[&str], &[&str]); 12] = [
-        (&["Dear diary"], &["f:", "recognised", "cassandra.yaml", "scylla.yaml", "CQL"]),
-        (&["name: other\nversion: 2\n"], &["f:", "recognised"]),
-        (&["num_tokens: 4\nread_request_timeout: 5000\n"], &["f:2: read_request_timeout:", "whole number", "d, h"]),
+        (&["Dear diary"], &["f:", "no supported content", "cassandra.yaml", "scylla.yaml", "CQL"]),
+        (&["name: other\nversion: 2\n"], &["f:", "no supported content"]),
+        (&["num_tokens: 4\nread_request_timeout: 5000\n"], &["f:2: read_request_timeout:", "integer", "d, h"]),
         (
             &["max_hint_window: 1h\nmax_hint_window_in_ms: 5\n"],
             &["f:2:", "max_hint_window_in_ms", "max_hint_window ", "line 1"],
         ),
         (&["num_tokens: 4\nkeystore_password: \"hunter2\nx: 1"], &["YAML"]),
         (&[&SCHEMA.replace("MIN(95p,20ms)", "soon")], &["f:19: speculative_retry:", "MIN(99p,50ms)"]),
-        (&[&SCHEMA[..SCHEMA.find("PRIMARY").unwrap()]], &["f:8:", "columns", "not closed"]),
+        (&[&SCHEMA[..SCHEMA.find("PRIMARY").unwrap()]], &["f:8:", "column list", "no closing"]),
         (&[&SCHEMA.replace("'East'", "'east'"), STATUS], &["f:4: replication:", "\"east\"", "`East`"]),
         (&[&STATUS.replace("1.2 GiB     8 ", "\n")], &["f:6:", "Load", "missing"]),
         (&[STATUS.lines().nth(5).unwrap()], &["f:1:", "nodetool status", "header"]),
         (&[&TABLE.replace("  2299                24", "")], &["f:6:", "95%", "5 numbers"]),
-        (&[&TABLE.replace("535.00", "5.00")], &["f:6: Read Latency:", "less than"]),
+        (&[&TABLE.replace("535.00", "5.00")], &["f:6: Read Latency:", "lower than"]),
     ];
     for (texts, expected) in cases {
         let error = try_import(texts, |_| ()).unwrap_err();
@@ -300,7 +300,7 @@ fn truncated_file_does_not_panic() {
     for text in [YAML, SCHEMA, STATUS, RING, TABLE] {
         for end in (0..text.len()).step_by(37) {
             if let Err(error) = try_import(&[&text[..end]], |_| ()) {
-                assert!(error.starts_with("f:") || error.contains("no valid scenario"), "{error}");
+                assert!(error.starts_with("f:") || error.contains("these files and options is invalid"), "{error}");
             }
         }
     }
@@ -348,10 +348,10 @@ fn read_and_write_workers_are_imported_separately() {
 #[test]
 fn replication_factor_of_empty_cluster_is_marked_assumed() {
     let folder = folder(&[("f", include_str!("../../data/input/status-of-an-empty-cluster.txt"))]);
-    folder.assert_exit("import f -o empty.json", 0, &["nodes without data"]);
+    folder.assert_exit("import f -o empty.json", 0, &["nearly empty nodes"]);
     assert_eq!(folder.json("empty.json")["origins"]["cluster.replication.n"], "assumed");
     folder.write("f", folder.read("f").replace("KiB", "GiB"));
-    assert_line(&folder.run_expecting("import f -o full.json", 0), &["copies", "sum", "shares"]);
+    assert_line(&folder.run_expecting("import f -o full.json", 0), &["copies", "sum", "ownership"]);
     assert_eq!(folder.json("full.json")["origins"].get("cluster.replication.n"), None);
 }
 
@@ -366,5 +366,5 @@ fn unrecognized_files_are_skipped_unless_all_are() {
     let all = import(&[&others[..2], &[STATUS], &others[2..]].concat());
     assert_eq!(all.scenario_json(), import(&[STATUS]).scenario_json());
     assert_eq!(all.not_simulated().iter().filter(|finding| finding.subject == "skipped file").count(), 4);
-    assert_has_all(&try_import(&others, |_| ()).unwrap_err(), &["other files", "recognised"]);
+    assert_has_all(&try_import(&others, |_| ()).unwrap_err(), &["other files", "no supported content"]);
 }

@@ -15,7 +15,7 @@ fn each_row_is_imported_or_reported() {
     let names = ["analytics", "app"].map(|end| format!("aws-eu-central-1-production-{end}"));
     assert_eq!(cluster(&[&fixture("status-long-names.txt")])["regions"], json!(names));
     let error = try_import(&[&fixture("status-stopped.txt").replace("DS ", "down ")], |_| ()).unwrap_err();
-    assert!(error.starts_with("f:8: not a row"), "{error}");
+    assert!(error.starts_with("f:8: invalid row"), "{error}");
     let error = try_import(&[&fixture("status-stopped.txt").replace("Rack", "Rack production")], |_| ()).unwrap_err();
     assert!(error.starts_with("f:6:") && error.contains("more columns"), "{error}");
 }
@@ -65,7 +65,7 @@ fn log_prefixes_before_nodetool_output_are_ignored() {
     }
     // Prefixed text that cannot be parsed is either an error or listed in the report.
     let error = try_import(&[&clean, &prefixed(unknown, clean.lines().last().unwrap())], |_| ()).unwrap_err();
-    assert!(error.contains("without its header"), "{error}");
+    assert!(error.contains("without a header"), "{error}");
     let header_line = (clean.lines().count() + 2).to_string();
     let both = import(&[&(clean + &prefixed(unknown, TABLE))]);
     assert_has_all(finding_text(both.not_simulated(), "not understood"), &[header_line.as_str()]);

@@ -46,7 +46,7 @@ fn shipped_configurations_have_the_known_defaults() {
         ("snitch reset", "10min"),
     ];
     let new =
-        import("cassandra-4.1.yaml", &[&both[..], &[("tokens", "16 for each node"), ("snitch badness", "1")]].concat());
+        import("cassandra-4.1.yaml", &[&both[..], &[("tokens", "16 per node"), ("snitch badness", "1")]].concat());
     assert!(finding_text(new.taken(), "token allocation").contains("for 3 copies"));
     assert!(finding_text(new.not_simulated(), "SimpleSnitch").contains("ring order"));
     assert_eq!(
@@ -55,7 +55,7 @@ fn shipped_configurations_have_the_known_defaults() {
     );
     let old = import(
         "cassandra-3.11.yaml",
-        &[&both[..], &[("tokens", "256 for each node"), ("snitch badness", "0.1")]].concat(),
+        &[&both[..], &[("tokens", "256 per node"), ("snitch badness", "0.1")]].concat(),
     );
     assert_eq!(scenario_tree(&old)["cluster"]["coordination"]["propagates_deadline"], json!(false));
     assert_eq!(scenario_tree(&old)["cluster"]["reads"], json!({ "order": { "latency": { "badness": 0.1 } } }));
@@ -74,13 +74,13 @@ fn schema_gives_replication_grace_and_speculative_retry() {
     assert!(finding_text(schema.not_simulated(), "dclocal_read_repair_chance").starts_with("0.1 "));
     let counters =
         try_import(&[&read(path("schema-two-dcs.cql"))], |options| options.table = Some("test_count".into()));
-    assert!(finding_text(counters.unwrap().not_simulated(), "counter").contains("last write wins"));
+    assert!(finding_text(counters.unwrap().not_simulated(), "counter").contains("last-write-wins"));
 }
 
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
 fn status_gives_regions_racks_members_and_copies() {
-    let cluster = &scenario_tree(&import("status-two-dcs.txt", &[("tokens", "256 for each node")]))["cluster"];
+    let cluster = &scenario_tree(&import("status-two-dcs.txt", &[("tokens", "256 per node")]))["cluster"];
     let racks = ["eu-central-1a", "eu-central-1b", "eu-central-1a", "eu-west-1b", "eu-west-1c", "eu-west-1a"];
     assert_eq!(column(&cluster["nodes"], "rack"), racks);
     assert_eq!((&cluster["regions"], &cluster["replication"]["n"]), (&json!(["eu-central", "eu-west"]), &json!(2)));
@@ -92,7 +92,7 @@ fn status_gives_regions_racks_members_and_copies() {
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
 fn rings_reproduce_printed_ownership_exactly() {
-    let taken = [("tokens", "all 48 of the ring"), ("shares", "n1 59.34%, n2 75.99%, n3 64.66%, as printed")];
+    let taken = [("tokens", "all 48 from the ring"), ("shares", "n1 59.34%, n2 75.99%, n3 64.66%, matching the ownership in the nodetool output")];
     let ring = config(import("ring-16-tokens.txt", &taken).scenario_json(), &[], 1).ring;
     let layout = Layout::new(ring.clone());
     let first = shares_primary(&layout, &layout.initial_ring(&ring.initial_members));
@@ -100,7 +100,7 @@ fn rings_reproduce_printed_ownership_exactly() {
         first.iter().map(|share| format!("{:.2}", 100.0 * share)).collect::<Vec<_>>(),
         ["31.64", "35.71", "32.65"]
     );
-    let sixths = "n1 16.67%, n2 16.67%, n3 16.67%, n4 16.67%, n5 16.67%, n6 16.67%, as printed";
+    let sixths = "n1 16.67%, n2 16.67%, n3 16.67%, n4 16.67%, n5 16.67%, n6 16.67%, matching the ownership in the nodetool output";
     let old = scenario_tree(&import("ring-1.0-random-partitioner.txt", &[("shares", sixths)]));
     assert_eq!(column(&old["cluster"]["nodes"], "region"), ["dc1", "dc1", "dc1", "dc2", "dc2", "dc2"]);
 }

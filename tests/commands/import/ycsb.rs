@@ -55,7 +55,7 @@ fn accepts_mixed_separators_and_split_files() {
     let unused = import(&["target=5000\ntable: users\nhosts db1, \\\n  db2 db3"]);
     assert_eq!(finding_text(unused.not_simulated(), "unused properties"), "table, hosts");
     assert!(
-        finding_text(import(&[HEAD, "scaling:\n  target: 80"]).not_simulated(), "skipped file").contains("recognised")
+        finding_text(import(&[HEAD, "scaling:\n  target: 80"]).not_simulated(), "skipped file").contains("no supported content")
     );
     assert_eq!(clients("threadcount=2\ntarget=-1")["arrival"], "closed");
 }
@@ -99,7 +99,7 @@ fn consistency_levels_default_to_ycsb_bindings() {
         let replication = &scenario_tree(&import)["cluster"]["replication"];
         assert_eq!([&replication["r"], &replication["w"]], levels, "{properties}");
     }
-    assert!(finding_text(import(&[HEAD]).assumed(), "write level").contains("0.17.0 uses one"));
+    assert!(finding_text(import(&[HEAD]).assumed(), "write level").contains("0.17.0 uses ONE"));
 }
 
 #[test]

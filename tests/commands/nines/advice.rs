@@ -18,7 +18,7 @@ fn caveat_disappears_when_suggested_field_is_set() {
         (refill, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1min"),
         (outages, "`cluster.hints`", r#"cluster.hints={"holder":"coordinator"}"#),
         (outages, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1h"),
-        ("cluster.nodes=17 n=17", "use fewer copies", "n=3"),
+        ("cluster.nodes=17 n=17", "use fewer replicas", "n=3"),
     ] {
         invoke("nines x.json", &format!("{DISKS} {cause}")).assert_prints(advice);
         invoke("nines x.json", &format!("{DISKS} {cause} {remedy}")).assert_success().assert_does_not_print(advice);
@@ -36,7 +36,7 @@ fn larger_budget_gives_enough_episodes() {
 fn nines_stores_risks_of_scenario_without_duration() {
     let idle = format!("{DISKS} clients=null duration=null");
     invoke("validate x.json", &idle).assert_prints("`dynamo-sim nines` computes");
-    invoke("run x.json", &idle).assert_prints("`dynamo-sim nines` stores");
+    invoke("run x.json", &idle).assert_prints("`dynamo-sim nines` saves");
     let nines = invoke("nines x.json -o out", &idle);
     assert!(nines.assert_success().assert_does_not_print("`duration`").folder.join("out/nines.json").exists());
 }

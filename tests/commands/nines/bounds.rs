@@ -44,7 +44,7 @@ fn possible_underestimate_meets_bound_only_with_wide_margin() {
     let slow = "copies.json --set sweep.axes.0.values=[2] --set failures.disk.replaced_after=1s --set failures.data=540GB \
                 --set cluster.transfer.throttle=50MB/s --force";
     for command in ["choose", "sweep"] {
-        dir.assert_exit(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may be too low"]);
+        dir.assert_exit(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may understate"]);
         dir.run_ok(&format!("{command} {slow} --require loss.chance<3e-3"));
     }
 }
@@ -60,6 +60,6 @@ fn loss_bound_needs_disk_failures_and_check_skips_it() {
     dir.assert_exit(
         &format!("check copies.json --seeds 2 --set {expect}"),
         3,
-        &["not judged, since no seed decides nines"],
+        &["not evaluated because nines are computed"],
     );
 }

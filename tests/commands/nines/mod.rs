@@ -134,7 +134,7 @@ fn machine_failures_reduce_availability_but_lose_no_data() {
     assert_eq!((setting.any_loss(), setting.likeliest_loss(), setting.episodes()), (None, None, 0));
     assert_risk_near(setting.reads_without_quorum(), 1e-6);
     assert_risk_near(setting.writes_without_quorum(), 2e-3);
-    assert!(setting.notes().iter().any(|note| note.contains("has no effect")), "{:?}", setting.notes());
+    assert!(setting.notes().iter().any(|note| note.contains("have no effect")), "{:?}", setting.notes());
     // The note assumes that the only rack is down for an hour in ten years, or 1/87,600 of the time. That is 11.4 times
     // the 1e-6 above, so it costs log10(1 + 11.4) = 1.1 nines.
     assert!(setting.notes().last().unwrap().contains("would cost 1.1 nines of availability"), "{:?}", setting.notes());
@@ -293,15 +293,15 @@ fn unreliable_estimate_is_inconclusive_and_omitted() {
 fn unsupported_input_is_rejected_before_writing() {
     let dir = folder(&[("ring.json", RING)]);
     for (arguments, message) in [
-        ("smallest", "needs failure rates"),
+        ("smallest", "requires failure rates"),
         ("ring.json --precision 0", "precision"),
         ("ring.json --budget 0", "budget"),
-        ("ring.json --set cluster.ring=modulo", "judges key ranges"),
-        ("ring.json --set failures={}", "nothing fails"),
+        ("ring.json --set cluster.ring=modulo", "evaluates key ranges"),
+        ("ring.json --set failures={}", "no failures are configured"),
         ("ring.json --set failures.disk.afr=0.02", "only one of `mtbf` and `afr`"),
         (r#"ring.json --set failures.rack={"afr":0.1}"#, "`back_after`"),
         (r#"ring.json --set failures.burst=[{"afr":1,"share":0,"back_after":"1h"}]"#, "failures.burst.0.share"),
-        ("ring.json --set cluster.nodes=17 --set cluster.replication.n=17", "allows 16 copies"),
+        ("ring.json --set cluster.nodes=17 --set cluster.replication.n=17", "at most 16 replicas"),
         ("ring.json --set failures.disk.mtbf=0s", "failures.disk.mtbf"),
         (r#"ring.json --set failures.disk.replaced_after={"pareto":{"scale":"1h","shape":1}}"#, "finite mean"),
     ] {

@@ -13,7 +13,7 @@ fn following_error_hint_makes_plot_succeed() {
         ("--y get.latency --x client", &["`by`"][..], "--y get.latency --by client"),
         ("--y get.latency.p50 --x r", &["--x", "time", "region", "client"], "--y get.latency.p50 --x client"),
         ("", &["--figure"], "--figure latency"),
-        ("--figure latency --format png", &["--format", "leave"], "--figure latency"),
+        ("--figure latency --format png", &["--format", "omit"], "--figure latency"),
     ] {
         folder.assert_exit(&format!("{PLOT} {wrong}"), 2, hint);
         folder.run_ok(&format!("{PLOT} {right}"));
@@ -45,7 +45,7 @@ fn where_option_selects_omitted_panel() {
     let axes = format!("--axis clients.app.keys={} --axis r=1,2", keys.join(","));
     folder.run_ok(&format!("sweep x.json -o out --seeds 1 --set duration=20ms --set settle=0s {axes}"));
     let plot = format!("{PLOT} --y ops.count --x r --by client --kind heatmap");
-    folder.assert_exit(&plot, 0, &["Not drawn: keys=37. --where chooses them"]);
+    folder.assert_exit(&plot, 0, &["Not drawn: keys=37. Use --where"]);
     assert!(!folder.assert_exit(&format!("{plot} --where keys=37"), 0, &[]).contains("Not drawn"));
 }
 

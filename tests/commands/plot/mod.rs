@@ -468,7 +468,7 @@ fn invalid_results_are_refused_with_their_location() {
     let no_summary: Change = |dir| write_results(&dir.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
     let cases: [Case; 18] = [
         ("nothing", |_| {}, &["empty"], 2, &["empty: "]),
-        ("no results", |dir| fs::create_dir(dir.join("empty")).unwrap(), &["empty"], 2, &["no results"]),
+        ("no results", |dir| fs::create_dir(dir.join("empty")).unwrap(), &["empty"], 2, &["no run or sweep results"]),
         (
             "ragged",
             |dir| replace_result_file(&dir.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"),

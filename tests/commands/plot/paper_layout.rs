@@ -100,7 +100,7 @@ fn show_section_sets_default_size_and_format() {
     assert!(String::from_utf8_lossy(&files["a.pdf"]).contains(" 238.1"));
     assert!(!results.read("figures/t.tex").contains("caption"));
     for (field, value, message) in
-        [("width", json!("wide"), "show.width: a length"), ("figures", json!([]), "show.figures")]
+        [("width", json!("wide"), "show.width: expected a length"), ("figures", json!([]), "show.figures")]
     {
         let mut wrong = show.clone();
         wrong[field] = value;

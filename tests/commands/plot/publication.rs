@@ -66,7 +66,7 @@ fn rename_replaces_whole_or_partial_labels_once() {
         assert_eq!(svg.matches(&format!(">{label}</text>")).count(), 1, "{label}: {}", text(&output.stderr));
     }
     assert!(svg.contains(">Stale reads against"), "words within a sentence stay");
-    folder.assert_exit("plot s --figure quorums --format pdf --rename R=読", 0, &["font has no '読'"]);
+    folder.assert_exit("plot s --figure quorums --format pdf --rename R=読", 0, &["no glyph for '読'"]);
 }
 
 #[test]
@@ -82,8 +82,8 @@ fn points_outside_axis_limits_are_omitted_and_counted() {
         let x = marks(&format!("--x-axis {scale}"), &[]);
         assert!(((x[2] - x[1]) / (x[1] - x[0]) - ratio).abs() < 0.01, "{scale}: {x:?}");
     }
-    assert_eq!(marks("--x-axis 20..", &["1 point beyond the limits"]).len(), 2);
-    assert_eq!(marks("--y-axis log,2%..100%", &["2 points beyond the limits"]).len(), 1, "the zero keeps its shelf");
+    assert_eq!(marks("--x-axis 20..", &["1 point outside the axis limits"]).len(), 2);
+    assert_eq!(marks("--y-axis log,2%..100%", &["2 points outside the axis limits"]).len(), 1, "the zero keeps its shelf");
 }
 
 #[test]
@@ -112,20 +112,20 @@ fn inapplicable_option_is_rejected_before_writing() {
     for (options, message) in [
         ("s --where q=1", "n, r, w"),
         ("s --where r=4", "1, 2, 3"),
-        ("s --where r=1 --where w=2", "no setting has all"),
+        ("s --where r=1 --where w=2", "no setting matches all"),
         ("s --where r=3 --figure trade-off", "`scorecard`"),
         ("r --where r=1", "single run"),
         ("s --percentile 95", "50, 99 and 99.9"),
         ("s --rename nevr=0", r#"did you mean "never""#),
         ("s --figure trade-off --rename ops.success=Up", "\"Stale reads\""),
         ("s -o figures/all.pdf", "choose one with --figure"),
-        ("s --figure quorums --format svg -o figures/grid.pdf", "contradicts --format"),
-        ("s --figure quorums -o figures/grid.eps", "must end in"),
+        ("s --figure quorums --format svg -o figures/grid.pdf", "conflicts with --format"),
+        ("s --figure quorums -o figures/grid.eps", "extension must be"),
         ("s --rename never", "OLD=NEW"),
-        ("s --x-axis square", "like log,0.01%..100%"),
-        ("s --x-axis 5..1", "must rise"),
-        ("s --y-axis log,0..1", "cannot reach 0"),
-        ("s --figure quorums --y-axis log", "no chosen figure"),
+        ("s --x-axis square", "such as log,0.01%..100%"),
+        ("s --x-axis 5..1", "greater than the lower limit"),
+        ("s --y-axis log,0..1", "cannot include 0"),
+        ("s --figure quorums --y-axis log", "none of the selected figures"),
         ("s --reference word.csv", "word.csv:3: y"),
         ("s --reference other.csv", "series,x,y"),
         ("s --figure visibility --reference wars.csv", "the same settings"),

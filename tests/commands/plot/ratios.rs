@@ -88,7 +88,7 @@ fn each_setting_is_divided_by_its_matching_baseline() {
     folder.assert_exit(
         "plot out --y harms.failed_operations.fraction --baseline disk=1ms -o t.md --no-title",
         0,
-        &["baseline is 0"],
+        &["baseline value is 0"],
     );
 }
 
@@ -119,14 +119,14 @@ fn inapplicable_kind_or_baseline_is_rejected() {
         ("--baseline disk=1ms", "in --y"),
         ("--y get.count --kind pie", "bars"),
         ("--y get.latency --kind bars", "`get.latency.p99`"),
-        ("--y get.count --x time --baseline disk=1ms", "over time"),
-        ("--y get.count --x get.rate --kind heatmap", "need an axis"),
+        ("--y get.count --x time --baseline disk=1ms", "time series figure"),
+        ("--y get.count --x get.rate --kind heatmap", "must be a sweep axis"),
         ("--y get.count --kind heatmap --where trip=0s", "two axes"),
-        ("--y get.count --y get.latency.mean --kind bars", "one unit"),
+        ("--y get.count --y get.latency.mean --kind bars", "the same unit"),
         ("--y get.count --baseline dsk=1ms", "disk"),
         ("--y get.count --baseline disk=2ms", "2ms"),
         ("--y get.count --baseline disk=1ms --baseline disk=4ms", "two values"),
-        ("--figure latency-get --format latex", "only a table"),
+        ("--figure latency-get --format latex", "only tables"),
     ] {
         folder.assert_refused(&format!("plot out {options}"), 2, message);
         assert!(!folder.join("figures").exists(), "{options}");

@@ -27,14 +27,14 @@ fn reference_file_accepts_units_and_table_dialects() {
         ("1, 0.5\n20, 0.07\n", one_curve, "no header"),
         ("# digitised\n1ms 50%\n20ms 7%\n", one_curve, "no header"),
         ("x,y\n1,0.5\n5,NaN\n20,0.07\nTotal,0.57\n", one_curve, "1 point without"),
-        ("A,,B,\nX,Y,X,Y\n1,0.5,2,0.3\n20,0.07,9,0.1\n", two_curves, "from line 1"),
+        ("A,,B,\nX,Y,X,Y\n1,0.5,2,0.3\n20,0.07,9,0.1\n", two_curves, "using line 1"),
         ("A,,B,\nX,Y,X,Y\n1,0.5,2,0.3\n,,9,0.1\n", "A 1 0.5; B 2 0.3; B 9 0.1", ""),
         ("x,y1,y2\n1,0.5,0.3\n", "reference 1 1 0.5; reference 2 1 0.3", ""),
-        ("label,x,y\nA,1,0.5\nA,20,0.07\nB,2,0.3\nB,9,0.1\nTotal,32,0.97\n", two_curves, "summaries"),
-        ("x,y,system\n1,0.5,A\n2,0.3,B\n20,0.07,A\n9,0.1,B\n", two_curves, "names of curves"),
+        ("label,x,y\nA,1,0.5\nA,20,0.07\nB,2,0.3\nB,9,0.1\nTotal,32,0.97\n", two_curves, "summary rows"),
+        ("x,y,system\n1,0.5,A\n2,0.3,B\n20,0.07,A\n9,0.1,B\n", two_curves, "for the curve names"),
         ("A;1;0,5\nA;20;0,07\nB;2;0,3\nB;9;0,1\n", two_curves, "series,x,y"),
         ("series,x,y\nA,1,0.5\nmean,2,0.3\nmean,9,0.1\n", "A 1 0.5; mean 2 0.3; mean 9 0.1", ""),
-        ("x,y\n1,50\n", "reference 1 50", "above 100%"),
+        ("x,y\n1,50\n", "reference 1 50", "exceeds 100%"),
     ] {
         folder.write("paper.csv", table);
         assert_eq!(
@@ -47,7 +47,7 @@ fn reference_file_accepts_units_and_table_dialects() {
         ("x (kB),y\n1,0.5\n", "paper.csv:2: x"),
         ("x,y\n1,0.5\n2,3ms\n", "paper.csv:3: y"),
         ("x,y\n5m,0.5\n", "5min"),
-        ("w,x,y\n7,1,0.5\n", "no panel"),
+        ("w,x,y\n7,1,0.5\n", "no row matches"),
         ("1,2,0.5\n2,3,0.4\n", "series,x,y"),
     ] {
         folder.write("paper.csv", table);
@@ -66,7 +66,7 @@ fn reference_curve_is_drawn_on_top_in_matching_panel() {
     assert!(folder.read("curves.svg").contains(">W=1</text>"));
 
     folder.write("paper.csv", "W,x,y\n1,0,0.6\n1,9,0.2\n2.0,1,0.3\n2.0,8,0.1\n3,0,0.1\n");
-    let points = reference_points(&folder, "out --figure visibility", &["panel", "x"], "the W of 1 point");
+    let points = reference_points(&folder, "out --figure visibility", &["panel", "x"], "1 point not drawn, because no panel matches the given values of W");
     assert_eq!(points, "N=3, W=1 0; N=3, W=1 9; N=3, W=2 1; N=3, W=2 8");
     folder.run_ok("plot out --figure visibility --where w=1 --reference paper.csv -o top.svg");
     let svg = folder.read("top.svg");

@@ -91,7 +91,7 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
     assert_eq!(swept.scorecard("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
-    assert!(count_with_terms(&card.notes, &["6 runs", "no guarantee"]) > 0, "{:?}", card.notes);
+    assert!(count_with_terms(&card.notes, &["6 runs", "could still be affected"]) > 0, "{:?}", card.notes);
 }
 
 /// Returns a shortened sweep over load, whose bound is violated before the cluster collapses.
@@ -154,7 +154,7 @@ fn scorecard_marks_chosen_setting_and_rejection_reasons() {
     let titles: Vec<&str> = card.columns.iter().map(|column| column.title.as_str()).collect();
     assert_eq!(titles, ["Read latency", "Write latency", "Stale reads", "Failed operations"]);
     let rows: Vec<_> = card.rows.iter().map(|row| (row.labels.concat(), row.is_highlighted, &row.remark[..])).collect();
-    let expected = [("312", false, "stale reads"), ("322", true, "take this one"), ("332", false, "failures")];
+    let expected = [("312", false, "stale reads"), ("322", true, "recommended"), ("332", false, "failures")];
     assert_eq!(rows, expected.map(|(labels, is_answer, remark)| (labels.to_string(), is_answer, remark)));
     assert_eq!(card.columns[3].details, ["during faults", "bound ≤\u{a0}5%"], "a success rate is drawn as failures");
     // Timeouts are failures, not latency, and a number has the same digits in the figure and in the summary.

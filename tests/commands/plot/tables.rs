@@ -126,7 +126,7 @@ fn reference_is_stored_and_editing_it_reuses_runs() {
     folder.run_ok("sweep s.json -o out");
     assert_eq!(ends(), [1.0, 9.0]);
     folder.write("theory.csv", "series,x,y\ntheory,2,10%\ntheory,8,90%\n");
-    folder.assert_exit("sweep s.json -o out", 0, &["18 runs were taken"]);
+    folder.assert_exit("sweep s.json -o out", 0, &["reused 18 runs"]);
     std::fs::remove_file(folder.join("theory.csv")).expect("it is there");
     assert_eq!(ends(), [2.0, 8.0]);
     folder.run_ok("replay out");
@@ -139,8 +139,8 @@ fn reference_is_stored_and_editing_it_reuses_runs() {
 fn invalid_show_option_fails_validation() {
     let folder = folder_with_reference();
     for (set, message) in [
-        ("width=84", "like 84mm"),
-        ("width=2mm", "from 50mm"),
+        ("width=84", "such as 84mm"),
+        ("width=2mm", "between 50mm"),
         ("format=latex", "figures.0.format"),
         ("kind=pie", "figures.0.kind"),
         ("baseline={\"read_level\":\"none\"}", "figures.0.baseline"),

@@ -108,7 +108,7 @@ fn guaranteed_zero_staleness_is_distinguished_from_none_observed() {
         0,
         &["3 settings"],
     );
-    assert!(!caption.contains("may still"), "{caption}");
+    assert!(!caption.contains("could still be affected"), "{caption}");
 }
 
 #[test]
@@ -135,9 +135,9 @@ fn named_levels_sort_by_latency_and_overlap_is_no_guarantee() {
     let overlap: Vec<bool> =
         grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_past_boundary).collect();
     assert_eq!(overlap, [false, false, false, false, true, true]);
-    assert!(grids.legend.iter().any(|key| key.text.contains("no guarantee")));
+    assert!(grids.legend.iter().any(|key| key.text.contains("does not guarantee")));
     folder.run_ok("plot out --figure visibility --format svg -o figures");
-    assert!(folder.read("figures/visibility.svg").contains("Only single points"));
+    assert!(folder.read("figures/visibility.svg").contains("Only individual points"));
 }
 
 #[test]

@@ -26,9 +26,9 @@ fn results_tolerate_line_ending_changes_but_not_edits() {
         assert_eq!(folder.run_ok("report sweep --text"), report);
         folder.run_ok("merge s.json shard -o merged");
         assert_same_files(&folder.files("merged"), &sweep_files);
-        folder.assert_exit("sweep s.json --seeds 4 -o sweep", 0, &["3 runs were taken"]);
+        folder.assert_exit("sweep s.json --seeds 4 -o sweep", 0, &["reused 3 runs"]);
         folder.write("run/summary.json", folder.read("run/summary.json") + line_ending);
-        folder.assert_refused("compare run run", 2, "damaged");
+        folder.assert_refused("compare run run", 2, "is corrupt");
     }
 }
 

@@ -16,12 +16,13 @@ fn discarding_interrupted_sweep_preserves_finished_one() {
         assert_eq!(status(&interrupt(&folder, &format!("{command} --set r=1 --seeds 5000"))), 130);
 
         let shorter = format!("{command} --set r=1 --seeds 2");
-        let refusal = folder.assert_exit(&shorter, 4, &[&format!("{first}-2: holds an interrupted sweep")]);
+        let refusal =
+            folder.assert_exit(&shorter, 4, &[&format!("{first}-2: contains a different, interrupted sweep")]);
         let output = folder.assert_exit(&format!("{shorter} {}", suggested_force_options(&refusal).unwrap()), 0, &[]);
 
         assert_same_files(&folder.files(first), &finished);
         assert!(folder.join(&format!("{first}-2/manifest.json")).exists());
-        assert!(output.contains(&format!("replaces an interrupted sweep in {first}-2")), "{output}");
+        assert!(output.contains(&format!("overwriting an interrupted sweep in {first}-2")), "{output}");
     }
 }
 
@@ -32,7 +33,7 @@ fn forcing_numbered_folder_preserves_first_folder() {
     let finished = folder.files("results/a/run-1");
     folder.write("results/a/run-1-2/notes.txt", "mine");
 
-    let refusal = folder.assert_exit("run a.json --set r=1", 4, &["run-1-2: holds other files"]);
+    let refusal = folder.assert_exit("run a.json --set r=1", 4, &["run-1-2: contains unrelated files"]);
     folder.run_ok(&format!("run a.json --set r=1 {}", suggested_force_options(&refusal).unwrap()));
 
     assert_same_files(&folder.files("results/a/run-1"), &finished);
@@ -46,7 +47,7 @@ fn force_advice_for_suite_targets_one_scenario() {
     folder.assert_exit(
         "run a.json b.json --seeds 2",
         4,
-        &["`--out results/b/sweep --force`, with this scenario alone,"],
+        &["`--out results/b/sweep --force` (with only this scenario)"],
     );
     folder.run_ok("run b.json --seeds 2 --out results/b/sweep --force");
 }
@@ -58,14 +59,14 @@ fn plain_force_replaces_first_folder_and_reports_its_contents() {
     folder.run_ok("sweep a.json --seeds 2 --set r=1");
     let second = folder.files("results/a/sweep-2");
 
-    let note = "replaces the results of 3 runs with --set cluster.replication.w=3 in results/a/sweep";
+    let note = "overwriting the results of 3 runs with --set cluster.replication.w=3 in results/a/sweep";
     folder.assert_exit("sweep a.json --seeds 2 --force", 0, &[note]);
     assert_eq!(folder.table("results/a/sweep/runs.csv").len(), 2);
     assert_same_files(&folder.files("results/a/sweep-2"), &second);
 
     // Repeating runs, or adding to them, loses nothing.
     for command in ["sweep a.json --seeds 2 --force", "sweep a.json --seeds 3"] {
-        assert!(!folder.assert_exit(command, 0, &[]).contains("replaces"), "{command}");
+        assert!(!folder.assert_exit(command, 0, &[]).contains("overwriting"), "{command}");
     }
 }
 
@@ -85,7 +86,7 @@ fn every_command_reports_what_force_replaces() {
     .enumerate()
     {
         folder.run_ok(&format!("{first} -o out-{number}"));
-        folder.assert_exit(&format!("{second} -o out-{number} --force"), 0, &["note: this replaces the "]);
+        folder.assert_exit(&format!("{second} -o out-{number} --force"), 0, &["note: overwriting the "]);
     }
 }
 
@@ -117,7 +118,7 @@ fn resume_with_empty_journal_does_not_replace_results() {
     folder.run_ok("sweep a.json --seeds 2 -o out");
     let runs = folder.read("out/runs.csv");
     folder.write("out/journal.partial", "");
-    folder.assert_exit("sweep a.json --seeds 2 --set r=1 -o out --resume", 4, &["holds results of another scenario"]);
+    folder.assert_exit("sweep a.json --seeds 2 --set r=1 -o out --resume", 4, &["for a different scenario"]);
     assert_eq!(folder.read("out/runs.csv"), runs);
     folder.run_ok("sweep a.json --seeds 3 -o out --resume");
 }

@@ -85,7 +85,7 @@ fn derived_outputs_do_not_overwrite_result_files() {
         "trace a.json --format csv -o out/manifest.json",
         "shrink out --budget 1 --force -o out/scenario.json",
     ] {
-        assert_refused(&folder, command, "finished results");
+        assert_refused(&folder, command, "existing results");
     }
     folder.write("curve.csv", "series,x,y\nmeasured,1,5\nmeasured,2,9\n");
     assert_refused(&folder, "plot out --y get.latency.mean --reference curve.csv -o curve.csv", REFUSAL);

@@ -237,7 +237,7 @@ impl User {
 
     /// Returns the folder that the last command refused to replace, and the rest of that message.
     fn refusal(&self) -> Option<(String, String)> {
-        let (start, advice) = self.last_output.lines().find_map(|line| line.split_once(": holds "))?;
+        let (start, advice) = self.last_output.lines().find_map(|line| line.split_once(": contains "))?;
         suggested_force_options(advice)?;
         Some((start.rsplit(' ').next()?.into(), advice.into()))
     }
@@ -246,17 +246,17 @@ impl User {
         let comparisons = suggested_comparisons(&self.last_output);
         let status = if let Some((folder, advice)) = self.refusal() {
             self.refusals_followed += 1;
-            if advice.contains("--resume continues") && self.one_in(2) {
+            if advice.contains("--resume to continue") && self.one_in(2) {
                 self.simulation.options = "--resume".into();
             } else {
                 self.simulation.options = suggested_force_options(&advice).unwrap().into();
                 self.replaceable_folders.insert(self.folder.join(&folder));
             }
-            if advice.contains("this scenario alone") {
+            if advice.contains("only this scenario") {
                 self.simulation.scenarios.retain(|name| folder.starts_with(&format!("results/{name}/")));
             }
             self.simulate()?
-        } else if let Some(advice) = self.last_output.lines().find(|line| line.ends_with("continues it")) {
+        } else if let Some(advice) = self.last_output.lines().find(|line| line.contains("to resume, run")) {
             let kept = self.simulation.options.replace("--force", "").replace("--resume", "");
             self.simulation.options = if advice.contains("--resume") { kept + " --resume" } else { kept };
             self.simulate()?

@@ -43,7 +43,7 @@ fn suggested_command_adds_only_the_breakdown() {
     let place = slow_disk();
     assert!(place.run_ok("run disk.json -o out").contains("--show tail"));
     let refusal = combined_output(&place.run("report out --text --show tail"));
-    let (_, command) = refusal.split_once("to store it: dynamo-sim ").expect(&refusal);
+    let (_, command) = refusal.split_once("to store it, run: dynamo-sim ").expect(&refusal);
     assert!(!place.run_ok(command).contains("--show tail"));
 
     let mut summary = place.json("out-more/summary.json");

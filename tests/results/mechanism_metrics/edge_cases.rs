@@ -53,7 +53,7 @@ fn output_names_busiest_node_and_counts_keys() {
 fn late_join_does_not_skew_ring_imbalance() {
     let join = r#"--set cluster={"nodes":3,"spares":1} --set script=[{"at":"5s","join":"n4"}] --set settle=5s"#;
     let ring = topic_line(&crash_fixture().run_ok(&format!("run x.json {join}")), "ring");
-    assert!(ring.contains("at first the busiest node served 1 times") && ring.contains("by ownership"), "{ring}");
+    assert!(ring.contains("initially the busiest node served 1 times") && ring.contains("by ring ownership"), "{ring}");
 }
 
 #[test]

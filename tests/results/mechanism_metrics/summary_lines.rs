@@ -34,8 +34,8 @@ fn join_reports_fraction_of_replicas_moved() {
     let ring = topic_line(&place.run_ok("run join.json -o out"), "ring");
     let held = place.json("out/summary.json")["nodes"]["n9"]["stored.share"].as_f64().unwrap();
     assert_eq!(number_before(&ring, ") moved"), (held * 15_000.0).round());
-    assert!(ring.contains(&format!("{:.1}% of the copies", 100.0 * held)), "{ring}");
-    assert!(ring.contains("1,601 copies were sent"), "{ring}");
+    assert!(ring.contains(&format!("{:.1}% of key replicas", 100.0 * held)), "{ring}");
+    assert!(ring.contains("1,601 key replicas were sent"), "{ring}");
 }
 
 /// The replacement node receives each key from both of the key's surviving replicas.
@@ -44,9 +44,9 @@ fn replicas_streamed_twice_count_as_moved_once() {
     let place = inputs();
     let ring = topic_line(&place.run_ok("run replace.json --set store=scylladb-6"), "ring");
     assert_eq!(number_before(&ring, ") moved"), 2_899.0);
-    assert_eq!(number_before(&ring, "copies were streamed"), 2.0 * 2_899.0);
+    assert_eq!(number_before(&ring, "key replicas were streamed"), 2.0 * 2_899.0);
     // The total is 3 × 5,000 replicas.
-    place.assert_exit("sweep replace.json --set store=scylladb-6 --seeds 1", 0, &["share of copies moved 19.3%"]);
+    place.assert_exit("sweep replace.json --set store=scylladb-6 --seeds 1", 0, &["fraction of replicas moved 19.3%"]);
 }
 
 /// The crashed node owns three fifths of the keys, and 52 puts fall into its downtime.

@@ -23,7 +23,7 @@ fn maximum_is_checked_in_every_run() {
         &folder,
         "choose unequal.json --axis w=2 --require 'vulnerability.max<5s' -o out",
         1,
-        &["at worst 9,867 ms"],
+        &["worst value 9,867 ms"],
     );
     let longest = csv_column(&folder, "out/runs.csv", &[], "vulnerability.max_ms").into_iter().fold(0.0, f64::max);
     assert!((column(&folder, "vulnerability.max")[0] - longest).abs() < 1e-3 && longest > 5e3);
@@ -73,7 +73,7 @@ fn freshness_bound_needs_enough_reads() {
         &folder,
         "run one-read.json --show fresh_at(0s)",
         3,
-        &["fresh_at(0s) too few", "needs 1,000 reads", "had 1;"],
+        &["fresh_at(0s) too few", "needs 1,000 reads", "had only 1;"],
     );
     // Each of fifty reads comes one second after a write. All are fresh, but fifty samples can only confirm a fresh
     // rate of up to 1 − 1/50 = 98%.
@@ -85,7 +85,12 @@ fn freshness_bound_needs_enough_reads() {
         "clients": [group("0s", "put"), group("1s", "get")] });
     folder.write("fifty.json", file.to_string());
     assert_output(&folder, "run fifty.json --set expect=[\"fresh_at(1s)>=98%\"]", 0, &[]);
-    assert_output(&folder, "run fifty.json --set expect=[\"fresh_at(1s)>=99%\"]", 3, &["needs 100 reads", "had 50;"]);
+    assert_output(
+        &folder,
+        "run fifty.json --set expect=[\"fresh_at(1s)>=99%\"]",
+        3,
+        &["needs 100 reads", "had only 50;"],
+    );
     assert_output(&folder, "run fifty.json --set expect=[\"fresh_at(1s)>=99.9%\"] --set r=3", 0, &[]);
 }
 

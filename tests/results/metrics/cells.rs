@@ -29,8 +29,11 @@ fn setting_without_events_ranks_as_zero() {
 #[ignore = "slow"]
 fn bound_on_absent_events_is_checked_as_zero_count() {
     let folder = copy_fixtures(&["numbers"]);
-    let chosen =
-        folder.assert_exit("choose age.json --require stale.age.max<1ms", 0, &["N=3 R=3 W=1", "by a guarantee"]);
+    let chosen = folder.assert_exit(
+        "choose age.json --require stale.age.max<1ms",
+        0,
+        &["N=3 R=3 W=1", "guaranteed by configuration"],
+    );
     assert!(!chosen.contains("ndecided"), "{chosen}");
     for (bound, with_off) in [("read_repair.writes<=0", "meets"), ("read_repair.writes>=1", "fails")] {
         let found = answer(&folder, &format!("sweep off.json --require {bound}"));
@@ -101,7 +104,7 @@ fn compare_treats_percentile_reached_by_failures_as_worse() {
         line.split('|').skip(1).map(|cell| cell.trim().to_owned()).collect::<Vec<_>>()
     };
     let (forward, reverse) = (row("compare hedged plain"), row("compare plain hedged"));
-    assert!(forward[2].ends_with("% fail") && forward[3].contains("worse; failures reach it"), "{forward:?}");
+    assert!(forward[2].ends_with("% fail") && forward[3].contains("worse; too many failures"), "{forward:?}");
     assert!(reverse[1] == forward[2] && reverse[3].contains("better"), "{reverse:?}");
 }
 

@@ -37,7 +37,7 @@ fn under_replicated_write_gives_lower_bound_and_incomplete_cdf() {
         &["max ≥ 4,977 ms"],
     );
     assert_output(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
-    assert_output(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "rank last"]);
+    assert_output(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "count as largest"]);
     // Each key is written once, so the writes with fewer than N replicas at the end are those that never had N.
     let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
     assert_near(&[csv_column(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
@@ -46,7 +46,12 @@ fn under_replicated_write_gives_lower_bound_and_incomplete_cdf() {
 #[test]
 fn median_reports_number_of_censored_runs() {
     let folder = inputs();
-    assert_output(&folder, "sweep never.json --where r=1 --show convergence.time -o out", 0, &["(not over in 3 runs)"]);
+    assert_output(
+        &folder,
+        "sweep never.json --where r=1 --show convergence.time -o out",
+        0,
+        &["(unfinished in 3 runs)"],
+    );
     let times = csv_column(&folder, "out/runs.csv", &[], "convergence.time_ms");
     assert_eq!(times.iter().filter(|time| time.is_infinite()).count(), 3);
 }
@@ -330,7 +335,7 @@ fn compare_and_figure_data_mark_censored_times() {
         &folder,
         "compare old new",
         1,
-        &["ms (not over in 1 run) worse", "both runs", "unfinished in 8 runs"],
+        &["ms (unfinished in 1 run) worse", "both runs", "unfinished in 8 runs"],
     );
     assert_output(
         &folder,

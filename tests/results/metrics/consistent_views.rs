@@ -26,7 +26,7 @@ fn pooled_value_includes_slow_seeds_and_shows_seed_range() {
     let folder = inputs();
     assert_output(&folder, "run f1-slow-seeds-drop-out.json -o out", 0, &["(seeds 1.", "to 60"]);
     assert_near(&plotted_values(&folder, "--x window --y get.latency.p99", &[("x", "mid")]), &[60.0], 0.02);
-    assert_output(&folder, "plot out --x window --y get.latency.p50 --no-title", 0, &["Seeds differ widely", "to 60"]);
+    assert_output(&folder, "plot out --x window --y get.latency.p50 --no-title", 0, &["varies widely", "to 60"]);
 }
 
 #[test]
@@ -54,18 +54,18 @@ fn partially_recorded_metric_or_series_is_reported_missing() {
     let more = r#"--show 'hints.created at n3' --set series=["ops.count"]"#;
     assert_output(&folder, &format!("sweep part.json -o grown --seeds 2 {more}"), 0, &[]);
     folder.run_ok(r#"sweep part.json -o grown --seeds 4 --set series=["ops.count"]"#);
-    assert_output(&folder, "report grown --text --show 'hints.created at n3'", 2, &["these results lack"]);
+    assert_output(&folder, "report grown --text --show 'hints.created at n3'", 2, &["results do not include"]);
     assert_output(&folder, "sweep part.json -o a --seeds 4 --shard 1/2 --show 'hints.created at n3'", 0, &[]);
     folder.run_ok("sweep part.json -o b --seeds 4 --shard 2/2");
     folder.run_ok("merge part.json a b -o merged");
-    assert_output(&folder, "report merged --text --show 'hints.created at n3'", 2, &["these results lack"]);
+    assert_output(&folder, "report merged --text --show 'hints.created at n3'", 2, &["results do not include"]);
     for (seeds, series) in [(2, &["ops.count", "get.count"][..]), (4, &["ops.count"])] {
         let mut file = folder.json("part.json");
         file["show"] = serde_json::json!({ "figures": [{ "x": "time", "y": series }] });
         folder.write("over-time.json", file.to_string());
         folder.run_ok(&format!("sweep over-time.json -o series --seeds {seeds}"));
     }
-    assert_output(&folder, "plot series --x time --y get.count", 2, &["these results lack"]);
+    assert_output(&folder, "plot series --x time --y get.count", 2, &["results do not include"]);
     assert!(!folder.read("series/series.csv").contains("get.count"));
 }
 
@@ -130,8 +130,8 @@ fn closed_loop_stall_is_plotted_without_bucket_advice() {
     let folder = inputs();
     for bucket in ["1s", "3s"] {
         folder.run_ok(&format!("run f3-advice-erases-a-stall.json -o out --force --set measure.bucket={bucket}"));
-        let output = assert_output(&folder, "plot out --x time --y get.latency.p99", 0, &["closed clients"]);
-        assert!(!output.contains("would do"), "{output}");
+        let output = assert_output(&folder, "plot out --x time --y get.latency.p99", 0, &["closed-loop clients"]);
+        assert!(!output.contains("for longer buckets"), "{output}");
         let counts = plotted_values(&folder, "--x time --y get.latency.p99", &[("y_label", "Number of gets")]);
         assert!(counts.iter().any(|count| *count < 0.4 * counts[0]), "{counts:?}");
     }
@@ -163,7 +163,9 @@ fn sampled_gauge_is_not_described_as_always_zero() {
 fn report_names_omitted_figures() {
     let folder = inputs();
     folder.run_ok("run rename.json -o out");
-    assert!(report_data(&folder)["omissions"].as_str().is_some_and(|text| has_all(text, &["`figure-1`", "not drawn"])));
+    assert!(
+        report_data(&folder)["omissions"].as_str().is_some_and(|text| has_all(text, &["`figure-1`", "cannot draw"]))
+    );
 }
 
 #[test]

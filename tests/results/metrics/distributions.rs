@@ -137,7 +137,7 @@ fn push_gossip_at_most_doubles_and_minimum_agreement_matches_series() {
 fn short_series_is_drawn_as_steps_and_gauge_is_drawn_at_sample_time() {
     let folder = copy_fixtures(&["numbers"]);
     folder.run_ok(r#"run r6.json --where ae=off --seed 1 -o out --set measure.bucket=5s --set series=["get.count"]"#);
-    assert_output(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["their arrival"]);
+    assert_output(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["by arrival time"]);
     assert_eq!(["x_low", "x_high"].map(|end| csv_column(&folder, "steps.csv", &[], end)[4]), [20.0, 25.0]);
     let states = plotted_values(&folder, "--figure timeline", &[("y_label", "Divergent keys")]);
     assert!(states[5] < 2.0 && states[6] > 100.0, "the node returns at 30 s: {states:?}");
@@ -168,7 +168,7 @@ fn latency_variants_have_distinct_labels_and_harms_have_windows() {
 fn plot_suggests_first_figure_and_examples_show_their_claims() {
     let folder = copy_fixtures(&["numbers"]);
     folder.run_ok("run join-waits-for-the-disk -o out");
-    let output = assert_output(&folder, "plot out --format svg --text", 0, &["look first at run-1-moving"]);
+    let output = assert_output(&folder, "plot out --format svg --text", 0, &["figures first: run-1-moving"]);
     assert!(!output.contains("no data for") && folder.read("figures/run-1-timeline.svg").contains("grow"), "{output}");
     assert_output(&folder, "run one-write", 0, &["hints.created at D 1"]);
     assert_output(
@@ -177,7 +177,7 @@ fn plot_suggests_first_figure_and_examples_show_their_claims() {
         0,
         &["durable 5/3/3"],
     );
-    assert!(!assert_output(&folder, "run tokens-and-repair", 0, &["Durability in a year"]).contains("balance"));
+    assert!(!assert_output(&folder, "run tokens-and-repair", 0, &["Durability over one year"]).contains("balance"));
     assert!(folder.run_ok("run dropped-hints.json").starts_with("dropped-hints: "));
 }
 
@@ -237,8 +237,8 @@ fn each_metric_is_plotted_or_rejected_in_each_view() {
                 .map(|error| error.to_string());
             let reasons = [
                 metric.why_not_per(if kind == "time" { "window" } else { kind }),
-                "only a distribution",
-                "a balance compares",
+                "only to distributions",
+                "cluster-wide balance metric",
             ];
             assert!(
                 refusal.as_ref().is_some_and(|text| reasons.iter().any(|reason| text.contains(reason))),

@@ -38,20 +38,20 @@ fn bound_violated_only_by_in_flight_operations_warns() {
         assert_output(&folder, &format!("run region-lost.json --set sweep=null {expect} --force"), 0, &[])
     };
     let (strict, loose) = (run("99.9%"), run("99%"));
-    assert!(strict.contains("under way") && !strict.contains("during loss"), "{strict}");
-    assert!(!loose.contains("under way"), "{loose}");
+    assert!(strict.contains("in flight") && !strict.contains("during loss"), "{strict}");
+    assert!(!loose.contains("in flight"), "{loose}");
     let sweep =
         r#"sweep region-lost.json --set sweep.axes={} --seeds 2 --set 'expect=["ops.success in loss >= 99.9%"]'"#;
-    assert_output(&folder, sweep, 0, &["under way"]);
+    assert_output(&folder, sweep, 0, &["in flight"]);
     let count = r#"run region-lost.json --set sweep=null --set 'expect=["ops.failures.timeout in loss <= 5"]' --force"#;
-    assert_output(&folder, count, 0, &["under way"]);
+    assert_output(&folder, count, 0, &["in flight"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn stale_age_beyond_checker_memory_is_lower_bound() {
     let folder = copy_fixtures(&["numbers"]);
-    folder.assert_exit("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
+    folder.assert_exit("run old-writes.json", 3, &["≥ 36", "the checker tracks"]);
     folder.assert_exit("sweep old-writes.json --seeds 2 --axis w=1,2 -o out", 3, &["settings ≥ 3"]);
     folder.assert_exit("plot out --y stale.age.max --no-title", 0, &["lower bound", "a read missed"]);
 }
@@ -59,7 +59,7 @@ fn stale_age_beyond_checker_memory_is_lower_bound() {
 #[test]
 #[ignore = "slow"]
 fn possibly_forgotten_violations_cause_warning() {
-    let (folder, warning) = (copy_fixtures(&["numbers"]), "lower bounds");
+    let (folder, warning) = (copy_fixtures(&["numbers"]), "may be undercounted");
     // 2,000 sessions and 100 keys make 200,000 session-key pairs, which is more than the checker remembers.
     let run = "run old-writes.json --set expect=[] --force --details";
     folder.assert_exit(&format!("{run} --set clients.w.count=2000"), 0, &["session guarantees", warning]);
@@ -114,10 +114,10 @@ fn node_retaining_deleted_keys_has_not_recovered() {
 #[ignore = "slow"]
 fn immediate_reads_cannot_measure_visibility_time() {
     let folder = copy_fixtures(&["numbers"]);
-    folder.assert_exit("run read-back.json", 3, &["late enough"]);
+    folder.assert_exit("run read-back.json", 3, &["long enough after"]);
     let [pooled] = show_cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
     assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
-    let chosen = folder.assert_exit("choose read-back.json --axis r=1 --budget 5", 3, &["late enough"]);
+    let chosen = folder.assert_exit("choose read-back.json --axis r=1 --budget 5", 3, &["long enough after"]);
     assert!(!chosen.contains("settle"), "{chosen}");
 }
 

@@ -52,7 +52,7 @@ pub fn assert_output(folder: &Folder, command: &str, code: i32, parts: &[&str]) 
 /// Asserts that a command is refused for lack of data, then runs the command that the error suggests.
 #[track_caller]
 fn follow_advice(folder: &Folder, refused: &str) {
-    let output = assert_output(folder, refused, 2, &["lack", "to store it: dynamo-sim "]);
+    let output = assert_output(folder, refused, 2, &["do not include", "to store it, run: dynamo-sim "]);
     assert_output(folder, output.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
 }
 

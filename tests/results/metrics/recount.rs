@@ -346,7 +346,7 @@ impl Case {
         });
         for setting in 0..2 {
             self.compare("extended", grown[setting], fresh[setting]);
-            if fresh[setting] != Value::Unknown && !output.contains("Medians") {
+            if fresh[setting] != Value::Unknown && !output.to_lowercase().contains("medians") {
                 self.compare("not asked for", fresh[setting], self.name.recompute(&self.runs[setting]));
             }
         }

@@ -44,7 +44,7 @@ fn editing_show_reruns_sweep_only_if_more_data_is_needed() {
     for (show, is_reused) in [(columns, true), (SHOW, false), (&SHOW.replace("speed", "pace"), true), (columns, true)] {
         folder.write("cut.json", cut_with(show));
         assert_eq!(
-            assert_output(&folder, "sweep cut.json -o out", 0, &[]).contains("4 runs were taken"),
+            assert_output(&folder, "sweep cut.json -o out", 0, &[]).contains("reused 4 runs"),
             is_reused,
             "{show}"
         );
@@ -57,9 +57,9 @@ fn invalid_show_is_rejected_with_line_before_running() {
         (r#""metrics": ["get.cuont"]"#, "did you mean `get.count`?"),
         (r#""metrics": ["get.count of region:mars"]"#, "region"),
         (r#""figures": [{ "figure": "tradeoff" }]"#, "did you mean `trade-off`?"),
-        (r#""figures": [{ "figure": "visibility", "window": "cut" }]"#, "cannot be narrowed"),
-        (r#""figures": [{ "x": "time" }]"#, "needs `y`"),
-        (r#""figures": [{ "y": "lost.writes", "x": "time" }]"#, "has no series"),
+        (r#""figures": [{ "figure": "visibility", "window": "cut" }]"#, "cannot be restricted"),
+        (r#""figures": [{ "x": "time" }]"#, "requires either `y`"),
+        (r#""figures": [{ "y": "lost.writes", "x": "time" }]"#, "has no time series"),
         (r#""figures": [{ "y": "get.count", "x": "tiem" }]"#, "did you mean `time`?"),
         (r#""figures": [{ "y": "hints.created", "by": "region" }]"#, "not measured per region"),
         (r#""figures": [{ "y": "get.count", "where": { "r": 3 } }]"#, "where"),
@@ -86,6 +86,6 @@ fn show_entries_invalidated_by_override_are_omitted() {
         &folder,
         "run cut.json --set sweep=null --set script=[] --details",
         0,
-        &["show.metrics.0 is left out", "--figure outage"],
+        &["show.metrics.0 is ignored", "--figure outage"],
     );
 }

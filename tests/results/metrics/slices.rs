@@ -27,7 +27,7 @@ fn window_option_applies_to_both_axes_and_labels() {
     assert!(first["x_label"].ends_with("before any fault") && first["y_label"].contains("whole run"), "{first:?}");
     assert!(folder.table("figures/visibility.csv")[0]["y_label"].contains("with \"cut\""));
     assert!(csv_column(&folder, "figures/visibility.csv", &[], "y_high").iter().all(|share| *share <= 1.0));
-    assert_output(&folder, "plot out --format csv --window cut", 0, &["cannot be narrowed", "visibility"]);
+    assert_output(&folder, "plot out --format csv --window cut", 0, &["cannot be restricted", "visibility"]);
     let first = &folder.table("figures/trade-off-in-cut.csv")[0];
     assert!(first["x_label"].ends_with("during \"cut\"") && first["y_label"].ends_with("during \"cut\""), "{first:?}");
     // With two seeds, the interval of the median contains both values.
@@ -35,7 +35,7 @@ fn window_option_applies_to_both_axes_and_labels() {
     let [low, high] =
         ["low", "high"].map(|end| csv_column(&folder, "out/windows.csv", &cells, &format!("stale.fraction.{end}"))[0]);
     assert!((low..=high).contains(&first["y"].parse().expect("a share")));
-    assert_output(&folder, "plot out --window cut --figure visibility", 2, &["`visibility` cannot be narrowed"]);
+    assert_output(&folder, "plot out --window cut --figure visibility", 2, &["`visibility` cannot be restricted"]);
     assert_output(&folder, "plot out --window cat", 2, &["did you mean `cut`?"]);
     folder.run_ok("plot out --y get.latency.p50 --x r --by region --window before -o regions.csv");
     // A quorum is five of nine replicas, and each region has three. So a get waits for one round trip to the nearest
@@ -50,7 +50,7 @@ fn window_option_applies_to_both_axes_and_labels() {
 fn shown_count_reports_part_accrued_during_settle() {
     let folder = slices_fixture("merkle.json");
     let command = "sweep merkle.json --where depth=4 --show anti_entropy.bytes --show anti_entropy.keys --long -o out";
-    assert_output(&folder, command, 0, &["`anti_entropy.bytes in settle` has"]);
+    assert_output(&folder, command, 0, &["`anti_entropy.bytes in settle` shows"]);
     let summary = folder.json("out/summary.json");
     let requested = summary["columns"].as_array().expect("a list").iter().filter(|column| column["asked"] == true);
     assert_eq!(requested.map(|column| &column["average"]).collect::<Vec<_>>(), ["mean", "mean"]);
@@ -118,9 +118,12 @@ fn released_results_return_stored_metrics_and_name_missing_ones() {
             &folder,
             "report sweep --text --show 'get.rate in during'",
             2,
-            &["lack `get.rate in during`", "--show"],
+            &["do not include `get.rate in during`", "--show"],
         );
-        assert!(run.series("get.rate").is_err_and(|error| error.to_string().contains("lack `get.rate` over time")));
+        assert!(
+            run.series("get.rate")
+                .is_err_and(|error| error.to_string().contains("not include a time series of `get.rate`"))
+        );
     }
 }
 
@@ -166,6 +169,6 @@ fn expected_count_reports_part_accrued_during_settle() {
         &folder(&[("late.json", scenario)]),
         "sweep late.json -o out",
         0,
-        &["`hints.delivered in settle` has up to"],
+        &["`hints.delivered in settle` shows up to"],
     );
 }

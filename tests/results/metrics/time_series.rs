@@ -45,7 +45,7 @@ fn undersampled_buckets_are_gaps_with_suggested_length() {
         &folder,
         "plot out --y get.latency.p90 --x time --where r=1",
         2,
-        &["100 samples", "measure.bucket=1.2s would do"],
+        &["100 samples", "measure.bucket=1.2s for longer buckets"],
     );
     folder.run_ok("sweep cut.json --set measure.bucket=1200ms -o longer");
     assert!(!assert_output(&folder, "plot longer --y get.latency.p90 --x time", 0, &[]).contains("gaps"));
@@ -82,7 +82,7 @@ fn series_are_identical_across_shards_and_resume() {
 fn invalid_or_oversized_series_is_rejected() {
     let folder = folder(&[("cut.json", CUT)]);
     for (options, reason) in [
-        (r#"series=["lost.writes"]"#, "has no series"),
+        (r#"series=["lost.writes"]"#, "has no time series"),
         (r#"'series=["get.count in cut"]'"#, "covers the whole run"),
         (r#"series=["get.count","put.count"] --set measure.bucket=100us"#, "60,000 buckets × 2 series"),
     ] {

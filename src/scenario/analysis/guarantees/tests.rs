@@ -108,7 +108,7 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     assert_eq!(ownership_kept(""), Guaranteed);
     assert_eq!(
         ownership_kept(r#", "transfer": { "confirm": false }"#),
-        Guarantee::NotGuaranteed("transfers are not confirmed")
+        Guarantee::NotGuaranteed("range transfers are not confirmed by the receiver")
     );
     let without_changes = guarantee_with_settle(Property::MinimalMovement, 5, "40s", gossip, "");
     assert_eq!(without_changes, Guarantee::NotGuaranteed("no node joins or leaves"));

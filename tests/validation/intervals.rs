@@ -163,18 +163,17 @@ const PAGE: &str = "results/reference/intervals.md";
 const PREFACE: &str = "\
 # How often intervals cover the truth
 
-`summary.csv` and `differences.csv` print a median over the seeds, an interval by order statistics and its level. Here the
-truth is exact: a write goes to N replicas by ways of exponential time with mean 1 ms, nothing else takes time, and it is
-acknowledged by the W-th fastest of them, W = N/2. Each run has 1 000 writes, one after the other. A group is as many runs
-with seeds of their own as there are replicas: 8 or 16. The difference is that of W = N/2 and W = 1 with the same seeds.
+`summary.csv` and `differences.csv` report a median over the seeds, with a confidence interval from order statistics and its level.
+This experiment checks that level against exact values. Each write goes to N replicas, with exponential delays of mean 1 ms, and is
+acknowledged by the W-th fastest, where W = N/2. Nothing else takes time. Each run has 1,000 sequential writes. A group has N runs
+(8 or 16) with distinct seeds. The difference is between W = N/2 and W = 1 with the same seeds.
 
-What an interval covers is the **median over all seeds of what one run comes to**, not the value of an endless run: the P99
-of 1 000 writes is their 990th, and its median follows from two beta distributions; the mean of 1 000 writes has a median that is
-below the mean by a sixth of κ3/κ2 a thousandth. Allowed are three binomial standard errors of the level for so many groups.
+An interval covers the **median of one run's result over all seeds**, not the result of an infinitely long run. The P99 of 1,000
+writes is the 990th latency, whose median follows from two beta distributions. The median of their mean is κ3/(6,000 κ2) below the
+true mean. The coverage may differ from the level by three binomial standard errors.
 
-This page is written by `scripts/reference.sh intervals`. A share that is off by more than is allowed stops it. Each
-`cargo test` does the same with 30 groups. The bands of `staleness.csv` are covered by tests of `measure::share`, with
-clusters of reads that share a fate.
+`scripts/reference.sh intervals` writes this page, and fails if a coverage is out of range. The slow tests repeat the experiment with
+10 groups. The bands of `staleness.csv` are checked by the tests of `measure::share`, which use clusters of correlated reads.
 
 | seeds | replicas | number | truth (ms) | groups | level | covered | allowed |
 |---|---|---|---|---|---|---|---|

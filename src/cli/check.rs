@@ -12,8 +12,8 @@ use crate::{duration_ms, pluralize};
 /// Options for the exhaustive search.
 #[derive(Debug, clap::Args)]
 pub(super) struct ExhaustiveArguments {
-    /// Try every small execution on one key instead of random faults, and find the fewest faults that violate each
-    /// property
+    /// Instead of random faults, try every short sequence of operations and faults on one key, and report the fewest
+    /// faults that violate each property
     #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "skip_sla"])]
     exhaustive: bool,
     /// Maximum number of faults per execution [default: 3]
@@ -25,7 +25,7 @@ pub(super) struct ExhaustiveArguments {
     /// Output directory for counterexamples [default: results/stories]
     #[arg(short, long, value_name = "DIR", requires = "exhaustive")]
     out: Option<PathBuf>,
-    /// Write the counterexamples that fail the check as regression tests that extend the scenario
+    /// Save each counterexample that fails the check as a regression test
     #[arg(long, requires = "exhaustive")]
     test: bool,
 }

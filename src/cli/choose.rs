@@ -16,10 +16,10 @@ pub(super) struct ChooseArguments {
     file: String,
     #[command(flatten)]
     bounds: BoundOptions,
-    /// Number of seeds a setting needs to meet the bounds [default: 80]
+    /// Number of seeds to run before a setting is accepted as meeting the bounds [default: 80]
     #[arg(long, value_name = "SEEDS", value_parser = crate::parse::count)]
     budget: Option<u64>,
-    /// Seeds available to each setting, instead of a budget: a count, or `first..last`
+    /// Use these seeds instead of --budget: a count, or `first..last`
     #[arg(long, value_name = "A..B", value_parser = parse::seeds, conflicts_with = "budget")]
     seeds: Option<Seeds>,
     #[command(flatten)]

@@ -12,7 +12,7 @@ pub(super) struct CompareArguments {
     old: PathBuf,
     /// Result directory after the change
     new: PathBuf,
-    /// Margin by which one value must exceed the other to count as worse or better [default: 5%]
+    /// Smallest relative difference that counts as worse or better [default: 5%]
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     tolerance: Option<f64>,
     /// Format of standard output

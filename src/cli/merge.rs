@@ -13,7 +13,7 @@ use crate::{Coverage, FolderKind};
 pub(super) struct MergeArguments {
     /// Scenario file of the sweep
     file: String,
-    /// Directories of all its shards, in any order
+    /// Directories of all the sweep's shards, in any order
     #[arg(required = true, value_name = "DIR")]
     shards: Vec<PathBuf>,
     #[command(flatten)]

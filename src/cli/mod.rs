@@ -86,7 +86,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a scenario: one run, or all settings of its sweep with all seeds
+    /// Run a scenario, including all the settings and seeds that it lists
     #[command(after_help = help::RUN)]
     Run(RunArguments),
     /// Compare settings, such as N, R and W, over several seeds
@@ -223,7 +223,7 @@ struct CheckArguments {
     /// Run the scenario unchanged, without random faults and settings
     #[arg(long, requires = "file")]
     as_is: bool,
-    /// Check only properties and harms that must be 0, and skip limits such as those on latency
+    /// Check only properties and bounds of zero, such as `lost.writes = 0`; skip other bounds, such as latency limits
     #[arg(long, requires = "file")]
     skip_sla: bool,
     #[command(flatten)]
@@ -257,7 +257,7 @@ struct RunArguments {
     /// Use the random faults and settings that `check` generates for this seed
     #[arg(long, conflicts_with = "seeds")]
     chaos: bool,
-    /// Write history.jsonl, as measure.history does; single runs only
+    /// Write all operations to history.jsonl; single runs only
     #[arg(long)]
     history: bool,
 }

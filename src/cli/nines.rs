@@ -20,7 +20,7 @@ enum NinesFormat {
 }
 
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("jobs", |arg| arg.help("Number of parallel episodes; does not affect the results")))]
+#[command(mut_arg("jobs", |arg| arg.help("Number of parallel simulations; does not affect the results")))]
 #[command(mut_arg("out", |arg| arg.help("Output directory; the default is results/NAME/nines")))]
 #[command(mut_arg("force", |arg| arg.help("Overwrite existing results")))]
 pub(super) struct NinesArguments {
@@ -32,7 +32,7 @@ pub(super) struct NinesArguments {
     /// Also simulate failures, for at most this many episodes per setting; 20000 if only --precision is given
     #[arg(long, value_name = "EPISODES", value_parser = crate::parse::count)]
     budget: Option<u64>,
-    /// Seed for the ring and the episodes [default: the scenario's seed]
+    /// Seed for the ring and the simulated failures [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     #[command(flatten)]

@@ -29,8 +29,8 @@ pub(super) struct PlotArguments {
     /// Draw one line per value on this axis, or per `region`, `client`, `node` or `window`
     #[arg(long, value_name = "AXIS")]
     by: Option<String>,
-    /// Show the metrics as `bars`, a `heatmap` or a `table`; without --y, `table` has the columns that `sweep` prints,
-    /// with intervals
+    /// Show the metrics as `bars`, a `heatmap` or a `table`. Without --y, the table has the same columns as the output
+    /// of `sweep`, plus confidence intervals
     #[arg(long, value_name = "KIND", conflicts_with_all = ["figure", "percentile"])]
     kind: Option<String>,
     /// Normalize each metric to the setting with this value; may be repeated for several axes
@@ -48,7 +48,7 @@ pub(super) struct PlotArguments {
     /// Latency percentile: 50, 99 or 99.9 [default: the highest that is measured reliably]
     #[arg(long, value_name = "P", conflicts_with = "y")]
     percentile: Option<String>,
-    /// Draw the median of the runs instead of a pooled value or a mean
+    /// Plot the median across runs instead of combining their samples or averaging them
     #[arg(long)]
     medians: bool,
     /// Replace the title of a single figure

@@ -36,7 +36,7 @@ pub(super) struct PredictArguments {
     /// Predict all R and W up to N
     #[arg(long)]
     all: bool,
-    /// Add the mechanisms that the model omits one by one, and simulate after each
+    /// Show the effect of each mechanism that the model omits, by enabling them one at a time in simulated runs
     #[arg(long, conflicts_with = "no_simulation")]
     ladder: bool,
     /// Predict without simulated runs

@@ -16,7 +16,7 @@ pub(super) struct ShrinkArguments {
     /// Violated property to preserve [default: the first violated expectation]
     #[arg(long, value_name = "NAME", value_parser = parse::property)]
     property: Option<Property>,
-    /// Write a regression test that extends the scenario, fails now, and passes once its cluster is fixed
+    /// Write a regression test that inherits the scenario's cluster, and fails until that cluster is fixed
     #[arg(long)]
     test: bool,
     /// Maximum number of runs

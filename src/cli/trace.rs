@@ -73,13 +73,13 @@ enum OutputFormat {
 pub(super) struct TraceArguments {
     #[command(flatten)]
     selector: RunSelector,
-    /// Only events of this key; may be repeated
+    /// Show only events for this key; may be repeated
     #[arg(long, value_name = "KEY")]
     key: Vec<String>,
-    /// Only events of this node; may be repeated
+    /// Show only events on this node; may be repeated
     #[arg(long, value_name = "NODE")]
     node: Vec<String>,
-    /// Only this operation: a step name, or an ID like `users/2#17`; may be repeated
+    /// Show only this operation: a step name, or an ID like `users/2#17`; may be repeated
     #[arg(long, value_name = "OP")]
     op: Vec<String>,
     /// Start at this virtual time, like `1500ms`
@@ -88,7 +88,7 @@ pub(super) struct TraceArguments {
     /// End at this virtual time
     #[arg(long, value_name = "TIME", value_parser = parse::duration)]
     to: Option<Duration>,
-    /// Only lines of these kinds
+    /// Show only these kinds of events
     #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = parse::event_kind)]
     kind: Vec<EventKind>,
     /// Include background activity (gossip, probes, anti-entropy, transfer) and each message's arrival
@@ -107,19 +107,19 @@ pub(super) struct TraceArguments {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Find operations")]
 struct FindArguments {
-    /// Reads that missed an acknowledged write, with the writes that they missed
+    /// Show stale reads and the acknowledged writes that they missed
     #[arg(long, conflicts_with = "op")]
     stale: bool,
-    /// Acknowledged writes that were lost, with the writes that replaced them
+    /// Show lost acknowledged writes and the writes that replaced them
     #[arg(long, conflicts_with = "op")]
     lost: bool,
-    /// Operations that failed
+    /// Show failed operations
     #[arg(long, conflicts_with = "op")]
     failed: bool,
-    /// Writes that became siblings, with the writes concurrent with them
+    /// Show writes that became siblings, and the writes that they conflict with
     #[arg(long, conflicts_with = "op")]
     conflicts: bool,
-    /// The N slowest operations that succeeded, and where they spent their time
+    /// Show the N slowest successful operations, and where they spent their time
     #[arg(long, value_name = "N", conflicts_with = "op", value_parser = super::count_parser::<u32>(1..=u32::MAX.into()))]
     slowest: Option<u32>,
 }
@@ -128,7 +128,8 @@ struct FindArguments {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Figures and files")]
 struct ExportArguments {
-    /// Write to this file instead of standard output; not for text and json. The default for html is NAME-SEED.html
+    /// Write to this file instead of standard output (any format except text and json). The default for html is
+    /// NAME-SEED.html
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]

@@ -162,7 +162,7 @@ impl Report<'_> {
             fault_fraction.map(|fraction| format!("Faults were active {} of the time.", precise_percent(fraction)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
         let fault_note = fault_note.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
-        let advice = "To make a harm fail the check, add its `assert` line to \"expect\".";
+        let advice = "To fail the check when one of these problems occurs, add its `assert` line to \"expect\".";
         let notes: Vec<_> = fault_note.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())).collect();
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
         lines
@@ -415,7 +415,7 @@ fn describe_remedy(remedy: &Remedy) -> String {
         Remedy::ChaosInterval(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
         Remedy::Drill(name) => format!("use the {name} drill of `dynamo-sim drill`"),
         Remedy::NoEffect(FaultKind::Skew) => "no effect, because no outcome depended on a skewed clock".into(),
-        Remedy::NoEffect(_) => "no effect, because the faults hit no operations or data".into(),
+        Remedy::NoEffect(_) => "no effect, because no operation or data was affected".into(),
         Remedy::MoreNodes => "random network faults need at least 2 nodes".into(),
         Remedy::Step(step) => format!("in \"script\": {step}"),
         Remedy::CustomSteps => "add steps to \"script\"".into(),

@@ -349,10 +349,7 @@ fn require_each_figure(
     let mut drawn = selected.iter().flat_map(|(_, figures)| figures);
     let missing = match choice {
         FigureChoice::All if scope.kind.is_some() && drawn.next().is_none() => {
-            return Err(Error::input(
-                "a table requires the results of a sweep; for a single run, use --by with region, client, node or \
-                 window",
-            ));
+            return Err(Error::input("a table of a single run requires --by with region, client, node or window"));
         }
         FigureChoice::Metric { .. } | FigureChoice::Metrics { .. } if drawn.next().is_none() => {
             return Err(Error::input(

@@ -79,8 +79,8 @@ impl Results {
         }
         if !self.has_same_settings(&campaign) {
             return Err(self.choose_error(
-                "this version of dynamo-sim derives different settings from the stored scenario, so the stored runs \
-                 cannot be reused",
+                "the stored runs cannot be reused, because the version of dynamo-sim that made them interpreted the \
+                 scenario differently",
                 options,
             ));
         }

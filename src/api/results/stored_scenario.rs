@@ -86,7 +86,8 @@ impl Results {
             match with_chaos.find(|scenario| load(scenario).is_ok_and(|loaded| loaded.has_hash(hash))) {
                 Some(found) => scenario = found,
                 None => caveats.push(
-                    "The original build generated different faults for --chaos, or did not record a repeated --set. \
+                    "The original run cannot be reconstructed exactly: its build generated different faults for \
+                     --chaos, or did not record all --set options. \
                      The replay uses only the stored scenario and overrides."
                         .into(),
                 ),

@@ -127,7 +127,7 @@ impl Scenario {
         let file = self.cli_argument();
         let dropped = pluralize(original - remaining, "expectation");
         if remaining < original {
-            Some(format!("{file}: note: {option} drops {dropped} for settings that are not run"))
+            Some(format!("{file}: note: ignoring {dropped} for settings that {option} removes from the sweep"))
         } else {
             None
         }

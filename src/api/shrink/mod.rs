@@ -328,8 +328,8 @@ impl Counterexample {
             let _ = writeln!(text, "  {label:<11}{before:>10} -> {after}");
         }
         if spec.digest.is_some() && !self.is_interrupted {
-            text += "the failure depends on random values that another build may not reproduce, so the file records the \
-                 run's digest\n";
+            text += "the failure depends on random values that may differ in another build; the file records the \
+            run's digest to detect such a change\n";
         }
         if self.has_base
             && let Some(caveat) = test_caveats(self.extension.as_ref())

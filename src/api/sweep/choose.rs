@@ -29,8 +29,8 @@ use crate::scenario::{Draft, Loaded, load};
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
 
-pub(in crate::api) const NO_BOUNDS_ERROR: &str = "`choose` requires at least one bound; add one such as \
-    --require 'get.latency.p999<20ms', or write expectations without `where` and `versus`";
+pub(in crate::api) const NO_BOUNDS_ERROR: &str = "`choose` requires at least one bound; pass one such as --require \
+'get.latency.p999<20ms', or add an expectation that uses neither `where` nor `versus`";
 
 const AXES: &str = "sweep.axes";
 
@@ -119,8 +119,8 @@ impl Scenario {
                 invalid("this axis lists test cases that every setting must pass, not alternatives to choose from")
             }
             (Some(index), _) if Role::from_axis(&axes[index]) == Role::Load => invalid(
-                "this axis varies the load, which is a test condition rather than a choice; omit --by to see \
-                     the load range in which a bound starts to fail",
+                "cannot rank settings by an axis that varies the load; omit --by to see the load at which a bound \
+                 starts to fail",
             ),
             (Some(index), _) => Ok(Some(RankBy::from_axis(&loaded, index))),
             (None, Some(suggestion)) => invalid(&format!("unknown metric or axis; did you mean `{suggestion}`?")),

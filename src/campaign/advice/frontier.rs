@@ -351,8 +351,8 @@ impl<'a> CompetingGroup<'a> {
         let qualifier = if conditions.is_empty() { String::new() } else { format!(" ({conditions})") };
         frontier.statements.push(match best.len() {
             0 => format!(
-                "On the frontier{qualifier}: none (the settings dominate each other in a cycle, because small \
-                 differences count as ties)"
+                "On the frontier{qualifier}: none (every setting is dominated by another, which is possible because \
+                 small differences count as ties)"
             ),
             count if count == members.len() => {
                 format!("On the frontier{qualifier}: all settings (none dominates another)")
@@ -403,7 +403,8 @@ impl<'a> CompetingGroup<'a> {
                     [worse, better].map(|member| with_commas(member.harms[*kind as usize].count));
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
                 let is_uncertain = *kind == HarmKind::LostWrites && better.runs_with_loss < MIN_RUNS_WITH_EVENTS;
-                let caveat = if is_uncertain { " (these seeds may have missed a rare large loss)" } else { "" };
+                let caveat =
+                    if is_uncertain { " (these runs may have missed a rare but large loss of data)" } else { "" };
                 format!("{worse_count} {} vs {better_count}{caveat}", kind.words())
             }
             ComparisonMetric::Unavailability => {

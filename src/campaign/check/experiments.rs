@@ -138,7 +138,7 @@ impl Check<'_> {
             experiments.best_candidate(case, changes)
         });
         for case in cases.iter_mut().filter(|case| case.is_unresolved) {
-            case.resolve(Err("none of the configuration changes tested removes this harm"));
+            case.resolve(Err("none of the configuration changes that were tried prevents this problem"));
         }
         experiments.results.len() as u64
     }

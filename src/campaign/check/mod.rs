@@ -123,7 +123,7 @@ impl<'a> Check<'a> {
         if swarm.has_replaced_settle() {
             let settle = campaign.loaded.base.settle;
             notices.push(format!(
-                "`settle` is 0s, but the cluster needs time to recover from the added faults, so it is set to {settle}"
+                "raised `settle` from 0s to {settle}, so that the cluster has time to recover from the added faults"
             ));
         }
         Ok(Check {

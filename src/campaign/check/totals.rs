@@ -285,7 +285,10 @@ impl Seeds {
         let default_handling = handling_from_judgements(&evaluate(expectations, &MergedFindings(self)));
         let handling = |index: usize, setting| {
             if refers_to_nines(&expectations[index]) {
-                Handling::Unsupported("nines are computed rather than measured per seed; use `sweep` to check them")
+                Handling::Unsupported(
+                    "durability and availability estimates (nines) are computed from failure rates, not from runs; \
+                     use `sweep` to check them",
+                )
             } else {
                 default_handling(index, setting)
             }

@@ -144,7 +144,7 @@ impl Scope {
             uncovered.push("the outage of a whole region");
         }
         if has_more_keys {
-            uncovered.push("keys with yet other owners");
+            uncovered.push("keys with other sets of owners");
         }
         let files = loaded.files;
         let settle = user_spec.settle;

@@ -165,7 +165,7 @@ harms! {
         metric: Metric::MaskedWrites, related: None, denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost until a later write masks the loss",
         is_permanent: true, needs_settle: false, is_special_case: true,
-        sentence: ("masked write", "lost, then hidden by a later write"),
+        sentence: ("acknowledged write", "lost but later overwritten, which masks the loss"),
     }
 }
 
@@ -217,7 +217,7 @@ impl CheckHarmKind {
     pub(crate) fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
         let (subject, predicate) = self.declaration().sentence;
         match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
-            Some(keys) => format!("{} of {} {predicate}", pluralize(total, subject), pluralize(keys as u64, "key")),
+            Some(keys) => format!("{} ({}) {predicate}", pluralize(total, subject), pluralize(keys as u64, "key")),
             None => self.sentence(total),
         }
     }

@@ -18,8 +18,8 @@ use crate::scenario::build::failures::{FailureClass, YEAR};
 /// 20 %. The protocol's timers, which are not compressed, add a few seconds of error.
 const SCALED_REPAIR_BASE_NS: f64 = 60e9;
 
-pub const NOTHING_TO_CHECK: &str = "the precision and budget options have no effect: they apply only to simulating data loss caused by \
-     `failures.disk`, which the scenario does not set";
+pub const NOTHING_TO_CHECK: &str = "the precision and budget options have no effect, because they control the \
+simulation of disk failures and the scenario does not set `failures.disk`";
 const EPISODES_EXCEED_SUM: &str = "the simulation loses more data than the analytic estimate predicts";
 
 /// The loss risks estimated from simulated episodes, and their analytic counterparts.

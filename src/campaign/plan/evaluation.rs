@@ -66,7 +66,8 @@ impl Campaign {
             }
             if answer.is_met(index, judgement.setting as usize) {
                 judgement.verdict = Verdict::Held;
-                judgement.because = "met with all runs pooled; individual runs have too few samples".into();
+                judgement.because =
+                    "met by the combined samples of all runs; each run alone has too few samples".into();
             } else if !answer.is_violated(index, judgement.setting as usize) {
                 judgement.because += "; with more --seeds, the pooled runs may meet the bound";
             }

@@ -397,7 +397,9 @@ pub(crate) fn find_violation(
             .filter(|result| !case::broken(result).is_empty())
         {
             Some(result) if result.outcome.is_none() => {
-                reasons.push(format!("step {name}: only expectations on operations can be shrunk"));
+                reasons.push(format!(
+                    "step {name}: `shrink` supports a step's `expect` only if the step is a client operation"
+                ));
             }
             Some(_) => {
                 if let Some(found) = try_target(Target::Step(name.to_string()), Vec::new()) {

@@ -358,7 +358,7 @@ impl Runs for ClientRuns<'_> {
             (MetricValue::Never, Some(failed)) => failed_percentile_reason(&percentile, failed, ""),
             (MetricValue::Never, None) => "so many operations failed that this percentile has no finite latency".into(),
             (MetricValue::Number(_), Some(failed)) => {
-                format!("{reason}, counting the {} that failed as slowest", precise_percent(failed))
+                format!("{reason}, with the {} that failed ranked as the slowest", precise_percent(failed))
             }
             _ => reason,
         }

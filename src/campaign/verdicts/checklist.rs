@@ -249,7 +249,7 @@ impl ExpectationEntries<'_> {
     fn inapplicable_reason(&self, setting: &Setting) -> Option<&'static str> {
         let Some(index) = self.setting_index(setting) else {
             return (case_name(self.loaded, setting.number) == BASELINE)
-                .then_some("the expectation applies only to cases with a fault");
+                .then_some("the expectation applies only to test cases that have a fault");
         };
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
         match versus {

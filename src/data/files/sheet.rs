@@ -122,7 +122,7 @@ impl<'a> Sheet<'a> {
         let mut titles = preamble.iter().filter(|row| !row.is_comment());
         let notice = titles.next().map(|title| match titles.next_back() {
             None => format!("skipped line {} as a title ({})", title.line, excerpt(title.cell(0))),
-            Some(last) => format!("skipped lines {} to {} as titles", title.line, last.line),
+            Some(last) => format!("skipped lines {} to {}, which look like titles", title.line, last.line),
         });
         let notices = notice.into_iter().collect();
         Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.remaining }

@@ -206,10 +206,7 @@ pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     threats
         .map(|threat| {
             let prefix = if old_long_run.has(threat) { "triggered sooner in new" } else { "only in new" };
-            format!(
-                "{prefix}: {}; these runs are too short to trigger this, but longer runs would lose guarantees",
-                threat.reason()
-            )
+            format!("{prefix}: {}; this voids guarantees, but only in runs longer than these", threat.reason())
         })
         .collect()
 }

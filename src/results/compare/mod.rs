@@ -226,7 +226,7 @@ impl Changes {
                 "Undecided: a sweep has not finished".into()
             }
             _ if self.is_identical() && self.recounted => {
-                "Same events, but the two builds count them differently".into()
+                "The events are identical, but the two builds compute some metrics differently".into()
             }
             _ if self.is_identical() => "Identical: the same events and the same values".into(),
             Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical | ChangeVerdict::Changed) => {
@@ -255,8 +255,8 @@ impl Changes {
             _ if self.is_identical() => "The runs may differ with other seeds.".into(),
             ..MIN_SEEDS => {
                 format!(
-                    "Comparing metrics requires at least {MIN_SEEDS} seeds on both sides, and 80 to detect rare \
-                     harms."
+                    "Comparing metrics requires at least {MIN_SEEDS} seeds on both sides, and detecting rare problems \
+                     requires 80."
                 )
             }
             seeds => few_seeds_warning(seeds)

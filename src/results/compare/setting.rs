@@ -102,7 +102,7 @@ impl<'a> SettingComparison<'a> {
         }
         let notes = conditions
             .describe_differences()
-            .map(|differences| format!("the runs differ in {differences}, so no row is reported as better"));
+            .map(|differences| format!("no improvements are reported, because the runs differ in {differences}"));
         let seeds = pairs.pairs.len();
         let rows = pairs.harm_and_recovery_rows();
         let mut comparison = SettingComparison {
@@ -121,8 +121,8 @@ impl<'a> SettingComparison<'a> {
         comparison.notes.extend(stranded_note);
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDE_NAMES[index]) {
             comparison.notes.push(format!(
-                "the {side} results have more seeds; runs with unmatched seeds affect the verdict only if they lose \
-                 data or many of them show a harm"
+                "the {side} results have more seeds; the extra runs affect the verdict only if they lose data or many \
+                 of them show a problem such as stale reads"
             ));
         }
 

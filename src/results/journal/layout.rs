@@ -16,8 +16,7 @@ use crate::check::{Finding, Property};
 use crate::measure::{Metric, MetricValue};
 
 const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check this property");
-const NOT_NAMED: Finding =
-    Finding::NotJudged("a property did not pass, but the journal does not record which property");
+const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, but the stored run does not record which one");
 
 /// A journal's schema, resolved against this build's metrics.
 #[derive(Clone, Debug)]

@@ -343,12 +343,15 @@ impl<'a> Builder<'a> {
                 let losses = *losses;
                 let name = &self.name_table.nodes[node.index()].name;
                 let reason = if crashes >= u64::from(INCARNATIONS_MAX) {
-                    format!("a node must crash fewer than {INCARNATIONS_MAX} times, but {name} crashes {crashes} times")
+                    format!(
+                        "{name} crashes {crashes} times; the simulator supports fewer than {INCARNATIONS_MAX} crashes \
+                         per node"
+                    )
                 } else if losses >= u64::from(ActorId::EPOCHS_MAX) {
                     let max = ActorId::EPOCHS_MAX;
                     format!(
-                        "a node must lose data fewer than {max} times because each loss gives it a new identity, \
-                         but {name} loses data {losses} times"
+                        "{name} loses its data {losses} times; the simulator supports fewer than {max} losses per \
+                         node, because each loss gives the node a new ID"
                     )
                 } else {
                     continue;

@@ -120,7 +120,7 @@ impl Builder<'_> {
             let direct = topology.mean_ns(from, to);
             notices.push(format!(
                 "network: {} of the links between regions would be faster via a third region, especially {} to {} \
-                 ({} direct, but via {} only {}); messages still use the direct link",
+                 (the direct link takes {}, and the route via {} takes {}); messages still use the direct link",
                 detours.len(),
                 name(from),
                 name(to),

@@ -107,19 +107,22 @@ impl Builder<'_> {
         };
         let peers = self.ranking_peers(named_node, preference);
         if !(1..=peers.len()).contains(&(place as usize)) {
-            return Err(format!("the place in the preference list must be between 1 and {}, got {place}", peers.len()));
+            return Err(format!(
+                "the position in the preference list must be between 1 and {}, got {place}",
+                peers.len()
+            ));
         }
         let node = peers[place as usize - 1];
         if taken.contains(&node) && !self.replicas_per_region().is_empty() {
             let region = &self.name_table.nodes[named_node.index()].region;
             return Err(format!(
-                "two roles have place {place} in the preference list of region {region}; if the regions have \
+                "two roles have position {place} in the preference list of region {region}; if the regions have \
                  changed, rename each role, here and in the script, after a node in its former region"
             ));
         }
         if taken.contains(&node) {
             return Err(format!(
-                "two roles have place {place} in the preference list; give each role a different place"
+                "two roles have position {place} in the preference list; give each role a different position"
             ));
         }
         Ok(node)
@@ -137,7 +140,7 @@ impl Builder<'_> {
             return None;
         }
         Some(format!(
-            "roles: with seed {}, the script's node names are remapped to match their places in the key's \
+            "roles: with seed {}, the script's node names are remapped to match their positions in the key's \
              preference list: {}",
             self.seed,
             truncated_list(changes.iter().map(String::as_str), 6)

@@ -27,7 +27,7 @@ impl Builder<'_> {
             self.record_error(
                 "windows",
                 format!(
-                    "too many windows: the limit is {MAX_WINDOWS}, including the built-in windows, got {}",
+                    "too many windows ({}, including the built-in ones); the limit is {MAX_WINDOWS}",
                     windows.len()
                 ),
             );

@@ -40,7 +40,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         ));
     }
     if path == "tail" {
-        return Err("`tail` is a table, but a single metric is required, such as get.latency.p999".into());
+        return Err("`tail` is a table of several values; specify a single metric, such as get.latency.p999".into());
     }
     if let Some(name) = path.strip_prefix("marks.") {
         let hint = suggestion(name, CoveragePoint::ALL.iter().map(|mark| mark.name()));

@@ -130,8 +130,8 @@ fn check_per_region(rules: &mut RuleChecker<'_>) -> bool {
             rules.notice(
                 PATH,
                 format!(
-                    "region {region:?} has only {nodes} for a replication factor of {copies}, but consistency \
-                     levels still assume {copies} replicas"
+                    "region {region:?} has only {nodes}, fewer than its replication factor; consistency levels still \
+                     assume {copies} replicas"
                 ),
             );
         }

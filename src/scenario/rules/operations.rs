@@ -234,7 +234,7 @@ fn check_chaos(rules: &mut RuleChecker<'_>, chaos: &Chaos) {
     if let Some(to) = chaos.to.or(rules.spec.duration).filter(|to| *to <= from) {
         rules.fail(
             if chaos.to.is_some() { "chaos.to" } else { "chaos.from" },
-            format!("chaos must end after it starts, but it starts at {from} and ends at {to}"),
+            format!("the end of `chaos` ({to}) must be later than its start ({from})"),
         );
     }
 }

@@ -308,13 +308,8 @@ fn check_windows(rules: &mut RuleChecker<'_>) {
             rules.fail(path.clone(), "a step with this name already defines a window");
         }
         if window.from >= window.to {
-            rules.fail(
-                path,
-                format!(
-                    "the window must end after it starts, but it ends at {} and starts at {}",
-                    window.to, window.from
-                ),
-            );
+            rules
+                .fail(path, format!("the window's end ({}) must be later than its start ({})", window.to, window.from));
         }
     }
 }

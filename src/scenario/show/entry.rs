@@ -42,7 +42,7 @@ impl ShowEntry {
     pub fn queries_split_by(&self, split: TopicSplit, catalog: &NameCatalog) -> Result<Vec<Query>, InputError> {
         let names = match self {
             ShowEntry::Tail { .. } => {
-                return Err(InputError::new("`tail` is a table, but a single metric is required"));
+                return Err(InputError::new("`tail` is a table of several values; specify a single metric"));
             }
             ShowEntry::Metric(query) => {
                 catalog.check_query(query)?;

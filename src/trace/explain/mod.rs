@@ -144,7 +144,7 @@ impl WriteTracker<'_> {
             format!("{}; it replaces the first version of the write", self.write_event(successor).1),
         ));
         events.push((read.ended_at(), format!("{}, and returns the write again", self.describe_operation(read))));
-        let cause = "a write was coordinated twice after a timeout, and its second version restored the old value";
+        let cause = "a write was applied a second time after a timeout, which restored the old value";
         Some(Explanation::new(events, cause.into()))
     }
 

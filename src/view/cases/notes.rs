@@ -121,7 +121,7 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
         }
     };
     format!(
-        "Rates and times are for the worst region{seeds}. P99 covers successful operations in the worst \
+        "Rates and times are for the worst region{seeds}. P99 is for successful operations in the drill's worst \
          phase.{sampled}"
     )
 }

@@ -272,7 +272,8 @@ impl Report<'_> {
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
         if has_passed {
             lines.push(
-                "Random faults rarely hit the same key together; --exhaustive tries combinations of up to three."
+                "Several random faults rarely affect the same key at once; --exhaustive tries every combination of up \
+                 to three faults."
                     .into(),
             );
         }

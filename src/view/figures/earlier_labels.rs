@@ -76,8 +76,11 @@ const PHRASES: &[(&str, &str)] = &[
     ("too few to draw", "too few stale reads to plot"),
     // Titles.
     ("balance of the ring against the size of its metadata", "ring balance against metadata size"),
+    ("chance to lose", "chance of losing"),
     ("healthy latency", "fault-free latency"),
     ("load of each node", "load per node"),
+    ("share of time in which reads lack their quorum", "share of time without a read quorum"),
+    ("share of time in which writes lack their quorum", "share of time without a write quorum"),
     ("the run over time", "run timeline"),
     ("until all replicas agree, from the last write or fault", "from the last write or fault until all replicas agree"),
     ("what clients get in", "client impact of"),

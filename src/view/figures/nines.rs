@@ -73,13 +73,13 @@ fn panel_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
     ];
     let value = |row: &SettingRisks, kind| row.risk(kind).map(|risk| risk.value);
     if rows.iter().any(|row| value(row, RiskKind::LostWrite) != value(row, RiskKind::AnyLoss)) {
-        risks.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
+        risks.insert(0, (RiskKind::LostWrite, "Chance of losing an acknowledged write in a year"));
     }
     if reads_match_writes {
         risks.push((RiskKind::Reads, "Share of time without a quorum"));
     } else {
-        risks.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
-        risks.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
+        risks.push((RiskKind::Reads, "Share of time without a read quorum"));
+        risks.push((RiskKind::Writes, "Share of time without a write quorum"));
     }
     risks
 }

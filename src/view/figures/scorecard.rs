@@ -144,7 +144,7 @@ fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     }
 
     let times = match (has_medians, has_pooled) {
-        (true, true) => "Times without a bound are medians across seeds. ",
+        (true, true) => "Times are medians across seeds, unless a bound is set on them. ",
         (true, false) => "Times are medians across seeds. ",
         (false, true) => "Percentiles are pooled, and cover only successful requests unless marked. ",
         (false, false) => "",

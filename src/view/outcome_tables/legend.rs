@@ -90,7 +90,9 @@ pub(in crate::view) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<Str
 /// Explains the `during` phase if its name is not enough, or explains why it is missing.
 pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) -> Option<String> {
     if windows.contains(&Window::During) {
-        setup?.has_several_faults.then(|| "\"during\" spans the first fault to the end of the last".into())
+        setup?
+            .has_several_faults
+            .then(|| "\"during\" runs from the start of the first fault to the end of the last".into())
     } else {
         windows.contains(&Window::After).then(|| "no operation began during the fault".into())
     }

@@ -164,7 +164,7 @@ impl<'a> Grids<'a> {
         }
         phrases.extend(legend::during_note(&windows(&sweep.outcomes), sweep.setup.as_ref()));
         if outcomes.iter().any(|outcome| outcome.failed > 0) {
-            phrases.push("percentiles count failures as slowest".into());
+            phrases.push("percentiles rank failures as the slowest".into());
         }
         phrases.extend(legend::missing_maximum_note(&sweep.outcomes, &outcomes));
         phrases.extend(peer_timeouts::note(&sweep.outcomes, &outcomes, |_, _| true));

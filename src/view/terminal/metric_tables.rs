@@ -237,7 +237,7 @@ fn legend_notes(sweep: &SweepSummary, sheet: &Sheet, added: &[&Column], headings
             has_gap(MissingReason::NoData),
             if sweep.is_sampled { "– no data, or not measured in sampled runs" } else { "– no data" },
         ),
-        (has_gap(MissingReason::TooFewSamples), "too few: needs more samples"),
+        (has_gap(MissingReason::TooFewSamples), "too few: not enough samples to compute the value"),
         (has_never, legend::NEVER),
         (omits_endless_fault(sweep, added), ENDLESS_FAULT_NOTE),
     ];

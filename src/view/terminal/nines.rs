@@ -80,7 +80,10 @@ fn write_legend(out: &mut String, rows: &[SettingRisks], width: usize) {
     }
     let mut risks = rows.iter().flat_map(|row| RiskKind::ALL.iter().filter_map(|kind| row.risk(*kind)));
     if risks.any(|risk| risk.bias == Some(Bias::UpperBound)) {
-        entries.push(("≤", "upper bound: failures overlap so often that some events are counted twice".into()));
+        entries.push((
+            "≤",
+            "this is an upper bound, because failures overlap so often that some are counted twice".into(),
+        ));
     }
 
     if !entries.is_empty() {

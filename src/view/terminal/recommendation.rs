@@ -96,7 +96,10 @@ pub(super) fn write_alternatives(
             && answer.best.is_empty()
             && answer.with(Fit::Undecided).any(|setting| !has_undecidable_bound(setting))
         {
-            notes.push("a higher --budget adds seeds and may decide the result (existing runs are reused)".into());
+            notes.push(
+                "raise --budget to run more seeds, which may give a conclusive result (existing runs are reused)"
+                    .into(),
+            );
         }
         if verbosity == Verbosity::Details
             && let Some(seeds) = answer.with(Fit::Meets).map(|setting| setting.seeds).min()

@@ -7,8 +7,8 @@ use crate::measure::Measured;
 /// history. A read that misses its session's own write is also stale, so this can happen only if some stale read missed
 /// a write older than what the checker remembers.
 pub(crate) fn undercount_notice(measured: &Measured) -> Option<Notice> {
-    let text = "violations of session guarantees may be undercounted: some reads missed writes older than the session \
-         history that the checker retains";
+    let text = "violations of session guarantees may be undercounted: some reads missed writes that are too old for \
+    the checker to track";
     if measured.tally(0, None).stale_age.max() >= measured.judged()?.remembers_sessions_for?.0 {
         Some(Notice::new(NoticeKind::ForgottenSessions, text.into()))
     } else {

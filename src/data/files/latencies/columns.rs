@@ -165,8 +165,8 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     if columns.time.is_some() || sheet.headings.iter().any(|heading| ycsb_name_in_heading(&heading.text).is_some()) {
         series_map.values_mut().for_each(reduce_to_medians);
         notices.push(
-            "using the median of each percentile across the rows; if latency has spikes, the percentile of the \
-             whole run is higher"
+            "using each percentile's median across the rows, which underestimates the whole run's percentile if \
+             latency has spikes"
                 .into(),
         );
     }

@@ -94,9 +94,9 @@ impl LineNotes {
     fn into_notes(self) -> Vec<String> {
         let notes = [
             ("Failed operations are excluded", self.failures_left_out),
-            ("Failed operations count as slowest, so lines end where the failures begin", self.failures_last),
+            ("Failed operations are ranked as the slowest, so lines end where the failures begin", self.failures_last),
             (
-                "Values known only as lower bounds count as largest, so lines end where those values begin",
+                "Values known only as lower bounds are ranked as the largest, so lines end where those values begin",
                 self.lower_bounds,
             ),
             ("Too few samples to draw", self.too_few),

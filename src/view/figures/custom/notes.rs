@@ -49,7 +49,7 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
             Ok(_) if cell.failure_rate < MIN_REPORTED_FAILURE_RATE => {}
             Ok(_) if !has_failures => add("Failed operations are excluded", &failure_text),
             Ok(_) if is_quantile && cell.statistic == Statistic::Pooled => {
-                add("Failed operations count as slowest", &failure_text)
+                add("Failed operations are ranked as the slowest", &failure_text)
             }
             Ok(_) if is_quantile => add("Failed operations may inflate the value", &failure_text),
             Ok(_) => add("Failed operations are included with their time to failure", &failure_text),

@@ -164,7 +164,7 @@ fn notes(numbers: &MetricReader, settings: Option<&Settings>, stored: &[StoredCo
     for column in stored {
         if let (Some(query), Some(settle_value)) = (column.query(), column.in_settle) {
             notes.push(format!(
-                "Not counted: up to {} more {} after the load ended.",
+                "Not counted because they occurred after the load ended: up to {} more {}.",
                 compact_number(settle_value),
                 query.metric.label()
             ));

@@ -143,7 +143,11 @@ fn example_writes_data_files_and_does_not_overwrite() {
     let directory = folder(&[("trace-replay.csv", "mine")]);
     let path = directory.path();
     let read = |name: &str| std::fs::read_to_string(path.join(name)).expect("it is there");
-    assert_command_refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; use --force");
+    assert_command_refused(
+        &run(&["example", "trace-replay"], path),
+        4,
+        "trace-replay.csv: already exists; use --force",
+    );
     assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
     assert_command_refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
     directory.assert_refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "parent directory"]);

@@ -109,7 +109,11 @@ fn only_digests_decide_for_results_of_another_build() {
     let forged = runs.replacen(&format!(",{count},"), ",999,", 1);
     replace_result_file(&dir.join("paper"), "runs.csv", &forged);
     edit_sealed_manifest(&dir.join("paper"), |manifest| manifest["build"] = "0123456789ab".into());
-    dir.assert_exit("replay paper", 0, &["1 value differs, possibly because this build", &format!("stored 999, now {count}")]);
+    dir.assert_exit(
+        "replay paper",
+        0,
+        &["1 value differs, possibly because this build", &format!("stored 999, now {count}")],
+    );
     let digest = &dir.table("paper/runs.csv")[3]["digest"];
     replace_result_file(&dir.join("paper"), "runs.csv", &runs.replace(digest.as_str(), &"0".repeat(32)));
     dir.assert_exit("replay paper", 1, &["digest differs in 1 of 4 runs", "--setting 1 --seed 2"]);
@@ -151,7 +155,9 @@ fn running_stored_scenario_warns_about_omitted_options() {
     let dir = standalone_results(folder(&[]), "run smallest --seed 7 --set duration=100ms");
     dir.assert_exit("run paper/scenario.json --set duration=50ms", 0, &["omits --seed 7;", "replay paper"]);
     dir.assert_exit("sweep paper/scenario.json --seed 7 --dry-run", 0, &["omits --set duration=100ms;"]);
-    assert!(!dir.assert_exit("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("directly omits"));
+    assert!(
+        !dir.assert_exit("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("directly omits")
+    );
 }
 
 #[test]
@@ -287,7 +293,10 @@ fn verify_reports_first_differing_event() {
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines.len(), 5, "{out}");
     assert!(has_all(lines[0], &["differ", "event"]), "{out}");
-    assert!(lines[1].starts_with("  this process:  event ") && lines[3].starts_with("  other process: event "), "{out}");
+    assert!(
+        lines[1].starts_with("  this process:  event ") && lines[3].starts_with("  other process: event "),
+        "{out}"
+    );
     assert_ne!(lines[2], lines[4], "both say what they saw");
 }
 

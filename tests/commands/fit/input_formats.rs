@@ -204,7 +204,10 @@ fn latte_output_with_multi_request_cycles_is_rejected() {
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();
     assert!(error.starts_with("m.txt:10: req/op:"), "{error}");
     let one = three.replace(" 3.0\n", " 1.0\n").replace(" 800", " 008");
-    assert!(debug_measurements(&one).contains("line 8 reports failed requests") && !debug_measurements(&one).contains("req/op"));
+    assert!(
+        debug_measurements(&one).contains("line 8 reports failed requests")
+            && !debug_measurements(&one).contains("req/op")
+    );
     assert!(!debug_measurements(&one.replace(" 008", " 0")).contains("failed requests"));
     assert!(debug_measurements(include_str!("../../data/fit/files/latte.txt")).contains("req/op"));
 }

@@ -225,7 +225,10 @@ fn comparison_covers_whole_scenario_duration() {
 fn faults_are_excluded_from_comparison_but_kept_in_scenario() {
     let scenario = small().set("script", r#"[{"at": "0s", "crash": {"nodes": "all"}}]"#).unwrap();
     let fit = compare_measured(&scenario, "quantile,get_ms\n0.5,1.4\n");
-    assert!(!warning_kinds(&fit).contains(&FitWarningKind::Failures) && fit.notes()[0].contains("ignored the scenario's script"));
+    assert!(
+        !warning_kinds(&fit).contains(&FitWarningKind::Failures)
+            && fit.notes()[0].contains("ignored the scenario's script")
+    );
     assert!(fit.scenario_json(None).unwrap().contains("crash"));
     let failing = small().set("cluster.coordination.timeout", "500us").unwrap();
     assert!(warning_kinds(&compare_measured(&failing, "quantile,get_ms\n0.5,1\n")).contains(&FitWarningKind::Failures));

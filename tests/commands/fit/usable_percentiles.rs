@@ -220,11 +220,7 @@ fn report_truncated_before_summary_is_rejected() {
         (read_report("wrk2.txt"), "  Thread Stats", "wrk"),
         (read_report("vegeta.txt"), "Latencies", "vegeta"),
     ] {
-        assert_rejected(
-            "get",
-            text.split(end).next().unwrap(),
-            &format!("this {tool} output ends before the summary"),
-        );
+        assert_rejected("get", text.split(end).next().unwrap(), &format!("this {tool} output ends before the summary"));
     }
 }
 

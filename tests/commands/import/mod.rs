@@ -218,7 +218,10 @@ fn ring_tokens_reproduce_printed_ownership() {
     // n1 and n2 share the one replica in rack `a`. n1 owns an eighth of the ring before its first token and a quarter
     // before its second, which is 37.5 %.
     let whole = import(&[RING]);
-    assert_eq!(finding_text(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, matching the ownership in the nodetool output");
+    assert_eq!(
+        finding_text(whole.taken(), "shares"),
+        "n1 37.50%, n2 62.50%, n3 100.00%, matching the ownership in the nodetool output"
+    );
     assert_eq!(scenario_tree(&whole)["cluster"]["ring"]["tokens"]["n1"], json!([i64::MIN, 0]));
     assert_eq!(scenario_tree(&whole)["cluster"]["nodes"][2]["rack"], "second-long-rack");
 
@@ -235,7 +238,10 @@ fn random_partitioner_tokens_are_scaled() {
                 b dc r Up Normal 1 KB 25.00% 42535295865117307932921825928971026432\n";
     let import = import(&[ring]);
     assert_eq!(scenario_tree(&import)["cluster"]["ring"]["tokens"]["n2"], json!([format!("0x4{}", "0".repeat(31))]));
-    assert_eq!(finding_text(import.taken(), "shares"), "n1 75.00%, n2 25.00%, matching the ownership in the nodetool output");
+    assert_eq!(
+        finding_text(import.taken(), "shares"),
+        "n1 75.00%, n2 25.00%, matching the ownership in the nodetool output"
+    );
 }
 
 #[test]

@@ -53,10 +53,8 @@ fn shipped_configurations_have_the_known_defaults() {
         scenario_tree(&new)["cluster"].as_object().unwrap().keys().collect::<Vec<_>>(),
         ["nodes", "replication", "storage"]
     );
-    let old = import(
-        "cassandra-3.11.yaml",
-        &[&both[..], &[("tokens", "256 per node"), ("snitch badness", "0.1")]].concat(),
-    );
+    let old =
+        import("cassandra-3.11.yaml", &[&both[..], &[("tokens", "256 per node"), ("snitch badness", "0.1")]].concat());
     assert_eq!(scenario_tree(&old)["cluster"]["coordination"]["propagates_deadline"], json!(false));
     assert_eq!(scenario_tree(&old)["cluster"]["reads"], json!({ "order": { "latency": { "badness": 0.1 } } }));
 }
@@ -92,7 +90,10 @@ fn status_gives_regions_racks_members_and_copies() {
 #[test]
 #[ignore = "needs the outside files in STORE_FILES_DIR"]
 fn rings_reproduce_printed_ownership_exactly() {
-    let taken = [("tokens", "all 48 from the ring"), ("shares", "n1 59.34%, n2 75.99%, n3 64.66%, matching the ownership in the nodetool output")];
+    let taken = [
+        ("tokens", "all 48 from the ring"),
+        ("shares", "n1 59.34%, n2 75.99%, n3 64.66%, matching the ownership in the nodetool output"),
+    ];
     let ring = config(import("ring-16-tokens.txt", &taken).scenario_json(), &[], 1).ring;
     let layout = Layout::new(ring.clone());
     let first = shares_primary(&layout, &layout.initial_ring(&ring.initial_members));

@@ -55,7 +55,8 @@ fn accepts_mixed_separators_and_split_files() {
     let unused = import(&["target=5000\ntable: users\nhosts db1, \\\n  db2 db3"]);
     assert_eq!(finding_text(unused.not_simulated(), "unused properties"), "table, hosts");
     assert!(
-        finding_text(import(&[HEAD, "scaling:\n  target: 80"]).not_simulated(), "skipped file").contains("no supported content")
+        finding_text(import(&[HEAD, "scaling:\n  target: 80"]).not_simulated(), "skipped file")
+            .contains("no supported content")
     );
     assert_eq!(clients("threadcount=2\ntarget=-1")["arrival"], "closed");
 }

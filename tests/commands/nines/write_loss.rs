@@ -162,7 +162,9 @@ fn missed_writes_need_repair_or_bound_is_inconclusive() {
     assert_risk_near(Some(lost_write(&scenario(OWNERS, &[rare, repair, ("cluster.hints", "off")]))), 0.657 * 31e-6);
 
     let dir = folder(&[("owners.json", OWNERS)]);
-    for (set, message) in [("cluster.hints.window=30min", "do not fully cover"), ("cluster.storage.buffer=on", "buffer")] {
+    for (set, message) in
+        [("cluster.hints.window=30min", "do not fully cover"), ("cluster.storage.buffer=on", "buffer")]
+    {
         let (path, value) = set.split_once('=').unwrap();
         assert_eq!(lost_write(&scenario(OWNERS, &[(path, value)])).bias, Some(Bias::MayBeLow));
         let sweep = format!("sweep owners.json --set {set} --seeds 5 --require loss.write_chance<0.5 --force");

@@ -114,7 +114,9 @@ fn figures_show_the_benefit_of_repair() {
     let [frequent, hourly] = [0, 1].map(|setting| plotted_points(&folder, "--figure scorecard", setting));
     let recovery_ms = coordinate(&frequent, "x", "Time to sync");
     assert!(recovery_ms < 4000.0 && coordinate(&hourly, "x", "Time to sync").is_infinite());
-    assert!(coordinate(&frequent, "x", "Keys out of sync") == 0.0 && coordinate(&hourly, "x", "Keys out of sync") > 0.0);
+    assert!(
+        coordinate(&frequent, "x", "Keys out of sync") == 0.0 && coordinate(&hourly, "x", "Keys out of sync") > 0.0
+    );
 
     assert!((coordinate(&plotted_points(&folder, "--figure convergence", 0), "x", "Time") - recovery_ms).abs() < 0.01);
     assert!(combined_output(&folder.run("plot out --format csv")).contains("scorecard, sync-time-ms"));

@@ -83,7 +83,11 @@ fn points_outside_axis_limits_are_omitted_and_counted() {
         assert!(((x[2] - x[1]) / (x[1] - x[0]) - ratio).abs() < 0.01, "{scale}: {x:?}");
     }
     assert_eq!(marks("--x-axis 20..", &["1 point outside the axis limits"]).len(), 2);
-    assert_eq!(marks("--y-axis log,2%..100%", &["2 points outside the axis limits"]).len(), 1, "the zero keeps its shelf");
+    assert_eq!(
+        marks("--y-axis log,2%..100%", &["2 points outside the axis limits"]).len(),
+        1,
+        "the zero keeps its shelf"
+    );
 }
 
 #[test]

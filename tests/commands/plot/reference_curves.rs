@@ -66,7 +66,12 @@ fn reference_curve_is_drawn_on_top_in_matching_panel() {
     assert!(folder.read("curves.svg").contains(">W=1</text>"));
 
     folder.write("paper.csv", "W,x,y\n1,0,0.6\n1,9,0.2\n2.0,1,0.3\n2.0,8,0.1\n3,0,0.1\n");
-    let points = reference_points(&folder, "out --figure visibility", &["panel", "x"], "1 point not drawn, because no panel matches the given values of W");
+    let points = reference_points(
+        &folder,
+        "out --figure visibility",
+        &["panel", "x"],
+        "1 point not drawn, because no panel matches the given values of W",
+    );
     assert_eq!(points, "N=3, W=1 0; N=3, W=1 9; N=3, W=2 1; N=3, W=2 8");
     folder.run_ok("plot out --figure visibility --where w=1 --reference paper.csv -o top.svg");
     let svg = folder.read("top.svg");

@@ -57,7 +57,7 @@ impl fmt::Display for SchemaMismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path: Vec<&str> = self.path.iter().rev().map(String::as_str).collect();
         match path[..] {
-            [] => write!(f, "the value must be {}", self.expected),
+            [] => write!(f, "the top-level JSON value must be {}", self.expected),
             _ => write!(f, "`{}` must be {}", path.join(".").replace(char::is_control, " "), self.expected),
         }
     }
@@ -141,7 +141,7 @@ macro_rules! keyed {
                     $all.iter()
                         .copied()
                         .find(|variant| *json == $key(*variant))
-                        .ok_or(SchemaMismatch::new("one of the allowed values"))
+                        .ok_or(SchemaMismatch::new("a value that this version recognizes"))
                 }
 
                 fn schema() -> Json {
@@ -505,6 +505,6 @@ mod tests {
             error_message(json!({ "a": [{ "name": "", "share": 1, "notes": ["", 2] }] })),
             "`a.0.notes.1` must be a string"
         );
-        assert_eq!(error_message(json!([])), "the value must be an object");
+        assert_eq!(error_message(json!([])), "the top-level JSON value must be an object");
     }
 }

@@ -152,9 +152,9 @@ mod tests {
         let report = History::from_bytes("h", text.into(), None).expect("it is a history").check().text();
         assert_eq!(
             report,
-            "h: register, 2 operations on 1 key\n  not linearizable, not regular\n    \
-             cannot be ordered: line 3, returned on line 4: process 0 read 2\n    \
-             related:           line 1, returned on line 2: process 0 wrote 1\n"
+            "h: register, 2 operations on 1 key\n  not linearizable, not a regular register\n    \
+             cannot be ordered: invoked on line 3, returned on line 4: process 0 read 2\n    \
+             related:           invoked on line 1, returned on line 2: process 0 wrote 1\n"
         );
     }
 }

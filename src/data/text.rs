@@ -51,7 +51,7 @@ pub fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
         return Err(InputError::new("is a directory"));
     }
     if !meta.is_file() && !path.starts_with("/dev") {
-        return Err(InputError::new("is not a regular file").hint("use `-` to read from standard input"));
+        return Err(InputError::new("this is not a regular file").hint("use `-` to read from standard input"));
     }
     if meta.len() > limit as u64 {
         return Err(InputError::new(format!(

@@ -220,8 +220,8 @@ impl<'a> Schema<'a> {
         if let Some((resolved, location)) = topology.infer_replication() {
             if topology.may_show_system_shares() {
                 let text = format!(
-                    "{}, inferred from ownership percentages that may describe a system keyspace, as the nodes \
-                         are nearly empty",
+                    "{}, inferred from ownership percentages; the nodes are nearly empty, and nodetool shows a system \
+                     keyspace if there is no user keyspace",
                     resolved.describe()
                 );
                 writer.report_assumed_field("copies", "cluster.replication.n", text, "--copies, or the schema");
@@ -412,8 +412,10 @@ fn parse_replication(
             if let Some(count) = default_factor
                 && known.is_empty()
             {
-                let text =
-                    format!("{count} in each unlisted data centre; add `nodetool status` output to identify them");
+                let text = format!(
+                    "{count} in each data centre that the keyspace does not name; add `nodetool status` output to \
+                     simulate them"
+                );
                 writer.report_not_simulated("replication_factor", text, location);
             }
             named.retain(|(_, count)| *count > 0);

@@ -26,13 +26,13 @@ pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
                 let fewest_local = demand.n.saturating_sub(remote_holders);
                 if fewest_local < quota.count {
                     let text = format!(
-                        "requires {} in {}, but the replication strategy ignores data centres and may place only \
-                         {fewest_local} of {} there, so requests can fail in a healthy cluster",
+                        "requires {} in {}, but the replication strategy ignores data centres, so a key may have \
+                         {fewest_local} of its {} replicas there and requests can fail in a healthy cluster",
                         pluralize(quota.count, "replica"),
                         names.regions[region as usize],
                         demand.n,
                     );
-                    let source = "--copies, or a non-local consistency level".into();
+                    let source = "--copies to replicate per data centre, or a non-local consistency level".into();
                     warnings.push(Finding { subject: subject.into(), text, source });
                     break 'side;
                 }

@@ -52,12 +52,13 @@ pub(super) fn write(contents: &Contents, writer: &mut ScenarioWriter) {
         writer.set_and_report("joining nodes", "cluster.transfer.joins", json!("empty"), &found.location);
     }
     if let Some(policy) = is_word("disk_failure_policy", "best_effort") {
-        let text = "a real node stops using a failed disk and responds without that disk's data, but a simulated node \
-             stops entirely";
+        let text = "with this disk_failure_policy, a real node stops using a failed disk and responds without its \
+             data, but a simulated node stops entirely";
         writer.report_not_simulated("best_effort", text, &policy.location);
     }
     if let Some(found) = is_word("disk_failure_policy", "ignore") {
-        writer.set_and_report("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &found.location);
+        writer.report_taken("stop at a disk error", "no, because disk_failure_policy is `ignore`", &found.location);
+        writer.set_unless_default("cluster.storage.stops_on_error", json!(false));
     }
     if let Some(found) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };
@@ -154,8 +155,8 @@ fn write_admission_timeout(contents: &Contents, writer: &mut ScenarioWriter) {
     if let Some((_, found)) = old {
         writer.set_unless_default(PATH, json!("never"));
         let text = format!(
-            "none, because the old setting name {} suggests a Cassandra version before 4.1.6, which added this \
-                 timeout",
+            "none for requests arriving at a coordinator, because the old setting name {} suggests Cassandra before \
+             4.1.6, which added native_transport_timeout",
             found.key
         );
         writer.report_assumed_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));

@@ -90,7 +90,11 @@ fn kind_notice(title: Option<DelayKind>, heading: Option<DelayKind>) -> Option<S
 
     let title = title?;
     if !title.is_ambiguous && title.is_one_way != kind.is_one_way {
-        Some(format!("the column header overrides the table's title, so the entries are treated as {reading}"))
+        let stated = if title.is_one_way { "one-way" } else { "round-trip" };
+        Some(format!(
+            "the table's title says {stated}, but the column header says otherwise, so the entries are treated as \
+             {reading}"
+        ))
     } else if heading.is_none() && title.is_one_way {
         Some("the table's title says that the delays are one-way, so they are not halved".into())
     } else {

@@ -105,7 +105,8 @@ fn invocation(call: &str, value: &str) -> Result<Call, FieldError> {
 fn outcome([kind, call, value, error]: [&str; 4], invoked: &Call) -> Result<Completion, FieldError> {
     let is_read = call == ":read";
     if is_read != invoked.is_read() {
-        return Err(("value", format!("this completion is a {call}, but a different operation was invoked")));
+        let expected = if is_read { ":write or :cas" } else { ":read" };
+        return Err(("operation", format!("this line completes a {call}, but its process invoked a {expected}")));
     }
     match (kind, invoked) {
         (":ok", _) if is_read => Ok(Completion::Ok(Call::Register(RegisterCall::Read(parse_value(value)?)))),

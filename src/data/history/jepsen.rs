@@ -147,12 +147,11 @@ fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Probl
         let mut values = match values {
             Ok(values) if values.len() >= 3 => values,
             other => {
-                let reason = other.err().map_or(String::new(), |reason| format!(" ({reason})"));
-                problems.add(
-                    line,
-                    "",
-                    format!("expected a process, a type (:invoke or an outcome), an operation and a value{reason}"),
+                let message = other.err().map_or(
+                    "expected a process, a type (:invoke or an outcome), an operation and a value".to_string(),
+                    |reason| format!("cannot parse the process, type, operation and value: {reason}"),
                 );
+                problems.add(line, "", message);
                 continue;
             }
         };

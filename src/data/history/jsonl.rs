@@ -183,7 +183,7 @@ impl Reader {
                 if object == Object::Text {
                     return Err((
                         "event",
-                        "a `text` object always starts empty, so it cannot have a `first` event".into(),
+                        "`first` sets an initial value, but keys in a `text` history always start empty".into(),
                     ));
                 }
                 let write = integer(event, "write")?.ok_or(("write", "must be a number".to_string()))?;
@@ -322,7 +322,11 @@ impl Reader {
             ("mismatch", OperationKind::FullCall(Call::Register(_))) => Response::Mismatch,
             _ => match FAILURES.into_iter().find(|known| *known == outcome) {
                 Some(known) => Response::Failed(known),
-                None => return Err(("outcome", format!("invalid outcome `{outcome}` for this operation"))),
+                None => {
+                    let failures = FAILURES.join(", ");
+                    let message = format!("expected ok, {failures} or (only for a cas) mismatch, got `{outcome}`");
+                    return Err(("outcome", message));
+                }
             },
         };
         pending.returned = Some((at, response));

@@ -24,7 +24,7 @@ fn describe(history: &History, call: &Call) -> String {
             format!("changed {} to {}", value(*from), value(*to))
         }
         Call::Register(RegisterCall::Cas { from, .. }) => {
-            format!("failed a compare-and-set that expected {}", value(*from))
+            format!("found a value other than {}, so its compare-and-set failed", value(*from))
         }
         Call::Text(TextCall::Get(text)) => format!("read {}", truncate_start(text)),
         Call::Text(TextCall::Put(text)) => format!("wrote {}", truncate_start(text)),
@@ -61,7 +61,7 @@ fn describe_operation(history: &History, index: usize) -> String {
     let client = &record.client;
     let actor = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
     let description = describe(history, &record.operation.input);
-    escape_control_chars(&format!("line {}, {end}: {actor} {description}", record.lines.0)).into_owned()
+    escape_control_chars(&format!("invoked on line {}, {end}: {actor} {description}", record.lines.0)).into_owned()
 }
 
 /// Returns a hint that may explain why a register operation cannot be linearized.
@@ -89,7 +89,7 @@ fn hint(history: &History, witness: usize) -> Option<String> {
             format!("the write of {written} on line {} failed, so its value must not be visible", failed.lines.0)
         }
         None if history.operations.iter().any(is_earlier) => return None,
-        None => format!("if the register's initial value was {written}, use `--initial any`"),
+        None => format!("if the register started at {written}, use `--initial any` to allow any initial value"),
     };
     Some(escape_control_chars(&hint).into_owned())
 }
@@ -122,8 +122,8 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
         let key =
             if report.key.is_empty() { String::new() } else { format!("{}: ", escape_control_chars(&report.key)) };
         let regular = match report.regular {
-            Some(true) => ", regular",
-            Some(false) => ", not regular",
+            Some(true) => ", a regular register",
+            Some(false) => ", not a regular register",
             None => "",
         };
         let verdict = match &report.verdict {

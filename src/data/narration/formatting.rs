@@ -258,7 +258,7 @@ impl TraceFormatter<'_> {
             }
             Message::WriteAck { stored: true, .. } => format!("write ack{key_suffix}"),
             Message::WriteAck { stored: false, .. } => {
-                format!("write ack{key_suffix}: not stored, {}", self.storage_error())
+                format!("write response{key_suffix}: not stored due to a {}", self.storage_error())
             }
             Message::NotOwner { .. } => format!("redirect{key_suffix}: no longer owns this range"),
             Message::Repair { key, owner, .. } => {
@@ -280,10 +280,10 @@ impl TraceFormatter<'_> {
             Message::Gossip(gossip) => format!("gossip: {}", self.gossip(gossip)),
             Message::Probe { .. } => "probe".into(),
             Message::ProbeAck => "probe ack".into(),
-            Message::InProgress { .. } => "batch still in progress".into(),
+            Message::InProgress { .. } => "keep-alive: still processing a batch of hints or keys".into(),
             Message::Heartbeat { .. } => "heartbeat".into(),
             Message::Counters { answers: false, .. } => "heartbeat digest".into(),
-            Message::CountersAck { .. } => "newer heartbeats, and a request for others".into(),
+            Message::CountersAck { .. } => "sends newer heartbeats, requests those it lacks".into(),
             Message::Counters { answers: true, .. } => "requested heartbeats".into(),
         }
     }
@@ -344,7 +344,7 @@ impl TraceFormatter<'_> {
             TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
                 format!("sends {}", pluralize(keys.len(), "leftover key"))
             }
-            TransferMessage::Leftover(_) => "handover of leftover keys".into(),
+            TransferMessage::Leftover(_) => "handover of keys left on a non-owner".into(),
         }
     }
 
@@ -469,7 +469,9 @@ impl TraceFormatter<'_> {
                 format!("link {}: {effects}", self.cut_endpoints(ends))
             }
             Fault::Load(load) => {
-                format!("load multiplied by {}, with {}% on one key", load.factor, load.hot_key_fraction * 100.0)
+                let percent = crate::measure::humanize::round_significant(load.hot_key_fraction * 100.0, 10);
+                let hot_key = if percent > 0.0 { format!(", with {percent}% on one key") } else { String::new() };
+                format!("load multiplied by {}{hot_key}", load.factor)
             }
         }
     }

@@ -70,7 +70,7 @@ pub fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
     let node = &config.node;
     let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
     if config.groups.iter().any(|group| group.levels.is_some()) {
-        Some("it assumes fixed R and W, but a policy chooses them")
+        Some("it assumes fixed R and W, but a client group's `levels` policy chooses them per request")
     } else if profiles.any(|profile| profile.read_level.is_some() || profile.write_level.is_some()) {
         Some(
             "it assumes that any R or W replicas form a quorum, but a consistency level determines which responses \

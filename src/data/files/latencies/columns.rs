@@ -142,8 +142,11 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     for row in sheet.rows().filter(|row| columns.is_selected(row) && !columns.is_mean_row(row)) {
         if let Some(label) = columns.skip_reason(&row, &sheet.headings) {
             columns.add_failure(&row, &sheet.headings, &mut failures);
-            let label =
-                if skipped.len() < MAX_SKIP_REASONS || skipped.contains_key(&label) { label } else { "others".into() };
+            let label = if skipped.len() < MAX_SKIP_REASONS || skipped.contains_key(&label) {
+                label
+            } else {
+                "other unusable values".into()
+            };
             skipped.entry(label).or_insert((row.line, 0)).1 += 1;
         } else if let Err(reason) =
             sheet.check_width(&row, columns.width, columns.width).and_then(|()| columns.add(&row, &mut series_map))
@@ -157,7 +160,9 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     columns.add_means(&sheet, &mut series_map);
     columns.warn_of_ignored_errors(&sheet, &mut series_map);
     let skipped = skipped.iter().map(|(label, (line, count))| {
-        format!("skipped {} with {label}, starting at line {line}", pluralize(count, "row"))
+        // A quoted label is the text of a cell, which does not explain itself.
+        let meaning = if label.starts_with('"') { " (a failure, total or unknown operation)" } else { "" };
+        format!("skipped {} with {label}{meaning}, starting at line {line}", pluralize(count, "row"))
     });
     let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).collect();
     notices.extend(columns.replication_notice(&sheet));
@@ -243,8 +248,9 @@ impl Columns {
         let has_fixed_unit =
             columns.tool == Some(LoadGenerator::Hey) || columns.tool == Some(LoadGenerator::K6) && tag.is_none();
         if let Some((given, fixed)) = unit.zip(tool_unit).filter(|(given, fixed)| has_fixed_unit && given != fixed) {
+            let fixed = if fixed == Span::from_secs(1) { "seconds" } else { "milliseconds" };
             let error = InputError::new(format!(
-                "this load generator reports latencies in units of {fixed}, but the label specifies {given}"
+                "this load generator always reports latencies in {fixed}, but `unit` is set to {given}"
             ));
             return Err(error.hint("omit `unit`").on_line(sheet.line).into());
         }
@@ -442,10 +448,10 @@ impl Columns {
             });
             let earlier = series.quantiles.first().filter(|first| first.line != row.line);
             if let (Some(LoadGenerator::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
-                let reason = format!("line {line} has the same request type, and percentiles cannot be merged");
+                let reason = format!("cannot merge this row's percentiles with line {line}, of the same request type");
                 return Err(InputError::new(reason).hint(
-                    "keep one row for reads and one for writes, or use `get,tag:NAME=FILE` to read only the row \
-                         named NAME, as get latencies",
+                    "keep one row for reads and one for writes, or select one row by name: `get,tag:NAME=FILE` \
+                     takes the read latencies from the row NAME",
                 ));
             }
             let fraction = match (role.content, self.quantile) {

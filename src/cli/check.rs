@@ -73,7 +73,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, CliError> {
         "{seeds} in {seconds:.1} s ({speed:.digits$} per second): {events} events, {simulated} of simulated time"
     ));
     for Listing { name, about } in check.missed_coverage_points() {
-        print_message(&format!("coverage point {name} was not reached: {about}"));
+        print_message(&format!("coverage point {name} was not reached; no run had this rare event: {about}"));
     }
     Ok(status)
 }

@@ -16,7 +16,7 @@ pub(super) struct ChooseArguments {
     file: String,
     #[command(flatten)]
     bounds: BoundOptions,
-    /// Number of seeds to run before a setting is accepted as meeting the bounds [default: 80]
+    /// Seeds to run per setting; a setting can be rejected sooner, but is accepted only after all of them [default: 80]
     #[arg(long, value_name = "SEEDS", value_parser = crate::parse::count)]
     budget: Option<u64>,
     /// Use these seeds instead of --budget: a count, or `first..last`

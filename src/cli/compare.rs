@@ -18,7 +18,7 @@ pub(super) struct CompareArguments {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = VerdictFormat::Text)]
     format: VerdictFormat,
-    /// Print all rows and all commands to replay a run
+    /// Print all rows, and a replay command for each of the worst runs
     #[arg(long)]
     details: bool,
 }

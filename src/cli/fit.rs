@@ -28,7 +28,7 @@ pub(super) struct FitArguments {
     /// End-to-end request latencies: nodetool proxyhistograms, load generator output, or a table; may be repeated
     #[arg(long, required = true, value_name = "[LABEL=]FILE", value_hint = clap::ValueHint::FilePath)]
     measured: Vec<String>,
-    /// Delays to fit: network, storage, or field paths. If omitted, the scenario is only compared
+    /// Delays to fit: network, storage, or field paths. If omitted, only compares simulated and measured latencies
     #[arg(long, value_name = "DELAY", value_delimiter = ',')]
     free: Vec<String>,
     /// Output file for the fitted scenario [default: NAME-fitted.json]
@@ -82,7 +82,9 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, CliError> {
             for warning in calibration.warnings() {
                 print_message(&format!("warning: {}", warning.text));
             }
-            calibration.advice().inspect(|advice| print_message(&format!("to narrow the forecasts, {advice}")));
+            calibration
+                .advice()
+                .inspect(|advice| print_message(&format!("to predict latencies more precisely, {advice}")));
             for note in calibration.notes() {
                 print_message(&format!("note: {note}"));
             }

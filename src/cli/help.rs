@@ -24,9 +24,9 @@ Examples:
   dynamo-sim replay results/quickstart/run-1                   a stored run
   dynamo-sim replay results/curves/sweep                       all runs and metrics of a sweep
   dynamo-sim replay results/curves/sweep --setting 4 --seed 2  one of its runs
-  dynamo-sim replay mine.json --seed 7 --verify                compare two processes
+  dynamo-sim replay mine.json --seed 7 --verify                run twice to check determinism
 
-Exit status with results or --expect-digest: 0 if everything matches, otherwise 1.";
+Exit status: 0 if the replay matches the stored results or --expect-digest, 1 if it differs.";
 
 pub(super) const RUN: &str = "\
 Examples:
@@ -54,7 +54,7 @@ pub(super) const NINES: &str = "\
 Examples:
   dynamo-sim nines tokens-and-repair                      an example with eight settings
   dynamo-sim nines racks-and-regions                      correlated failures
-  dynamo-sim nines mine.json --precision 10%              also check the losses by simulation
+  dynamo-sim nines mine.json --precision 10%              also simulate data loss, to 10% error
   dynamo-sim nines mine.json --set failures.disk.afr=0.1  less reliable disks";
 
 pub(super) const IMPORT: &str = "\
@@ -79,7 +79,7 @@ streaming, add-node, replace-node, long-outage; only if named: double-load, hot-
 Examples:
   dynamo-sim drill cluster.json                      run all applicable drills
   dynamo-sim drill cluster.json region-down=10min    run one drill for 10 minutes
-  dynamo-sim drill cluster.json --write drills.json  save a scenario for shards or `choose`";
+  dynamo-sim drill cluster.json --write drills.json  save a scenario for `sweep` or `choose`";
 
 pub(super) const CHECK: &str = "\
 Examples:

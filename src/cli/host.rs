@@ -150,7 +150,12 @@ impl TerminalHost {
                 Some(search_state(text, setting as u64 * budget + done, settings as u64 * budget))
             }
             Progress::Shrinking { runs, budget, operations, faults } => Some(search_state(
-                format!("{runs} runs, down to {operations} operations and {faults} faults"),
+                format!(
+                    "{}, down to {} and {}",
+                    crate::pluralize(runs, "run"),
+                    crate::pluralize(operations, "operation"),
+                    crate::pluralize(faults, "fault")
+                ),
                 runs,
                 budget,
             )),

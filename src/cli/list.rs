@@ -21,7 +21,7 @@ pub(super) fn list_metrics() -> Result<u8, CliError> {
         sections.push(format!("{heading}\n{entries}"));
     }
     sections.push(
-        "`--show` and `plot --y` accept a metric name, or any of the first six headings for that topic's main metrics.\n"
+        "`--show` and `plot --y` accept a metric name, or one of the first six headings to select its main metrics.\n"
             .into(),
     );
     sections.push("They also accept `tail`, which breaks latency down into queues, network and timeouts.\n".into());

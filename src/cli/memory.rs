@@ -90,9 +90,9 @@ impl MemoryLimit {
 /// Formats an out-of-memory message, with advice on making the run smaller.
 pub(super) fn out_of_memory_message(summary: &str, advice: &str) -> String {
     format!(
-        "{summary}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` shows what uses the \
-         most memory. Memory use also grows with the run's duration if hints for a down node, requests in an \
-         overloaded cluster, set items or siblings accumulate"
+        "{summary}. {advice}, or make the run smaller. To see what uses the most memory, run `dynamo-sim validate \
+         --max-memory 1MiB` (the tiny limit triggers the report). These can also accumulate during a long run: hints \
+         for a down node, requests in an overloaded cluster, items in sets, and siblings"
     )
 }
 

@@ -26,7 +26,7 @@ pub(super) struct MergeArguments {
     details: bool,
     #[command(flatten)]
     bounds: sweep::BoundOptions,
-    /// Also write long.csv and slices.csv, with one row per run, window and metric
+    /// Also write long.csv (one row per run, window and metric) and slices.csv (metrics by group, region or node)
     #[arg(long)]
     long: bool,
     /// Merge the finished runs of an interrupted sweep or of a subset of the shards; writes to results/NAME/partial

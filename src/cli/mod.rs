@@ -205,7 +205,7 @@ enum VerdictFormat {
 
 #[derive(Debug, clap::Args)]
 struct CheckArguments {
-    /// Scenario files or example names; `-` is standard input [default: the built-in profile]
+    /// Scenario files or example names; `-` is standard input [default: built-in random scenarios]
     #[arg(id = "file", value_name = "FILE")]
     files: Vec<String>,
     /// Seeds to check: a count, or `first..last` [default: 1..1000]
@@ -244,8 +244,8 @@ struct CheckArguments {
 
 #[derive(Debug, clap::Args)]
 struct RunArguments {
-    /// Scenario files or example names; `-` is standard input. With --chaos, the default is the built-in profile of
-    /// `check`
+    /// Scenario files or example names; `-` is standard input. With --chaos, may be omitted to use the built-in random
+    /// scenarios of `check`
     #[arg(id = "file", value_name = "FILE", required_unless_present = "chaos")]
     files: Vec<String>,
     #[command(flatten)]

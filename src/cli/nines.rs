@@ -26,10 +26,11 @@ enum NinesFormat {
 pub(super) struct NinesArguments {
     /// Scenario file or example name; `-` is standard input
     file: String,
-    /// Also simulate failures until the loss rates reach this relative error; 20% if only --budget is given
+    /// Also simulate failures until the data loss rates are within this relative error [default with --budget: 20%]
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     precision: Option<f64>,
-    /// Also simulate failures, for at most this many episodes per setting; 20000 if only --precision is given
+    /// Also simulate at most this many episodes (from a disk failure to its repair) per setting [default with
+    /// --precision: 20000]
     #[arg(long, value_name = "EPISODES", value_parser = crate::parse::count)]
     budget: Option<u64>,
     /// Seed for the ring and the simulated failures [default: the scenario's seed]

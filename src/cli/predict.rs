@@ -30,13 +30,13 @@ pub(super) struct PredictArguments {
     /// Seed for the trials; simulated runs use the scenario's seeds
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = parse::seed)]
     seed: u64,
-    /// Additional times after the ack at which to report the probability of a fresh read
+    /// Delays after a write is acknowledged at which to report the probability of a fresh read
     #[arg(long, value_name = "DURATION", value_delimiter = ',', default_value = "1ms,10ms,100ms", value_parser = parse::duration)]
     after: Vec<Duration>,
     /// Predict all R and W up to N
     #[arg(long)]
     all: bool,
-    /// Show the effect of each mechanism that the model omits, by enabling them one at a time in simulated runs
+    /// Show the effect of each mechanism that the prediction ignores, by enabling them one at a time in simulated runs
     #[arg(long, conflicts_with = "no_simulation")]
     ladder: bool,
     /// Predict without simulated runs

@@ -111,8 +111,8 @@ fn translate_expected_digest(
     match expected {
         Some(other) if other != digest && other == scenario.digest_with_other_context_hash()? => {
             print_message(&format!(
-                "{other:032x} and {digest:032x} are digests of the same run: version 0.12.0 changed the hash of large \
-                 causal contexts"
+                "the run matches: {other:032x} (expected) and {digest:032x} (computed) are digests of the same run, \
+                 because version 0.12.0 changed the hash of large causal contexts"
             ));
             Ok(Some(digest))
         }

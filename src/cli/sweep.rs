@@ -74,7 +74,7 @@ pub(super) struct SweepOptions {
     /// The estimated CPU seconds per seed, in a dry run of drills.
     #[arg(skip)]
     pub drill_cpu_seconds: Option<f64>,
-    /// Also write long.csv and slices.csv, with one row per run, window and metric
+    /// Also write long.csv (one row per run, window and metric) and slices.csv (metrics by group, region or node)
     #[arg(long, conflicts_with_all = ["dry_run", "shard"])]
     pub long: bool,
 }
@@ -153,7 +153,8 @@ pub(super) fn simulate_with_folder_kind(
     let path = path.display();
     if was_complete && failed > 0 {
         print_message(&format!(
-            "{path} is already complete, but {failed} of {runs} runs failed with an internal or policy error"
+            "{path} is already complete, but {failed} of {runs} runs failed with an internal error or an error \
+             in a custom policy"
         ));
     } else if was_complete && !common.results.quiet {
         print_message(&format!("{path} is already complete"));

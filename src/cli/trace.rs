@@ -19,8 +19,8 @@ use crate::{EventKind, Finds, Layout, PlaybackOptions, Scenario, Seeds, Trace, T
 /// Options that select one run of a scenario.
 #[derive(Debug, clap::Args)]
 pub(super) struct RunSelector {
-    /// Scenario file, example name or result directory; `-` is standard input. With --chaos, the default is the
-    /// built-in profile of `check`
+    /// Scenario file, example name or result directory; `-` is standard input. With --chaos, may be omitted to use the
+    /// built-in random scenarios of `check`
     #[arg(
         required_unless_present = "chaos",
         default_value_if("chaos", "true", Scenario::PROFILE),
@@ -224,7 +224,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
     let mut trace = trace.keys(key).nodes(node).operations(op).kinds(kind.iter().copied());
     if trace.is_idle() {
         print_message(&format!(
-            "{name}: nothing to animate, because the scenario has no clients and its script only inspects state"
+            "{name}: nothing to trace, because the scenario has no clients and its script only inspects state"
         ));
         return Ok(EXIT_OK);
     }

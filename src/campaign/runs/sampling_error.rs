@@ -58,11 +58,8 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
         return None;
     }
     Some(
-        Notice::new(
-            kind,
-            format!("sample: the simulated fraction of the load is too small to measure {labels} precisely"),
-        )
-        .with_subject(NoticeSubject::SampleSize),
+        Notice::new(kind, format!("sample: too little of the load is simulated to measure these precisely: {labels}"))
+            .with_subject(NoticeSubject::SampleSize),
     )
 }
 

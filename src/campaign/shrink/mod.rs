@@ -155,7 +155,7 @@ fn build_result(
     is_smallest: bool,
 ) -> Result<ShrinkResult, String> {
     let Some((result, recorder)) = case.run_and_record(&spec) else {
-        case.is_stopped().then_some(()).ok_or("the shrunk scenario is invalid")?;
+        case.is_stopped().then_some(()).ok_or("internal error: shrinking produced an invalid scenario")?;
         let broken = case.short(&spec);
         let example = String::new();
         let spec = Spec { about: format!("Violates {broken}."), ..spec };
@@ -252,21 +252,19 @@ fn with_expected_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateR
         Target::Property(_) => {}
         Target::Metric => {
             let judgement = result.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
-            let judgement =
-                judgement.ok_or_else(|| InputError::new("the shrunk scenario no longer violates the expectation"))?;
+            let judgement = judgement
+                .ok_or_else(|| InputError::new("internal error: the original failure disappeared during shrinking"))?;
             // A duration that never ended has no finite value to expect, so the file keeps its violated bound.
             let Some(observed) = judgement.value.filter(|observed| observed.is_finite()) else { return Ok(spec) };
             spec.expect
                 .first_mut()
-                .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the expectation"))?
+                .ok_or_else(|| InputError::new("internal error: shrinking removed the failed expectation"))?
                 .expect_value(observed, judgement.unit);
         }
         Target::Step(name) => {
-            let step = spec
-                .script
-                .iter_mut()
-                .find(|step| is_named(step, name))
-                .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the step"))?;
+            let step = spec.script.iter_mut().find(|step| is_named(step, name)).ok_or_else(|| {
+                InputError::new(format!("internal error: shrinking removed the failed step `{name}`"))
+            })?;
             step.expect = Some(expectation_from_result(step, name, result)?);
         }
     }
@@ -280,7 +278,7 @@ fn is_named(step: &Step, name: &str) -> bool {
 /// Converts a step's actual result into an expectation, with the fields that its old expectation checked.
 fn expectation_from_result(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepExpect, InputError> {
     let result = case::step_result(&run.candidate, &run.outcome.end, name)
-        .ok_or_else(|| InputError::new("the shrunk scenario no longer contains the step"))?;
+        .ok_or_else(|| InputError::new(format!("internal error: shrinking removed the failed step `{name}`")))?;
     let outcome =
         result.outcome.ok_or_else(|| InputError::new("cannot shrink a failed expectation of an `inspect` step"))?;
     let node = |node: crate::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
@@ -359,7 +357,7 @@ pub(crate) fn find_violation(
         return Ok(try_property(property));
     }
     let mut reasons = Vec::new();
-    let run = case::run_spec(files, &single).ok_or("cannot run the scenario with this setting")?;
+    let run = case::run_spec(files, &single).ok_or("cannot run the scenario; use `run` to see the error")?;
     let expectations = super::verdicts::expect::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));
@@ -368,7 +366,7 @@ pub(crate) fn find_violation(
         let found = match &expectations[index].subject {
             Subject::Property { must_break: true, .. } => {
                 reasons.push(format!(
-                    "{}: a violation was expected but did not occur, so there is nothing to shrink",
+                    "expectation `{}`: the expected violation did not occur, so there is nothing to shrink",
                     judgement.text
                 ));
                 continue;
@@ -387,7 +385,7 @@ pub(crate) fn find_violation(
         match found {
             Some(found) => return Ok(Some(found)),
             None => reasons.push(format!(
-                "{}: the expectation compares multiple settings or seeds, but `shrink` works on a single run",
+                "expectation `{}` compares multiple settings or seeds, but `shrink` works on a single run",
                 judgement.text
             )),
         }

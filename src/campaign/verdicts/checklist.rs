@@ -128,7 +128,7 @@ impl Checklist {
             && loaded.settings.iter().any(|setting| setting.spec.requires_different_ring())
         {
             checklist.omissions.push(Omission::new(
-                "the original failure",
+                "the regression test's original failure",
                 RING_CHANGED_REASON,
                 OmissionKind::Unexcused,
             ));
@@ -254,10 +254,10 @@ impl ExpectationEntries<'_> {
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
         match versus {
             _ if bounds.iter().all(|bound| self.expectation.bound_at(bound, index).is_none()) => {
-                Some("the expectation has no bound for any of the settings being run")
+                Some("its per-setting list of bounds has no value for the settings being run")
             }
             Some(versus) if versus.settings[index] == Some(setting.number) && versus.query == *query => {
-                Some("the expectation would compare a setting with itself")
+                Some("`versus` selects the same setting, which would be compared with itself")
             }
             _ => None,
         }
@@ -273,13 +273,15 @@ impl ExpectationEntries<'_> {
         };
         match &self.expectation.subject {
             Subject::Metric { versus: Some(versus), .. } if versus.settings[index].is_none() => {
-                Some("the setting to compare with is invalid".into())
+                Some("the setting that `versus` selects was skipped as invalid".into())
             }
             Subject::Metric { .. } => {
                 super::sampling_caveats::skip_reason(self.loaded, self.expectation, setting.number)
             }
             Subject::Property { properties, .. } if !properties[index].is_empty() => None,
-            Subject::Property { is_all: true, .. } => Some("no property is guaranteed".into()),
+            Subject::Property { is_all: true, .. } => {
+                Some("`all` covers only the properties that this configuration guarantees, and there are none".into())
+            }
             Subject::Property { .. } => {
                 match setting.spec.guarantee(Property::from_name(self.declared.property.as_deref()?)?) {
                     Guarantee::CannotHold(reason) => Some(format!("the property cannot hold: {reason}")),

@@ -54,8 +54,8 @@ pub(crate) fn notices(
         let metric = &overall.metric;
         let fault = overall.narrow.window.as_deref()?;
         Some(format!(
-            "the bound on {metric} is met in window `{fault}` but violated in window `during`, which also includes \
-             operations that were in flight when the fault began"
+            "the bound on {metric} is met in window `{fault}`, as required, but would be violated in window `during`, \
+             which adds the operations already in flight when the fault began"
         ))
     };
     expectations.iter().zip(0..).filter_map(notice).map(|text| Notice::new(NoticeKind::Other, text)).collect()

@@ -79,7 +79,7 @@ impl SamplingCaveat {
     pub const fn message(self) -> &'static str {
         match self {
             SamplingCaveat::NoQueues => "a sampled run does not measure latency or load",
-            SamplingCaveat::NoneSeen => "none observed in a sampled run",
+            SamplingCaveat::NoneSeen => "sampling can miss rare violations",
             SamplingCaveat::PossibleOverload => {
                 "a sampled run does not show whether the full load overloads the cluster"
             }

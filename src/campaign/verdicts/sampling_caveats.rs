@@ -123,9 +123,9 @@ pub(crate) fn notices(
         let mut caveats =
             passed.filter_map(|judgement| find_caveat(loaded, &expectations[number as usize], judgement.setting, runs));
         notices.push(if caveats.any(|caveat| matches!(caveat, SamplingCaveat::Imprecise)) {
-            format!("{text}: {} ({cases})", SamplingCaveat::Imprecise.message())
+            format!("{text}: {} (test cases: {cases})", SamplingCaveat::Imprecise.message())
         } else {
-            format!("{text}: {}, which can miss rare events ({cases})", SamplingCaveat::NoneSeen.message())
+            format!("{text}: passed, but {} (test cases: {cases})", SamplingCaveat::NoneSeen.message())
         });
     }
     notices

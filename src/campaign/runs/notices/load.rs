@@ -306,8 +306,9 @@ fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Meas
     let hides = |(q, _): &(f64, &str)| omitted_fraction >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
     let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
     Some(format!(
-        "closed-loop client group `{}` sent no requests while waiting up to {:.0} ms, so its {percentile} omits \
-         about {omitted:.0} slow operations (coordinated omission); use an `open` arrival",
+        "closed-loop client group `{}` sent no requests while waiting up to {:.0} ms for a response, so its \
+         {percentile} omits about {omitted:.0} slow operations (coordinated omission); set the group's `arrival` to \
+         `open`",
         group.name,
         latency.max() as f64 / 1e6
     ))
@@ -329,8 +330,7 @@ fn trace_queueing_notice(group: &GroupConfig, id: GroupId, measured: &Measured) 
     }
     Some(format!(
         "{} in the trace of client group {} waited for earlier operations of the same session, {:.1} ms on average, \
-         which counts as latency; if each client in the trace represents a whole service, set `\"trace_overlaps\": \
-         true`",
+         which counts as latency; to let a client's operations run concurrently, set `\"trace_overlaps\": true`",
         pluralize(rows, "row"),
         group.name,
         waited.as_ms() / rows as f64

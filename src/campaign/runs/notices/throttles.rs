@@ -28,7 +28,7 @@ pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &Measured) -
         let is_overfull = batch_ms / 1e3 * rate > 2.0 * config.node.transfer.batch as f64;
         notice(
             "transfer",
-            if is_overfull { LARGE_VALUES_CAUSE } else { "`batch` is" },
+            if is_overfull { LARGE_VALUES_CAUSE } else { "`cluster.transfer.batch` is" },
             batch_ms,
             time(Metric::MovementTime),
         )
@@ -52,8 +52,8 @@ fn max_over_nodes(measured: &Measured, counter: fn(&Stats) -> u64) -> f64 {
 fn notice(mechanism: &str, cause: &str, batch_ms: f64, total_ms: f64) -> Option<String> {
     if batch_ms > MAX_BATCH_FRACTION * total_ms {
         Some(format!(
-            "{cause} too large for `cluster.{mechanism}.throttle` to be accurate: the first batch is not throttled, \
-             so data arrives up to {} too early",
+            "{cause} too large for `cluster.{mechanism}.throttle` to be accurate: a node sends its first batch of \
+             data unthrottled, so it finishes up to {} sooner than the throttle allows",
             duration_ms(batch_ms)
         ))
     } else {

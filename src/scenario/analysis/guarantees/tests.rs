@@ -98,7 +98,10 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
 
     let no_lost_writes =
         guarantee_with_settle(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
-    assert_eq!(no_lost_writes, Guarantee::NotGuaranteed("a fault may still be active after the workload ends"));
+    assert_eq!(
+        no_lost_writes,
+        Guarantee::NotGuaranteed("a fault may still be active after the workload ends, which can prevent recovery")
+    );
 
     let join = r#"{ "at": "1s", "join": { "node": "n6" } }"#;
     let gossip = r#", "membership": { "gossip_every": "2s" }"#;
@@ -111,7 +114,7 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
         Guarantee::NotGuaranteed("range transfers are not confirmed by the receiver")
     );
     let without_changes = guarantee_with_settle(Property::MinimalMovement, 5, "40s", gossip, "");
-    assert_eq!(without_changes, Guarantee::NotGuaranteed("no node joins or leaves"));
+    assert_eq!(without_changes, Guarantee::NotGuaranteed("no node joins or leaves, so there is nothing to check"));
     assert_eq!(guarantee_with_settle(Property::MinimalMovement, 5, "40s", gossip, join), Guaranteed);
 
     // `settle` must exceed 3 s: the client's timeout of 2 s plus the coordinator's of 1 s.

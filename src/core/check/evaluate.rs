@@ -119,7 +119,7 @@ struct Evaluation<'a> {
 type SeedVerdict = (Verdict, String);
 
 const HELD: SeedVerdict = (Verdict::Held, String::new());
-const NO_VIOLATION: &str = "no violation was found";
+const NO_VIOLATION: &str = "expected a violation, but the property held";
 
 impl Evaluation<'_> {
     fn setting(&self) -> u32 {
@@ -406,12 +406,14 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples if matches!(query.metric.row(), Metric::Visibility(_)) => Err(format!(
-            "too few samples: each run needs {} reads that start around the time a write becomes visible",
-            with_commas(query.metric.samples_needed())
+            "too few samples: each run needs {} reads whose delay after a write is near the visibility time; {}",
+            with_commas(query.metric.samples_needed()),
+            query.narrow.advice_for_more_samples()
         )),
         MetricValue::TooFewSamples => {
             let advice = query.narrow.advice_for_more_samples();
-            Err(format!("too few samples: each run needs {}; {advice}", with_commas(query.metric.samples_needed())))
+            let needed = with_commas(query.metric.samples_needed());
+            Err(format!("too few samples: each run needs {needed} samples of this metric; {advice}"))
         }
         MetricValue::Never => Ok(f64::INFINITY),
         MetricValue::AtLeast(minimum) => Err(unfinished_reason(minimum, query)),
@@ -425,11 +427,11 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("not measured: {HISTORY_TRUNCATED_REASON}"))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
-            Err("not measured: a client group had stale reads, but none of its reads started long enough after a \
-                 write for this `fresh_at` delay"
+            Err("not measured: the value would omit a client group with stale reads, because none of its reads \
+                 started this long after a write; use a shorter `fresh_at` delay"
                 .into())
         }
-        MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
+        MetricValue::NotJudged => Err("not measured: the run did not record the data for this metric".into()),
         MetricValue::NothingToMeasure => Err("no data; add the operations or events that the metric measures".into()),
     }
 }
@@ -443,7 +445,7 @@ fn unfinished_reason(minimum: f64, query: &Query) -> String {
         );
     }
     let cause = query.metric.cause_of_lower_bound().unwrap_or("still in progress when the run ended");
-    format!("≥ {} ({cause})", shown(minimum, query.metric.unit()))
+    format!("the value is at least {} ({cause})", shown(minimum, query.metric.unit()))
 }
 
 fn check_bounds(

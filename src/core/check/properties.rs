@@ -442,10 +442,7 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                     let owners = format_nodes(names, list);
                     let racks = rack_count(layout, list);
                     if is_spread {
-                        format!(
-                            "{when}, segment {end} is placed on {owners}, but the required number of replicas there \
-                             is {required}"
-                        )
+                        format!("{when}, segment {end} is placed on {owners}, but its replica count must be {required}")
                     } else {
                         format!(
                             "{when}, the replicas of segment {end} ({owners}) span only {racks} of {total_racks} \

@@ -34,17 +34,12 @@ impl fmt::Display for QueryError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             QueryError::Form => {
-                f.write_str("expected METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]")
+                f.write_str("the syntax is METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]")
             }
             QueryError::UnknownMetric(path) => write!(f, "unknown metric {path:?}"),
             QueryError::NotMeasuredPer { metric, part } => {
-                let problem = if *part == "window" {
-                    "measured only over the whole run".into()
-                } else {
-                    format!("not measured per {part}")
-                };
-                write!(f, "`{metric}` is {problem}")?;
-                Metric::from_path(metric).iter().try_for_each(|known| write!(f, ": {}", known.why_not_per(part)))
+                write!(f, "`{metric}` is not measured per {part}")?;
+                Metric::from_path(metric).iter().try_for_each(|known| write!(f, " because {}", known.why_not_per(part)))
             }
             QueryError::NeedsNode(metric) => write!(f, "`{metric}` requires a node, for example `{metric} at n1`"),
         }
@@ -180,12 +175,13 @@ mod tests {
     #[test]
     fn unsupported_filters_and_bad_syntax_are_rejected() {
         assert!(
-            parse_and_format("lost.writes in cut").starts_with("`lost.writes` is measured only over the whole run: ")
+            parse_and_format("lost.writes in cut").starts_with("`lost.writes` is not measured per window because ")
         );
         assert!(
-            parse_and_format("hints.created of region:ap").starts_with("`hints.created` is not measured per region: ")
+            parse_and_format("hints.created of region:ap")
+                .starts_with("`hints.created` is not measured per region because ")
         );
-        assert!(parse_and_format("get.count at n1").starts_with("`get.count` is not measured per node: "));
+        assert!(parse_and_format("get.count at n1").starts_with("`get.count` is not measured per node because "));
         for text in ["", "get.count in", "get.count in a in b", "get.count during cut", "get.count of region:"] {
             assert_eq!(text.parse::<Query>(), Err(QueryError::Form), "{text}");
         }

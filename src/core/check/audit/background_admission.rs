@@ -67,8 +67,8 @@ impl BackgroundAdmissionAudit {
             step,
             LimitsAreKept,
             is_valid,
-            "set the concurrency limit for background tasks to {granted} (previously {previous}), which the \
-             measured latency does not justify"
+            "set the concurrency limit for background tasks to {granted} (previously {previous}); expected \
+             {halved} if recent reads missed their latency target, or {grown} if they met it"
         );
     }
 }

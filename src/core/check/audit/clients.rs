@@ -210,7 +210,7 @@ impl ClientAudit {
                 ctx,
                 RepliesFollowAnswers,
                 reported == versions.versions(),
-                "reported versions of {name} that differ from the versions it received"
+                "completed an operation on {name} with versions that differ from those in the coordinator's response"
             );
         } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
             let retries_exhausted = u32::from(number) >= group.retries.min(u8::MAX.into());

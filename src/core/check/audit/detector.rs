@@ -300,7 +300,7 @@ impl DetectorAudit {
                 step,
                 SuspicionsFollowEvidence,
                 !must_suspect || !step.trusts(node),
-                "still considers {} up although the timeout count has reached {count}",
+                "still considers {} up although its consecutive timeouts ({count}) reached the suspicion threshold",
                 step.names().node(node)
             );
         }

@@ -188,7 +188,12 @@ impl ForwardingAudit {
     fn check_poll(&mut self, step: &AuditedStep<'_>, forward: PendingForward, eligible: &[NodeId]) {
         let polls_all =
             eligible.iter().all(|&node| step.has_sent(node, |message| matches!(message, Message::Poll { .. })));
-        require!(step, RequestsReachReplicas, polls_all, "did not poll all eligible coordinators for a write");
+        require!(
+            step,
+            RequestsReachReplicas,
+            polls_all,
+            "did not ask every node that could coordinate a write whether it was available"
+        );
         if let Some(&Message::Poll { request }) = step.sent.last().map(|msg| msg.message) {
             let deadline =
                 forward.timeout(step).map_or(SimTime::MAX, |timeout| step.now.max(forward.started_at + timeout));

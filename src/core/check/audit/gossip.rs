@@ -98,7 +98,13 @@ fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
             step.names().node(peer)
         );
         let is_accurate = view.hash() == step.node.view().hash() && *mode == config.mode;
-        require!(step, GossipIsExchanged, is_accurate, "gossiped with the wrong membership view or gossip mode");
+        require!(
+            step,
+            GossipIsExchanged,
+            is_accurate,
+            "gossiped {}",
+            if *mode == config.mode { "a membership view other than its own" } else { "in the wrong gossip mode" }
+        );
         check_rumours_forwarded(step, peer, detector, &[]);
         peers.push(peer);
     }

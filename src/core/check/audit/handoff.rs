@@ -324,7 +324,7 @@ impl HandoffAudit {
                     step,
                     ReplicasAnswerHonestly,
                     requests_missing,
-                    "did not request the offered hints that it is missing"
+                    "was offered hints for writes that it lacks, but did not request them"
                 );
             }
             _ => {}
@@ -411,7 +411,7 @@ impl HandoffAudit {
                 step,
                 HintsAreHandedOver,
                 follows_older || !hints.iter().any(is_new),
-                "sent hints to {name} without waiting for the second hint scan"
+                "sent new hints to {name} too early: `second_scan` delivery waits for two scans that find the node up"
             );
         }
         let has_same_route = |batch: &Batch| (batch.owner, batch.to) == (owner, to);
@@ -538,8 +538,10 @@ fn check_hint_window(step: &AuditedStep<'_>, node_event: &NodeEvent, detector: &
         step,
         LifetimesAreKept,
         is_past_window == is_refused,
-        "applied the hint window incorrectly for {}",
-        step.names().node(owner)
+        "{} a hint for {} although that node's outage had {} `cluster.hints.window`",
+        if is_refused { "refused" } else { "stored" },
+        step.names().node(owner),
+        if is_refused { "not exceeded" } else { "exceeded" }
     );
 }
 

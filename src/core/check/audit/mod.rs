@@ -191,7 +191,12 @@ impl<'a> Auditor<'a> {
         audited.collect_outputs(node_step.local_messages);
         let step = &audited;
         if step.is_from_banned_node() {
-            require!(step, GossipIsExchanged, node_step.outputs.is_empty(), "processed a message from a banned node");
+            require!(
+                step,
+                GossipIsExchanged,
+                node_step.outputs.is_empty(),
+                "processed a message from a replaced node although `cluster.membership.replaced_nodes` is `banned`"
+            );
             return;
         }
         if let Input::Start = node_step.input {

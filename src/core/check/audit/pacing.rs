@@ -161,7 +161,7 @@ impl Operation {
             .iter_mut()
             .find(|request| (request.number, request.starts_at, request.is_sent) == (number, ctx.now, false));
         let is_due = request.map(|request| request.is_sent = true).is_some();
-        require!(ctx, TimeoutsAreKept, is_due, "sent a request at the wrong time");
+        require!(ctx, TimeoutsAreKept, is_due, "sent a request when no first attempt, retry or hedged request was due");
     }
 
     /// Records the attempt that sent nothing because no node remained after a refused connection.
@@ -193,7 +193,7 @@ impl Operation {
                 ctx,
                 RepliesFollowAnswers,
                 is_received,
-                "reported versions of {name} that differ from the versions it received"
+                "completed an operation on {name} with versions that differ from those in the coordinator's response"
             );
         } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
             let retries_exhausted = self.retry_count == group.retries

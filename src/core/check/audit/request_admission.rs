@@ -55,7 +55,15 @@ impl RequestAdmissionAudit {
             step,
             LimitsAreKept,
             actual == expected,
-            "admitted, queued or rejected a request contrary to its admission rules"
+            "violated admission control: it should have {}",
+            match expected {
+                None => "admitted a request immediately".to_string(),
+                Some(AdmissionEvent::Admitted { waited }) => format!("admitted a request after a wait of {waited}"),
+                Some(AdmissionEvent::Queued { ahead }) => format!("queued a request at position {}", ahead + 1),
+                Some(AdmissionEvent::QueueFull) => "rejected a request because the queue was full".to_string(),
+                Some(AdmissionEvent::Expired { waited }) => format!("timed out a request after a wait of {waited}"),
+                Some(AdmissionEvent::Stopping) => "rejected a request during shutdown".to_string(),
+            }
         );
         match expected {
             None | Some(AdmissionEvent::Admitted { .. }) => return false,

@@ -199,7 +199,7 @@ impl RequestAudit {
                 step,
                 RepliesFollowAnswers,
                 is_current,
-                "accepted a write of {name} that conflicts with its stored version"
+                "accepted a conflicting write of {name} although `cluster.coordination.conflicts` is `refused`"
             );
         }
         let timeout = if put.is_some() { profile.put_timeout } else { profile.timeout };

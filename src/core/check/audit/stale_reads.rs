@@ -161,7 +161,8 @@ impl StaleReadAudit {
                         ctx,
                         StaleReadsAreExplained,
                         has_cause,
-                        "read {name} and missed write {dot}, although the read and write quorums overlap"
+                        "read {name} and missed an acknowledged write (ID {dot}), although the read and write \
+                         quorums overlap"
                     );
                 }
                 Some(false) => {}

@@ -171,7 +171,7 @@ impl ShadowTable {
                 step,
                 LimitsAreKept,
                 self.volatile.len() <= buffer.count as usize,
-                "buffered more keys than the configured limit"
+                "held more keys in its write buffer than `cluster.storage.buffer.count` allows"
             );
         }
         if !self.expiries.is_empty() {

@@ -67,7 +67,12 @@ impl VersionAudit {
         }
         let needs_new_actor = std::mem::take(&mut self.has_lost_data) && step.protocol().versioning.new_id_after_wipe;
         let is_reused = self.actor.replace(actor) == Some(actor);
-        require!(step, IncarnationsAreSeparate, !(needs_new_actor && is_reused), "reused its old ID after losing data");
+        require!(
+            step,
+            IncarnationsAreSeparate,
+            !(needs_new_actor && is_reused),
+            "reused its old vector clock ID after losing data, although `new_id_after_wipe` is set"
+        );
         self.last_stamp = Some(version.stamp());
     }
 

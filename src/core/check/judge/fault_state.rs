@@ -293,12 +293,12 @@ impl Judge<'_> {
         let cut =
             self.fault_state.faults.iter().find(|(step, _)| is_cut_between(config, *step, header.from, header.to));
         if let Some(&(step, _)) = cut {
-            let name = config.steps[step as usize].name.clone().unwrap_or_else(|| format!("step {step}"));
+            let name = config.steps[step as usize].name.clone().unwrap_or_else(|| step.to_string());
             let from = self.endpoint_name(header.from);
             let to = self.endpoint_name(header.to);
             let leg = header.leg.name();
             self.violated(Property::CutsHold, &[from, to], || {
-                format!("a message from {from} to {to} ({leg}) crossed an active network partition ({name})")
+                format!("a message from {from} to {to} ({leg}) crossed the network partition started by step {name}")
             });
         }
     }

@@ -116,7 +116,8 @@ impl Judge<'_> {
         if in_flight != unfinished {
             self.violations.add(Property::OperationsConserved, || {
                 format!(
-                    "operation counts do not match: {in_flight} still in flight, {unfinished} counted as unfinished"
+                    "operation counts do not match: {in_flight} started and never ended, but the results count \
+                     {unfinished} as unfinished"
                 )
             });
         }
@@ -147,7 +148,8 @@ impl Judge<'_> {
         if totals.hints_created != resolved + pending {
             self.violations.add(Property::HintsConserved, || {
                 format!(
-                    "hint counts do not add up: {} created, {resolved} accounted for, {pending} pending",
+                    "hint counts do not add up: {} created, but {resolved} removed (delivered, expired, lost or \
+                     replaced) and {pending} still stored",
                     totals.hints_created
                 )
             });
@@ -319,7 +321,7 @@ impl Judge<'_> {
             let stored = nodes.node(node).versions(key);
             stored.iter().map(|version| self.dot_name(version.dot()).to_string()).collect()
         };
-        let [left, right] = pair.map(|node| format!("{} has [{}]", self.node_name(node), dots(node).join(", ")));
+        let [left, right] = pair.map(|node| format!("{} has writes [{}]", self.node_name(node), dots(node).join(", ")));
         let waiting = nodes.iter().flat_map(|node| {
             node.hints().owners().into_iter().map(move |owner| (node, owner, node.hints().of_owner(owner).count()))
         });
@@ -332,8 +334,8 @@ impl Judge<'_> {
         if self.fault_state.has_active_faults() {
             hints.push("a fault is still active".into());
         }
-        let hints = if hints.is_empty() { String::new() } else { format!("; {}", hints.join(", ")) };
-        format!("key {}: {left}, {right}{hints}", self.key_name(key))
+        let hints = if hints.is_empty() { String::new() } else { format!(" (possible causes: {})", hints.join("; ")) };
+        format!("key {}: {left}, but {right}{hints}", self.key_name(key))
     }
 
     /// Finds acknowledged writes that no stored version covers, and stranded writes, which also count as lost. Data on
@@ -435,14 +437,14 @@ impl Judge<'_> {
             let session = self.session_name(op.session());
             let example = || {
                 let others = if count > 1 {
-                    format!(" or {}", pluralize(u64::from(count - 1), "other write"))
+                    format!("; the key lost {} in the same way", pluralize(u64::from(count - 1), "other write"))
                 } else {
                     String::new()
                 };
                 let holder = if cause == LossCause::Stranded { "owner" } else { "node" };
                 format!(
-                    "write {dot} of {key} was acknowledged to {session}, but no {holder} stores it{others} (cause: \
-                     {})",
+                    "write {dot} of {key} was acknowledged to {session}, but no {holder} stores it (cause: \
+                     {}){others}",
                     cause.word()
                 )
             };

@@ -114,8 +114,8 @@ impl Judge<'_> {
             let session = self.session_name(op.session());
             self.violations.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
                 format!(
-                    "a write of {key}, acknowledged to {session}, was lost (cause: {}), although a later write to \
-                     the key hides the loss",
+                    "a write of {key}, acknowledged to {session}, was lost (cause: {}) before the next write to \
+                     the key, so the final state does not show the loss",
                     cause.word()
                 )
             });

@@ -91,7 +91,7 @@ impl Judge<'_> {
             self.violated(Property::MergesKeepItems, &[key], || {
                 let name = |item: u32| config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("#{item}"));
                 let description =
-                    first_item.map_or("a counter update".into(), |item| format!("the item {}", name(item)));
+                    first_item.map_or("a counter update".into(), |item| format!("set item {}", name(item)));
                 format!(
                     "{client} merged {count} siblings of {key} and dropped {description}, which no client had removed"
                 )

@@ -94,8 +94,8 @@ impl Judge<'_> {
             self.violated(Property::ReadyNodesAreWhole, &[node, key], || {
                 let writes = pluralize(count, "write");
                 format!(
-                    "{node} reported that it had received its new ranges, but is missing {writes} that all owners \
-                     had (first on key {key})"
+                    "{node} reported that it had received its new ranges, but is missing {writes} that all \
+                     previous owners had (first affected key: {key})"
                 )
             });
         }

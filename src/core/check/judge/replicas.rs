@@ -313,11 +313,7 @@ impl Judge<'_> {
             let count = stored.len();
             self.violated(Property::SiblingsBounded, &[node, key], || {
                 let siblings = pluralize(count, "sibling");
-                let chains = pluralize(chains, "chain");
-                format!(
-                    "{node} stores {siblings} of {key}, but the key's writes form only {chains} in causal order, \
-                     and each chain can leave only one sibling"
-                )
+                format!("{node} stores {siblings} of {key}, but at most {chains} of the key's writes can be concurrent")
             });
         }
         if is_covered {

@@ -71,7 +71,7 @@ impl Judge<'_> {
         if has_too_few {
             let replicas = pluralize(replicas.len(), "replica");
             self.violated(Property::AnswersCountOnce, &[node], || {
-                format!("{prefix} responses from only {replicas} as a quorum of {required}")
+                format!("{prefix} responses from only {replicas} but declared a quorum, which requires {required}")
             });
         }
         if let Some(replica) = stray {

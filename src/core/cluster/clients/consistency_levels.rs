@@ -48,7 +48,8 @@ impl Clients {
         let level = policy.call(env.now, |policy, cx| policy.level(cx, &request));
         let Some(index) = request.among.iter().position(|listed| *listed == level) else {
             policy.fail(&format!(
-                "returned consistency level {level}, which is not among the levels listed for {} operations",
+                "returned consistency level `{level}`, which the client group's `levels` does not list for {} \
+                 operations",
                 request.op.name()
             ))
         };

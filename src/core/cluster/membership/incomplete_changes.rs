@@ -59,7 +59,7 @@ fn describe_blocker(env: &Environment<'_>, transition: &RingTransition) -> Strin
     let stopped: BTreeSet<NodeId> = unready.iter().copied().filter(is_stopped).collect();
     if !stopped.is_empty() {
         return format!(
-            "the change is waiting for {} to receive ranges; add a `leave` or `restart` step to unblock it",
+            "the change is waiting for {} to receive ranges; add a `restart` or `leave` step for each such node",
             format_node_list(env, &stopped)
         );
     }
@@ -83,7 +83,7 @@ fn describe_blocker(env: &Environment<'_>, transition: &RingTransition) -> Strin
         format!("gossip has not reached {}", format_node_list(env, &unaware))
     } else if env.config.node.membership.handoff_ticks.is_some() {
         format!(
-            "ranges are transferred to {} only a few at a time (`cluster.membership.handoff_ticks`)",
+            "ranges are still being transferred to {}, at a rate limited by `cluster.membership.handoff_ticks`",
             format_node_list(env, &unready)
         )
     } else {

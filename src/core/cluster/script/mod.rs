@@ -339,7 +339,10 @@ impl Script {
             self.pending_changes.remove(&change);
             self.commands.remove(&change);
             self.moves.pop();
-            self.notices.push(format!("{step_label}: the command has no effect on the membership view of {node_name}"));
+            self.notices.push(format!(
+                "{step_label}: {} changes nothing in the membership view of {node_name}, which received the command",
+                command.described(&env.config.node_names)
+            ));
             self.finish_command(env, step_index);
         } else {
             env.views.on_change_announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
@@ -434,10 +437,11 @@ impl Script {
                 (0..operation.fates.legs.len()).filter(|rule_index| !applied.contains(&(step_index, *rule_index)));
             self.notices.extend(unused.map(|rule_index| {
                 let (leg, node, _) = operation.fates.legs[rule_index];
-                let node_suffix = node.map_or(String::new(), |node| format!(" of {}", config.node_names[node.index()]));
+                let node_suffix =
+                    node.map_or(String::new(), |node| format!(" to or from {}", config.node_names[node.index()]));
                 let step = step_name(config, step_index);
                 format!(
-                    "{step} scripts a delay or loss for the `{}` message{node_suffix}, but no such message was sent",
+                    "{step} specifies a delay or loss for the `{}` message{node_suffix}, but no such message was sent",
                     leg.name()
                 )
             }));
@@ -507,7 +511,9 @@ impl NodeListener for Script {
                 && let Some(move_index) = self.pending_changes.remove(&change)
             {
                 let step = step_name(env.config, self.moves[move_index].step);
-                self.notices.push(format!("{step} was cancelled out by another membership change"));
+                self.notices.push(format!(
+                    "{step} was cancelled: a node left before its join was complete, or no member would have remained"
+                ));
                 self.finish_move(env, move_index);
             }
         }

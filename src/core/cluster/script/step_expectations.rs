@@ -163,27 +163,29 @@ fn check_versions(config: &RunConfig, mismatches: &mut Vec<String>, expected: &[
                 .is_none_or(|(node, counter)| version.dot().actor.node() == node && version.dot().counter == counter)
     };
     let mut unmatched: Vec<&Version> = response.iter().collect();
-    let mut missing = 0;
+    let mut missing = Vec::new();
     for version in expected {
         match unmatched.iter().position(|actual| is_match(version, actual)) {
             Some(index) => {
                 unmatched.remove(index);
             }
-            None => missing += 1,
+            None => missing.push(format_literal(config, &version.value)),
         }
     }
-    if missing > 0 || !unmatched.is_empty() {
+    if !missing.is_empty() || !unmatched.is_empty() {
         let actual: Vec<String> = response
             .iter()
             .map(|version| {
                 let dot = version.dot();
                 let name = actor_name(config, dot.actor.node());
                 let clock = format_clock(config, &merged_clock(from_ref(version), scheme));
-                format!("{} {clock} dot {name}:{}", format_value(config, version.value()), dot.counter)
+                format!("{} (clock {clock}, dot {name}:{})", format_value(config, version.value()), dot.counter)
             })
             .collect();
+        let values = if missing.is_empty() { String::new() } else { format!(" ({})", missing.join("; ")) };
         mismatches.push(format!(
-            "versions: missing {missing} of {} expected, got [{}]",
+            "versions: missing {} of {} expected{values}, got [{}]",
+            missing.len(),
             expected.len(),
             actual.join("; ")
         ));

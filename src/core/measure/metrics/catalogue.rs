@@ -85,7 +85,7 @@ fn hint_entry(count: HintCount) -> (String, String) {
     let description = match count {
         HintCount::Created => "Hints stored for client writes or by read repair.",
         HintCount::Delivered => "Hints delivered to their target replica and acknowledged.",
-        HintCount::Expired => "Hints that were discarded before delivery.",
+        HintCount::Expired => "Hints discarded because they expired or their target replica left the ring.",
         HintCount::Dropped => "Hints that were not stored because the hint store was full.",
         HintCount::Lost => "Hints lost in a disk failure or a crash.",
         HintCount::Duplicated => "Delivered hints whose write the owner already had.",
@@ -117,7 +117,7 @@ fn placeholder_section() -> Section {
         placeholder_entry(LevelSide::ALL),
         placeholder_entry(LevelName::ALL),
         placeholder_entry(RiskKind::ALL),
-        ("<mark>".into(), "a coverage point from `list --marks`".into()),
+        ("<mark>".into(), "a rare state that runs count; see `list --marks`".into()),
         ("T, K".into(), "T is a duration such as 10ms; K is a number of versions".into()),
     ];
     Section { heading: "Placeholders in metric names".into(), entries }

@@ -259,7 +259,7 @@ mod table;
 
 pub use table::Metric;
 
-pub(crate) const HISTORY_TRUNCATED_REASON: &str = "a read missed more writes than the checker tracks";
+pub(crate) const HISTORY_TRUNCATED_REASON: &str = "a read missed writes older than the run's record of recent writes";
 
 /// Substitutes `parts` for the `{}` placeholders in `pattern`.
 fn fill_pattern(pattern: &str, parts: &[impl AsRef<str>]) -> String {
@@ -322,7 +322,7 @@ impl Metric {
     pub fn cause_of_lower_bound(&self) -> Option<&'static str> {
         match self.row() {
             Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(HISTORY_TRUNCATED_REASON),
-            Metric::Visibility(_) => Some("too few reads started long enough after a write"),
+            Metric::Visibility(_) => Some("too few reads started late enough to see a write become visible"),
             _ => None,
         }
     }

@@ -28,15 +28,15 @@ impl Metric {
     /// Explains why the metric is unavailable per `window`, `group`, `region` or `node`.
     pub fn why_not_per(&self, part: &str) -> &'static str {
         match (part, self.breakdown()) {
-            (_, Breakdown::Step) => "the metric is measured per fault; select the fault with `of STEP`",
-            ("window", _) if self.kind() == Kind::PerRun => "the metric has one value per run",
-            ("window", _) if self.needs_judge() => "the metric depends on each key's entire history",
-            ("window", _) => "the metric is a total computed at the end of the run",
-            ("node", Breakdown::Client | Breakdown::AllClients) => "the metric describes client operations",
-            (_, Breakdown::Client | Breakdown::AllClients) => "the metric is aggregated over all clients",
-            ("node", Breakdown::AllNodes) => "the metric describes interactions between nodes",
-            (_, Breakdown::Node | Breakdown::AllNodes) => "the metric describes nodes, not clients",
-            (_, Breakdown::Run) => "the metric describes the cluster as a whole",
+            (_, Breakdown::Step) => "it has one value per fault; select the fault with `of STEP`",
+            ("window", _) if self.kind() == Kind::PerRun => "it summarises the whole run",
+            ("window", _) if self.needs_judge() => "it depends on each key's entire history",
+            ("window", _) => "it is a total computed at the end of the run",
+            ("node", Breakdown::Client | Breakdown::AllClients) => "it describes client operations",
+            (_, Breakdown::Client | Breakdown::AllClients) => "it is aggregated over all clients",
+            ("node", Breakdown::AllNodes) => "it combines observations from all nodes",
+            (_, Breakdown::Node | Breakdown::AllNodes) => "it describes nodes, not clients",
+            (_, Breakdown::Run) => "it describes the cluster as a whole",
         }
     }
 

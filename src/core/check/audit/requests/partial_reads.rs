@@ -180,7 +180,7 @@ impl InFlightRequest {
                     step,
                     RequestsReachReplicas,
                     !is_skipped,
-                    "skipped {} and read from a lower-ranked replica",
+                    "skipped {} and read from a replica that is suspected or comes later in `cluster.reads.order`",
                     step.names().node(spare)
                 );
             }
@@ -240,7 +240,7 @@ impl InFlightRequest {
             step,
             RequestsReachReplicas,
             !needs_spare,
-            "did not contact a spare replica for {name} although the read needed one"
+            "did not contact another replica of {name} although those already contacted could not form a quorum"
         );
     }
 }

@@ -65,7 +65,8 @@ impl FigureEdits {
         let labels = labels(&mut figures).concat();
         if let Some(character) = labels.chars().find(|character| !character.is_ascii() && !has_glyph(*character)) {
             notices.push(format!(
-                "the built-in font has no glyph for {character:?}, so it is drawn as a box, except in SVG with --text"
+                "the built-in font has no glyph for {character:?}, so it is drawn as a box; to use the viewer's \
+                 fonts, write an SVG file with --text"
             ));
         }
         Ok(notices)

@@ -70,7 +70,8 @@ fn add_curves(
     }
     let names = axes.iter().map(|column| table.extra_headings[*column].as_str()).collect::<Vec<_>>().join(", ");
     if drawn_lines.is_empty() {
-        let error = InputError::new("no row matches a setting shown in the figure").on_line(table.points[0].line);
+        let error = InputError::new("in these columns, no row of the file matches a setting shown in the figure")
+            .on_line(table.points[0].line);
         return Err(error
             .field(&names)
             .hint("use the same values as the sweep, or leave a cell empty to match all values"));

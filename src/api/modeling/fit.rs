@@ -317,8 +317,7 @@ impl Scenario {
             let Some(level) = level else { continue };
             if base.clients.iter().any(|group| group.levels.is_some()) {
                 return Err(self.input_error(format!(
-                    "cannot apply the measurement's consistency level {level} because a policy chooses the `levels` \
-                     in this scenario"
+                    "a client group sets `levels`, whose policy would override level {level}; remove `levels`"
                 )));
             }
             if let Some(group) = measured_group {
@@ -374,8 +373,8 @@ impl Scenario {
         if calibration.axes.is_some() && calibration.range().load_validated().is_err() {
             calibration.axes = None;
             let note = format!(
-                "the alternative fits were not added as a sweep axis because the scenario has too many settings or \
-                 already has an axis `{FIT_AXIS}`"
+                "other delay values also fit the measurements, but were not added as the sweep axis `{FIT_AXIS}`: that \
+                 name is taken, or the sweep would have too many settings"
             );
             calibration.fitted.notes.push(note);
         }

@@ -69,9 +69,9 @@ impl Results {
         let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
         let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
             let partial = results.manifest.partial.as_ref()?;
-            let description =
-                format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
-            Some(Omission::new(&description, "the results are partial", OmissionKind::ExcludedByUser))
+            let absent = partial.of.saturating_sub(partial.runs);
+            let description = format!("{absent} of the {} runs planned for the {side} results", partial.of);
+            Some(Omission::new(&description, "the runs are missing", OmissionKind::ExcludedByUser))
         });
         let missing = Vec::from_iter(missing);
         let old = ComparisonSide::new(self.tables()?, journals[0].as_deref(), &sources[0])?;

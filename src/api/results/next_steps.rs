@@ -141,8 +141,8 @@ impl Results {
         let omitted = omitted.join(" and ");
         let command = self.replay_command(&policies);
         Some(format!(
-            "running this file directly omits {omitted}, which the stored runs used; use `{command}` to reproduce a \
-             stored run"
+            "the stored runs also used {omitted}, but running this file directly does not; use `{command}` to \
+             reproduce a stored run"
         ))
     }
 

@@ -88,7 +88,8 @@ impl ResultSet {
             if SuiteFolder(&self.root).result_status(path, results.name()) == ResultStatus::Outdated {
                 let path = path.display();
                 self.notes.push(format!(
-                    "note: ignoring {path} because the last suite run with --force did not list it in {LIST}"
+                    "note: ignoring {path} because the last run with --force did not regenerate it ({LIST} lists the \
+                     current results)"
                 ));
             } else {
                 self.finished.push(results);

@@ -344,7 +344,7 @@ impl Trace {
             if events != Some(simulation.events()) || !new_lines.is_empty() {
                 events = Some(simulation.events());
                 if new_lines.is_empty() {
-                    new_lines.push(format!("{:.3} ms  internal node event", simulation.now().as_ms()));
+                    new_lines.push(format!("{:.3} ms  internal event (no details recorded)", simulation.now().as_ms()));
                 }
                 on_step(simulation.events(), simulation.digest(), &new_lines)?;
             }

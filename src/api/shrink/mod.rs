@@ -328,8 +328,8 @@ impl Counterexample {
             let _ = writeln!(text, "  {label:<11}{before:>10} -> {after}");
         }
         if spec.digest.is_some() && !self.is_interrupted {
-            text += "the failure depends on random values that may differ in another build; the file records the \
-            run's digest to detect such a change\n";
+            text += "the failure depends on random values, such as delays, that another build may generate \
+                     differently; the file records the run's digest to detect this\n";
         }
         if self.has_base
             && let Some(caveat) = test_caveats(self.extension.as_ref())

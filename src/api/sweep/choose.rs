@@ -115,9 +115,10 @@ impl Scenario {
         let axis_name = find_axis(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| original_axis_name(&axis.name)).collect();
         match (axes.iter().position(|axis| Some(&*axis.name) == axis_name), nearest(text, names.iter().copied())) {
-            (Some(index), _) if axes[index].cases => {
-                invalid("this axis lists test cases that every setting must pass, not alternatives to choose from")
-            }
+            (Some(index), _) if axes[index].cases => invalid(
+                "this axis sets `cases`, so its values are tests that must all pass, not alternatives; rank by another \
+                 axis or a metric",
+            ),
             (Some(index), _) if Role::from_axis(&axes[index]) == Role::Load => invalid(
                 "cannot rank settings by an axis that varies the load; omit --by to see the load at which a bound \
                  starts to fail",

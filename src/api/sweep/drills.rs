@@ -171,8 +171,8 @@ impl Scenario {
 
 /// Lists the expectations of a scenario that its drills omit, including those on script steps.
 fn omitted_expectations(loaded: &Loaded) -> Result<Vec<Omission>, String> {
-    const BECAUSE: &str = "drills replace the scenario's script and sweep axes, so the only expectations checked are \
-    bounds on metrics such as failures, lost writes and latency";
+    const BECAUSE: &str = "drills check only bounds on metrics such as failures, lost writes and latency; other \
+    expectations may depend on the script and sweep axes, which drills replace";
     let dropped = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(spec, _)| !is_bound(spec));
     let omitted =
         dropped.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, OmissionKind::Unsupported));

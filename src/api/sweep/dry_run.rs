@@ -162,7 +162,7 @@ impl DryRun<'_> {
         let elapsed = cost.elapsed_s;
         let _ = writeln!(
             text,
-            "  CPU time    {qualifier} {cpu}, estimated by timing the start of {timed} ({elapsed:.1} s)"
+            "  CPU time    {qualifier} {cpu}, extrapolated from partial runs of {timed} (measured in {elapsed:.1} s)"
         );
         let min_wall = humanize::duration_ms(self.min_seconds() * 1e3);
         let wall = if self.min_runs < self.runs { format!("{min_wall} to {wall}") } else { wall };

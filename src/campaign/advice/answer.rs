@@ -321,7 +321,7 @@ fn format_statement(
         count => format!("all {count} bounds"),
     };
     let bounds = if cases > 1 { format!("{bounds} in all {cases} cases") } else { bounds };
-    let bounds = if is_guaranteed { format!("{bounds}, guaranteed by configuration") } else { bounds };
+    let bounds = if is_guaranteed { format!("{bounds} (the configuration rules out violations)") } else { bounds };
     let [passing, undecided, _] = Fit::ALL.map(|fit| answer.with(fit).count());
     let has_order = !answer.order.is_empty() && !load_varies;
     // `choose` confirms only one setting per load, so it cannot say how many settings meet the bounds.

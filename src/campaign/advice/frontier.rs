@@ -150,8 +150,8 @@ impl Frontier {
 
 fn comparison_notes(latencies: &ComparedLatencies, seeds: usize) -> Vec<String> {
     let rule = format!(
-        "a setting dominates another if it is no worse in guarantees, harms and latency, and over 5% better in at \
-         least one metric, at 95 % confidence over {}",
+        "a setting dominates another if it is no worse in what it guarantees or in data loss, stale reads, failures \
+         and latency, and over 5% better in at least one metric, at 95 % confidence over {}",
         pluralize(seeds, "seed")
     );
     [vec![format!("latency is compared {}", latencies.window_phrase())], latencies.notes.clone(), vec![rule]].concat()
@@ -252,7 +252,7 @@ impl SettingTotals<'_> {
         } else if self.other_permanent_harm > MARGIN * other.other_permanent_harm {
             Some("lost or resurrected more data")
         } else if pooled.any(|(latency, theirs)| latency > MARGIN * theirs) {
-            Some("is slower when all runs are pooled")
+            Some("only in a typical run: it is slower when all runs are pooled")
         } else if self.rank_key > other.rank_key {
             Some("is worse by the ranking criterion")
         } else {
@@ -389,8 +389,7 @@ impl<'a> CompetingGroup<'a> {
         let reason = |advantage: Advantage| match &self.measures[advantage.criterion] {
             ComparisonMetric::Latency(_, metric) => {
                 let (op, stat) = &OpClass::from_latency_metric(metric).expect("settings are compared by percentiles");
-                let name =
-                    format!("in a typical run its {} {} (including failures)", op.as_str(), percentile_label(*stat));
+                let name = format!("its typical {} {} (including failures)", op.as_str(), percentile_label(*stat));
                 let ratio = exp(advantage.log_ratio);
                 if ratio < 2.0 {
                     format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0))
@@ -403,20 +402,19 @@ impl<'a> CompetingGroup<'a> {
                     [worse, better].map(|member| with_commas(member.harms[*kind as usize].count));
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
                 let is_uncertain = *kind == HarmKind::LostWrites && better.runs_with_loss < MIN_RUNS_WITH_EVENTS;
-                let caveat =
-                    if is_uncertain { " (these runs may have missed a rare but large loss of data)" } else { "" };
-                format!("{worse_count} {} vs {better_count}{caveat}", kind.words())
+                let caveat = if is_uncertain { " (the latter may still lose data in rare bursts)" } else { "" };
+                format!("it had {worse_count} {} vs {better_count}{caveat}", kind.words())
             }
             ComparisonMetric::Unavailability => {
                 format!(
-                    "{UNAVAILABILITY} {} vs {}",
+                    "its {UNAVAILABILITY} is {} vs {}",
                     precise_percent(worse.unavailability),
                     precise_percent(better.unavailability)
                 )
             }
         };
         let reasons: Vec<String> = self.comparison.advantages(winner, loser).into_iter().map(reason).collect();
-        format!("{} is dominated by {}: {}", worse.contender.name, better.contender.name, reasons.join(", "))
+        format!("{} is dominated by {}: {}", worse.contender.name, better.contender.name, reasons.join("; "))
     }
 }
 

@@ -98,7 +98,7 @@ fn find_limit(steps: &[LoadStep<'_>], index: usize, bound: &Bound) -> Option<Loa
         (None, Some(beyond)) => format!("is violated starting at {}", steps[beyond].point.label),
     };
     let caveat = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
-        _ if is_provisional => " in the runs so far".into(),
+        _ if is_provisional => " (based on the runs so far)".into(),
         undecided if undecided.is_empty() => undecided,
         undecided => format!("; undecided at {undecided}"),
     };
@@ -161,7 +161,7 @@ mod tests {
             (&[violated, violated], "b is violated even at the lowest load, 1/s"),
             (&[undecided, violated], "b is violated starting at 2/s; undecided at 1/s"),
             (&[violated, met, violated], "b is met only at 2/s"),
-            (&[(Undecided, 19.0), undecided], "b is first violated between 1/s and 2/s in the runs so far"),
+            (&[(Undecided, 19.0), undecided], "b is first violated between 1/s and 2/s (based on the runs so far)"),
         ] {
             assert_eq!(limit_text(verdicts).as_deref(), Some(text));
         }

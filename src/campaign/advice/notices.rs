@@ -59,7 +59,7 @@ pub(crate) fn sweep_notices(loaded: &Loaded, aggregate: &Aggregate, advice: &mut
         }
         let windows = Vec::from_iter(BTreeSet::from_iter(by_setting.into_iter().flatten().cloned()));
         // Older journals do not name the windows.
-        let when = if windows.is_empty() { "in the busiest window".into() } else { format_windows(&windows) };
+        let when = if windows.is_empty() { "during part of the run".into() } else { format_windows(&windows) };
         let text = format!("{text}: {} {when}", describe_saturation(resource, SATURATED_UTILIZATION));
         Some(Notice::new(kind, text).with_subject(utilization_subject(resource, SATURATED_UTILIZATION, windows)))
     };

@@ -46,7 +46,7 @@ fn mean_utilizations(runs: &[RunMeasurements]) -> impl Iterator<Item = (&'static
 /// Describes a resource that is so busy that runs differ widely, if there is one.
 pub(super) fn high_utilization_note(runs: &[RunMeasurements]) -> Option<String> {
     let (resource, utilization) = mean_utilizations(runs).find(|(_, utilization)| *utilization >= HIGH_UTILIZATION)?;
-    Some(format!("the {resource} is at {} utilization", format_whole_percent(utilization)))
+    Some(format!("runs can vary widely at {} {resource} utilization", format_whole_percent(utilization)))
 }
 
 /// Returns why longer runs would perform worse, if they would. Growth is tested only once, at the last analysis.

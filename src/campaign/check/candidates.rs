@@ -58,12 +58,12 @@ pub(super) fn configuration_weaknesses(
     let changes = [
         (
             affects_writes,
-            "reads or writes wait for less than a quorum of all replicas",
+            "reads or writes wait for less than a majority of all replicas",
             quorum_levels(spec, |responses, n| 2 * responses <= n),
         ),
         (
             is_failure,
-            "reads or writes wait for more than a quorum of replicas",
+            "reads or writes wait for more replicas than a majority requires",
             quorum_levels(spec, |responses, n| responses > n / 2 + 1),
         ),
         (affects_writes, "the quorum is sloppy, so stand-ins respond in place of owners", strict_quorums(spec)),

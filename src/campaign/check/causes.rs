@@ -24,7 +24,7 @@ impl Cause {
             Cause::Loss(LossCause::ClockCollision) => {
                 "a concurrent write's vector clock wrongly superseded these writes"
             }
-            Cause::Loss(LossCause::Truncation) => "a truncated or merged vector clock hid these writes",
+            Cause::Loss(LossCause::Truncation) => "truncating or merging vector clocks made these writes look obsolete",
             Cause::Loss(LossCause::StandInCrash) => "a stand-in lost its disk, including the hints stored on it",
             Cause::Loss(LossCause::HintExpired) => "the hints for these writes were discarded",
             Cause::Loss(LossCause::DiskLoss) => "the disks that stored these writes were lost",
@@ -32,7 +32,7 @@ impl Cause {
             Cause::Loss(LossCause::Tombstone) => {
                 "these writes were replaced by the tombstone of a delete that had not seen them"
             }
-            Cause::Loss(LossCause::Cleanup) => "a cleanup deleted the last copy of these writes",
+            Cause::Loss(LossCause::Cleanup) => "a cleanup of keys that a node no longer owns deleted the last copy",
             Cause::Loss(LossCause::Banned) => {
                 "the only node that stores these writes was replaced and is banned from the cluster"
             }
@@ -46,12 +46,12 @@ impl Cause {
             Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,
             Cause::Failure(FailureReason::TooFewReplicas) => "too few replicas were available",
             Cause::Failure(FailureReason::NoCoordinator) => "no coordinator accepted the request",
-            Cause::Failure(FailureReason::Refused) => "the write was refused",
+            Cause::Failure(FailureReason::Refused) => "a write was refused to avoid siblings, or replicas had errors",
             Cause::SiblingUnion => {
                 "merging siblings by union restores an item that one sibling removed, as in Dynamo's shopping cart"
             }
             Cause::LossyMerge => "the clients' merge discards items that are present in only some siblings",
-            Cause::Shadowed => "an earlier write had a higher timestamp, for example due to clock skew",
+            Cause::Shadowed => "an earlier write had a higher timestamp, so it won under last-write-wins",
             Cause::HoldersDown => "the nodes that store these writes are down at the end of the run",
         })
     }

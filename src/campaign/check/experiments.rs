@@ -238,7 +238,7 @@ impl HarmUnderTest<'_> {
         self.is_unresolved = false;
         let mechanism = if self.harm.has_recorded_cause { Ok(self.harm.cause.as_str()) } else { weakness };
         self.harm.cause = match (&self.fault, mechanism) {
-            (Some(fault), Ok(mechanism)) => format!("{fault}: {mechanism}"),
+            (Some(fault), Ok(mechanism)) => format!("{mechanism} ({fault})"),
             (Some(fault), Err(_)) => fault.clone(),
             (None, Ok(mechanism)) => mechanism.into(),
             (None, Err(reason)) => format!("unknown: {reason}"),
@@ -307,11 +307,12 @@ impl Experiments<'_> {
         let is_only_with_faults = case.harm.fault_free.amount.events == 0;
         Ok(match best {
             Some(description) => Some(if max_remaining == 0 && is_only_with_faults {
-                description
+                format!("triggered by {description}")
             } else {
-                format!("mostly {description}")
+                format!("triggered mostly by {description}")
             }),
-            None => (kinds.len() > 1 && is_only_with_faults).then(|| "several kinds of fault".into()),
+            None => (kinds.len() > 1 && is_only_with_faults)
+                .then(|| "triggered by faults, but no single kind dominates".into()),
         })
     }
 

@@ -145,7 +145,8 @@ impl TriedFaults {
                 self.runs.keys().filter(|kind| !exposed_to.contains(kind) && **kind != FaultKind::MembershipChange);
             let missed: Vec<&str> = missed.map(|kind| kind.label()).collect();
             if !missed.is_empty() {
-                let description = format!("{} while client group `{}` is active", missed.join(", "), period.group);
+                let description =
+                    format!("some faults while client group `{}` is active ({})", period.group, missed.join(", "));
                 faults.push(untried(
                     &format!("clients.{}", period.group),
                     &description,

@@ -209,8 +209,8 @@ impl Tally {
             fraction if cause == Cause::Loss(LossCause::Unexplained) => {
                 format!("for {}, {description}", precise_percent(fraction))
             }
-            0.95.. => format!("nearly all because {description}"),
-            fraction => format!("{} because {description}", precise_percent(fraction)),
+            0.95.. => format!("in nearly all cases, {description}"),
+            fraction => format!("in {} of cases, {description}", precise_percent(fraction)),
         })
     }
 }

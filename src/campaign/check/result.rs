@@ -172,7 +172,7 @@ pub(super) fn evaluate_seed(
 impl SeedResult {
     /// Creates the result of a run in which the simulator failed with the message `error`.
     pub fn failed(seed: u64, setting_number: u32, setting: String, error: String) -> SeedResult {
-        let what = if plugin::is_policy_failure(&error) { "a failure of a policy" } else { "a bug of the program" };
+        let what = if plugin::is_policy_failure(&error) { "a policy failure" } else { "a bug in dynamo-sim" };
         SeedResult {
             seed,
             setting,

@@ -326,7 +326,7 @@ impl Runs for Seeds {
         let run = self.run_values.get(&setting).and_then(|runs| runs.get(seed as usize));
         run.and_then(|(.., findings)| findings.get(&property))
             .cloned()
-            .unwrap_or(Finding::NotJudged("no run was recorded"))
+            .unwrap_or(Finding::NotJudged("no run was recorded, so it could not be checked"))
     }
 }
 

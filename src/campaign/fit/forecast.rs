@@ -124,8 +124,8 @@ pub(super) fn suggest_measurement(forecasts: &[Forecast], max_quantile: f64) -> 
     let wide = forecasts.iter().filter(|forecast| is_wide(forecast)).map(|forecast| forecast.level);
     let level = wide.max_by(|left, right| disagreement(left).total_cmp(&disagreement(right)))?;
     Some(format!(
-        "measure the same load at consistency level {}, then fit again and add the new measurements with --measured \
-         level:{level}=FILE",
+        "measure the same load at consistency level {}, where they are least certain, then fit again, adding \
+         --measured level:{level}=FILE",
         level.to_uppercase()
     ))
 }

@@ -116,8 +116,8 @@ pub(super) fn collect_warnings(
     warnings.extend(assumptions::assumption_warnings(problem, search_result));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
-            "at consistency level {level}, a node exceeds 95% utilization in {count} of {} fits. Its queue may grow \
-             without bound, so actual latencies may be far above the forecast",
+            "at consistency level {level}, a node exceeds 95% utilization in {count} of the {} models that fit the \
+             measurements. Its queue may grow without bound, so actual latencies may be far above the forecast",
             search_result.fits.len()
         );
         Warning { kind: WarningKind::Saturated, text, level: Some(level) }
@@ -177,7 +177,7 @@ fn mismatch_warning(problem: &Problem<'_>, search_result: &SearchResult, fitted:
         let misses = errors.filter(|((_, error), tolerance)| error.abs() > (2.5 * **tolerance).clamp(0.1, 0.5));
         let (name, error) =
             misses.map(|(miss, _)| miss).max_by(|(_, left), (_, right)| left.abs().total_cmp(&right.abs()))?;
-        Some(format!("{} {name} by {:+.0}%", series.name, 100.0 * error))
+        Some(format!("{name} is off by {:+.0}% for `{}`", 100.0 * error, series.name))
     });
     let misses: Vec<String> = misses.collect();
     let advice = match (problem.free.is_empty(), problem.free.iter().any(|(delay, _)| delay.is_storage())) {
@@ -193,15 +193,15 @@ fn mismatch_warning(problem: &Problem<'_>, search_result: &SearchResult, fitted:
     }
     Some(new_warning(
         WarningKind::Mismatch,
-        format!("the model deviates from the measured {}{advice}", misses.join(", ")),
+        format!("the model deviates from the measurements: {}{advice}", misses.join("; ")),
     ))
 }
 
 fn unscripted_pauses_warning(problem: &Problem<'_>, fitted: &FitResult) -> Option<Warning> {
     let has_scripted_pauses = problem.spec.script.iter().any(|step| step.for_.is_some());
-    let text = "cannot forecast the effect of hedging (speculative retry): the slowest requests are delayed by pauses, \
-         which the fit attributes to individual disk accesses or messages. If whole nodes pause (check the GC log), \
-         add `pause` steps to the script and fit again";
+    let text = "cannot forecast the effect of hedging (speculative retry): it depends on whether the slowest requests \
+         are delayed by pauses of whole nodes or, as the fit assumes, of single disk accesses or messages. If whole \
+         nodes pause (check the GC log), add `pause` steps to the script and fit again";
     if has_scripted_pauses || problem.free.is_empty() || !fitted.series.iter().any(has_long_tail) {
         return None;
     }

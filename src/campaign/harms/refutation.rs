@@ -50,7 +50,7 @@ pub(crate) fn wrong_rule_message(property: Property) -> String {
                 .into()
         }
         _ => format!(
-            "a run violated `{}`, which the simulator wrongly expected to hold in this configuration",
+            "a run violated the property `{}`, which was predicted to hold in this configuration (a simulator bug)",
             property.name()
         ),
     }

@@ -26,8 +26,8 @@ const SAMPLED_NODES: usize = 16;
 
 pub const SLOW_REPAIR: &str =
     "copying data dominates the repair time and a second failure slows it down, so losses may be twice as frequent";
-const STALLED_REPLACEMENT: &str = "a replacement node with no live source waits for the other replicas, so the time without a quorum may be \
-     several times longer";
+const STALLED_REPLACEMENT: &str = "a replacement node cannot copy its data while the other replicas are down, so the \
+     time without a quorum may be several times longer";
 const OVERLAPPING_BURSTS: &str =
     "failure bursts often overlap, but the analytic estimate ignores overlaps of more than two";
 const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one at a time; the analytic estimate assumes the average \

@@ -99,13 +99,13 @@ pub fn record_results(estimator: &RateEstimator, analytic: [f64; 2], options: &E
         Some(format!("no data was lost in {episodes} simulated failure episodes; {BUDGET_HINT}"))
     } else if effective < MIN_EFFECTIVE_SAMPLES {
         Some(format!(
-            "the effective sample size is below {MIN_EFFECTIVE_SAMPLES} because too few failure episodes were \
-             simulated or their sampling weights are too uneven; {BUDGET_HINT}"
+            "the simulated failure episodes amount to fewer than {MIN_EFFECTIVE_SAMPLES} independent samples, because \
+             there are too few or a handful dominate the estimate; {BUDGET_HINT}"
         ))
     } else if !estimator.has_unit_mean_weight() {
         Some(format!(
-            "the sampling weights of the simulated failure episodes are too uneven: their mean is {mean:.2} instead \
-             of 1; {BUDGET_HINT}"
+            "the simulated failure episodes are not representative: their importance-sampling weights should average \
+             1, but average {mean:.2}; {BUDGET_HINT}"
         ))
     } else {
         None

@@ -158,7 +158,7 @@ impl<'a> RiskAnalysis<'a> {
                 None
             };
             risks.notes.extend(group.map(|group| {
-                format!("the quorum for {requests} is taken from client group `{group}`, which has the highest risk")
+                format!("the availability of {requests} is estimated for client group `{group}`, where it is lowest")
             }));
         }
         for (estimate, _) in worst {

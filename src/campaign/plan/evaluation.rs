@@ -69,7 +69,7 @@ impl Campaign {
                 judgement.because =
                     "met by the combined samples of all runs; each run alone has too few samples".into();
             } else if !answer.is_violated(index, judgement.setting as usize) {
-                judgement.because += "; with more --seeds, the pooled runs may meet the bound";
+                judgement.because += "; or use more --seeds, because the samples of all runs can be combined";
             }
         }
     }
@@ -178,8 +178,8 @@ impl Campaign {
                  {digest:032x} in this run), {ADVICE}"
             )),
             None if is_legacy_seed_dependent_shrink(spec) => Some(format!(
-                "the file depends on random values and has no digest; if it was shrunk by another build, these \
-                 values now differ, {ADVICE}"
+                "the failure depends on random values, such as delays, that another build may generate differently, \
+                 and the file has no digest to detect this, {ADVICE}"
             )),
             None => None,
         }

@@ -43,7 +43,7 @@ const CATEGORIES: &[(&str, &[ExampleFile])] = by_purpose! {
         "pbs-lnkd-ssd" "pbs-lnkd-disk" "pbs-ymmr" "pbs-wan" "order-statistics" "phi-accrual" "figure-6"
         "figure-4" "gossip-rounds";
     "Experiments from the Dynamo paper": "paper-figure-4" "paper-figure-5" "paper-figure-6" "figure-8" "table-2" "paper-versions";
-    "One trial per seed":
+    "Random experiments to repeat with many seeds":
         "lww-skew" "check";
 };
 

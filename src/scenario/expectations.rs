@@ -436,8 +436,11 @@ None => "; see docs/reference/properties.md for all properties, such as no_lost_
             ),
         );
     } else if let Some(reason) = reasons.first() {
-        let text =
-            format!("property `{name}` is not asserted in {} of {} settings: {reason}", reasons.len(), matching.len());
+        let text = format!(
+            "property `{name}` is skipped in {} of {} configurations, where it cannot hold: {reason}",
+            reasons.len(),
+            matching.len()
+        );
         // This kind lets reports that already list the affected settings leave the notice out.
         checker.cx.notice_of_kind(NoticeKind::OfOtherSettings, &text);
     }
@@ -525,7 +528,7 @@ fn check_settings(
         checker.fail(
             "versus",
             format!(
-                "cannot compare {} because the combination that `versus` selects is invalid and was skipped",
+                "cannot compare {} with the combination that `versus` selects, which is invalid and was skipped",
                 describe(&matching[0].values)
             ),
         );

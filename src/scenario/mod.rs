@@ -444,7 +444,7 @@ impl<'a> Draft<'a> {
                 cx.notice_of_kind(
                     NoticeKind::Remark,
                     &format!(
-                        "{} is ignored because it is incompatible with the overrides",
+                        "{} is ignored because the overrides make it invalid: {error}",
                         path.split('.').take(3).collect::<Vec<_>>().join(".")
                     ),
                 )

@@ -144,7 +144,7 @@ pub(super) fn annotate_inherited_fields(tree: &Node, source: &dyn Source, errors
             let file =
                 bases.file_index(&node.origin).filter(|file| Some(*file) > bases.file_index(origin).or(Some(0)))?;
             Some(format!(
-                "{message}; `{name}` is inherited from {} and can be removed with `\"{name}\": null`",
+                "{message}; `{name}` is inherited from {}; override it, or remove it with `\"{name}\": null`",
                 bases.files[file].0
             ))
         };
@@ -198,8 +198,11 @@ fn read_chain(
         }
         let version = chain.iter().find_map(|(_, tree)| find_field(tree, "version"));
         if let Some(other) = find_field(tree, "version").filter(|other| Some(*other) != version) {
-            let reason = "must match the version of the extending file, because defaults differ between versions";
-            return Err(error_at("version", other, format!("{reason}; set the version only in this file")));
+            let reason = format!(
+                "must match the version of the file that extends {name}, because defaults differ between versions; \
+                 set the version only in {name}"
+            );
+            return Err(error_at("version", other, reason));
         }
         let Some(base_node) = find_field(tree, FIELD) else { return Ok(chain) };
         let extends_error = |reason: String| error_at(FIELD, base_node, reason);

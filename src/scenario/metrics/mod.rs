@@ -72,7 +72,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         None => "common metrics are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
     };
     if let Some(topic) = mentioned_topic(path) {
-        hint += &format!(" `--show` also accepts the topic `{}`;", topic.name());
+        hint += &format!(" for related output, run with `--show {}`;", topic.name());
     }
     Err(format!("unknown metric {path:?}; {hint} `dynamo-sim list --metrics` lists all metrics"))
 }

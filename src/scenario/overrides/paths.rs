@@ -97,8 +97,7 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
             Value::Map(entries) => {
                 if *segment == "*" && entries.len() != 1 {
                     return Err(InputError::new(format!(
-                        "`*` stands for the only field of `{parent}`, but `{parent}` does not have exactly one; \
-                         write the field name instead"
+                        "`*` can be used only if `{parent}` has exactly one field; replace `*` with the field name"
                     )));
                 }
                 let position = entries.iter().position(|entry| *segment == "*" || entry.name == *segment);
@@ -155,8 +154,7 @@ fn expand_shorthand(
             Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
             _ if segment == "*" => {
                 return Err(InputError::new(format!(
-                    "`*` stands for the selected variant of `{parent}`, but `{parent}` is not set; write the \
-                     variant name instead"
+                    "`*` can be used only if `{parent}` is already set; replace `*` with the field name"
                 )));
             }
             _ => *node = Node::empty_map(origin.clone()),

@@ -85,7 +85,7 @@ impl SwitchRule {
         let reason = match self {
             SwitchRule::Keep => return None,
             SwitchRule::ResetInVersion1 => "because this is a version 1 file; version 2 keeps them",
-            SwitchRule::ResetBefore0_14 => "because this scenario comes from a release before 0.14",
+            SwitchRule::ResetBefore0_14 => "because this scenario was saved by a dynamo-sim release before 0.14",
         };
         Some(format!("`on` resets the settings of {path} to their defaults {reason}"))
     }

@@ -538,7 +538,7 @@ fn check_leg_forms<T: Quantity>(
 ) {
     match dist {
         DistSpec::Published(_) if !is_delay => {
-            rules.fail(format!("{path}.published"), "applies only to network delays")
+            rules.fail(format!("{path}.published"), "applies only to network delays; use another distribution here")
         }
         DistSpec::ByLeg(_) if !is_delay => rules.fail(format!("{path}.by_leg"), "applies only to network delays"),
         DistSpec::ByLeg(_) if !is_outermost => {

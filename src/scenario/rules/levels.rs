@@ -46,7 +46,10 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     }
     check_reads(rules);
     if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: TombstoneTtlStart::AllHaveIt }) {
-        rules.warn_unused_field("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
+        rules.warn_unused_field(
+            "cluster.deletes.tombstone.from",
+            "has no effect while tombstones are kept forever; set `keep` to limit their lifetime",
+        );
     }
 }
 
@@ -160,8 +163,11 @@ fn check_levels(rules: &mut RuleChecker<'_>, path: &str, overrides: QuorumOverri
                 (Scope::HintsToo, _) if field == "r" => {
                     rules.fail(&path, "consistency level \"any\" applies only to writes")
                 }
-                (Scope::HintsToo, _) if !is_sole_requirement => rules
-                    .fail(&path, "\"hints_too\" requires a count of 1 and cannot be combined with other requirements"),
+                (Scope::HintsToo, _) if !is_sole_requirement => rules.fail(
+                    &path,
+                    "\"hints_too\" (a hint counts as a replica) must be used alone and with a count of 1; use the \
+                     level \"any\"",
+                ),
                 (Scope::EachRegion, _) if lacks_regional_factors => {
                     rules.fail(
                         &path,
@@ -207,7 +213,10 @@ fn check_level_choice(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
         }
     }
     if rules.spec.sample.is_some_and(|sample| sample > 1) {
-        rules.notice(&path, "the policy sees only the sampled requests, so any rate that it measures is too low");
+        rules.notice(
+            &path,
+            "with `sample`, this policy sees only some of the requests; multiply any rate that it measures by `sample`",
+        );
     }
 }
 
@@ -269,7 +278,7 @@ fn check_driver(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     if coordinates_writes && polling.among == Reach::Near {
         rules.notice(
             &format!("{path}.routing"),
-            "`among` has no effect because these clients coordinate their own reads and writes",
+            "`among` has no effect: it selects coordinator nodes, but these clients coordinate their own requests",
         );
     }
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
@@ -332,8 +341,8 @@ fn warn_fault_before_hedge_warmup(rules: &mut RuleChecker<'_>) {
         && hedges
     {
         let message = format!(
-            "the fault starts before coordinators first compute their speculative retry delay (at {every}), so \
-             reads wait longer than in a warmed-up cluster"
+            "the fault starts before coordinators first compute the `cluster.reads.hedge` delay (at {every}), so \
+             reads wait longer than in a warmed-up cluster; start the fault later"
         );
         rules.notice(&format!("{}.at", rules.step_paths[index]), message);
     }

@@ -125,8 +125,8 @@ impl RuleChecker<'_> {
                 format!("; {}", spare_hint(self.name_table))
             } else if let Some(unused_name) = self.suggest_node_for_role(name) {
                 format!(
-                    "; a role must be named after an existing node, so rename it to `{unused_name}` in `roles` and \
-                     in the script"
+                    "; `roles` accepts only node names, so use a free one, such as `{unused_name}`, both there and in \
+                     the script"
                 )
             } else {
                 suggestion(name, self.name_table.node_names())
@@ -199,7 +199,7 @@ impl RuleChecker<'_> {
                 if available.is_some_and(|available| available < *count as usize) {
                     self.fail(
                         path,
-                        format!("{term} selects more nodes than are available ({})", available.unwrap_or(0)),
+                        format!("`{term}` selects more nodes than are available ({})", available.unwrap_or(0)),
                     );
                 }
             }

@@ -116,8 +116,8 @@ fn warn_shared_coordinator(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let is_adaptive = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);
     if is_adaptive && reads.ask != Fanout::All && group.count > 1 && matches!(group.routing, Routing::ClientDriven(_)) {
         let text = format!(
-            "the {} sessions share one coordinator, so `cluster.reads.order` ranks replicas using the reads of all \
-             sessions; to model independent clients, which have less information, put each in its own group",
+            "the {} sessions share the statistics that `cluster.reads.order` uses to rank replicas, so they choose \
+             better than independent clients would; to model those, put each session in its own group",
             group.count
         );
         rules.notice(&format!("clients.{}.routing", group.name), text);
@@ -206,7 +206,7 @@ fn check_load_step(rules: &mut RuleChecker<'_>, index: usize) {
     } else if let Some(group) = spec.clients.iter().find(|group| hot.0 > 0.0 && group.keys == KeyChoice::New) {
         rules.warn_unused_field(
             &format!("{path}.hot"),
-            format!("has no effect on client group {}, which uses only new keys", group.name),
+            format!("has no effect on client group {}, because each of its writes uses a new key", group.name),
         );
     }
 }

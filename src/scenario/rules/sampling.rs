@@ -11,8 +11,8 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         if spec.cluster.data.is_some() && spec.script.iter().any(changes_membership) {
             rules.notice(
                 "cluster.data",
-                "a membership change streams only the keys that clients use, not this amount of data; set `sample` \
-                 to simulate the full amount",
+                "ignored by membership changes, which stream only the keys that clients use; to model the full data \
+                 size, set `sample` to the number of real keys per simulated key",
             );
         }
         return;
@@ -34,7 +34,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     {
         rules.notice(
             "cluster.hints.throttle",
-            "not set, so a sampled run delivers its hints sooner than a full-scale run would",
+            "not set, so hint delivery ends too soon, because `sample` simulates only some hints; set the real limit",
         );
     }
 }
@@ -53,7 +53,7 @@ fn group_sampling_error(group: &ClientGroup) -> Option<(&'static str, &'static s
 /// Returns the reason why `keys` cannot be sampled, if any.
 pub(in crate::scenario) fn key_sampling_error(keys: &KeyChoice) -> Option<&'static str> {
     match keys {
-        KeyChoice::Latest(_) => Some("`latest` keys have no fixed popularity ranking; use `zipf`"),
+        KeyChoice::Latest(_) => Some("keys are sampled by popularity, which `latest` keeps changing; use `zipf`"),
         KeyChoice::Only(_) => Some("explicitly named keys cannot be scaled down to a subset"),
         _ => None,
     }

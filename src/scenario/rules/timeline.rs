@@ -99,8 +99,9 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
             let length = repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1)));
             if spec.duration.is_none() && has_background_work(spec) && length > MAX_REPEAT_SPAN.0 {
                 let reason = format!(
-                    "the repetitions would make the run last more than {MAX_REPEAT_SPAN}; shorten the interval, or \
-                     set `duration` if this is intended"
+                    "the repetitions would make the run last more than {} days; shorten the interval, or set \
+                     `duration` if this is intended",
+                    MAX_REPEAT_SPAN.as_secs() / 86_400.0
                 );
                 rules.fail(format!("{path}.repeat.every"), reason);
             }

@@ -353,7 +353,7 @@ pub(crate) fn add_to_schema(defs: &mut Json) {
         .map(str::to_uppercase)
         .collect();
     also_allow(&mut defs["Level"], json!({ "enum": uppercase_levels }));
-    let keys = json!({ "type": "integer", "minimum": 1, "description": "The number of keys, chosen uniformly." });
+    let keys = json!({ "type": "integer", "minimum": 1, "description": "The number of keys, all equally popular." });
     also_allow(&mut defs["KeyChoice"], keys);
     for definition in ["Expectation", "Versus"] {
         let names = defs[definition]["properties"]["metric"]["anyOf"].as_array_mut().expect("metrics are listed");

@@ -174,7 +174,10 @@ impl PlottedQuantity {
     }
 
     fn unsplittable_column_error(&self) -> InputError {
-        InputError::new(format!("`{}` is a summary.csv column, so it has only one value per setting", self.column))
+        InputError::new(format!(
+            "`{}` has only one value per configuration, so it cannot be filtered, split or plotted over time",
+            self.column
+        ))
     }
 
     pub fn metric(&self) -> Option<&Metric> {
@@ -361,7 +364,11 @@ impl CustomFigure {
             _ => match self.y.iter().find(|y| y.source == DataSource::Column && !self.baseline.is_empty()) {
                 Some(column) => Err((
                     "baseline",
-                    column.unsplittable_column_error().hint("a ratio to the baseline requires per-run values"),
+                    InputError::new(format!(
+                        "requires a metric with a value for each run, but `{}` has only one value per configuration",
+                        column.column
+                    ))
+                    .hint("plot another metric, or omit the baseline"),
                 )),
                 None => Ok(()),
             },
@@ -461,8 +468,8 @@ fn plots_distributions(y: &[PlottedQuantity], options: &FigureOptions) -> Result
         None => Ok(false),
         Some(distribution) if options.x.is_some() => invalid(
             "x",
-            "cannot be set for a distribution, which is plotted against its own values",
-            format!("use `by`, or a statistic such as `{}.p99`", distribution.column),
+            "cannot be set for a distribution, because the x-axis shows the metric's values",
+            format!("use `by` to draw several curves, or plot a statistic such as `{}.p99`", distribution.column),
         ),
         Some(distribution) if options.medians => invalid(
             "medians",
@@ -490,10 +497,9 @@ fn check_filters(query: Query) -> Result<(), InputError> {
 /// Checks that the query can be recorded as a time series.
 pub(crate) fn check_series(Query { metric, narrow }: &Query) -> Result<(), InputError> {
     match &narrow.window {
-        _ if !metric.has_windows() => Err(InputError::new(format!(
-            "`{metric}` is measured only over the whole run, so it has no time series: {}",
-            metric.why_not_per("window")
-        ))),
+        _ if !metric.has_windows() => {
+            Err(InputError::new(format!("`{metric}` has no time series, because {}", metric.why_not_per("window"))))
+        }
         Some(window) => Err(InputError::new(format!(
             "a time series covers the whole run and cannot be restricted to the window {window:?}"
         ))),

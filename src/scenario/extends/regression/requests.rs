@@ -51,8 +51,10 @@ impl RequestAdapter {
         let mut is_changed = false;
 
         if self.unused_writes.contains(&entry.name.as_str()) && group.normalized_mix().put > 0.0 {
-            self.replacements
-                .insert(format!("each {} is sent as a put because no client group uses that operation", entry.name));
+            self.replacements.insert(format!(
+                "each scripted {0} is sent as a put, because the base scenario's clients send no {0}s",
+                entry.name
+            ));
             entry.name = "put".into();
             let value = fields.get("add").cloned().unwrap_or_else(|| "v".into());
             fields.retain(|name, _| !["add", "remove", "merge", "r"].contains(&name.as_str()));

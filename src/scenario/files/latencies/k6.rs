@@ -76,7 +76,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     {
         report.warn_possible_failures(
             failure_rate,
-            "these requests were no slower than the others, and k6 also counts 404 responses as failures",
+            "k6 counts them as failed, but they may be 404 responses and were not slow, so the latencies are used",
         );
         report.error_lines.clear();
         total = total.map(|total| (total as f64 * (1.0 - failure_rate)) as u64);

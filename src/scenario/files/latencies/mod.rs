@@ -89,7 +89,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
     collector.report_unusable_series()?;
     let SeriesCollector { series, notes, .. } = collector;
     if series.is_empty() {
-        let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
+        let notes: String = notes.iter().take(3).map(|note| format!("; note: {note}")).collect();
         return Err(FileErrors::for_file(format!(
             "the file contains no {} latencies{notes}",
             label.kind.map_or("request", op_kind_name)
@@ -336,7 +336,8 @@ impl SeriesCollector<'_> {
         {
             if unit.is_none() && log.unit_warning(values).is_some() {
                 return Err(FileErrors::for_file(
-                    "the log's values may not be in nanoseconds; specify the unit with unit:us=FILE or unit:ns=FILE",
+                    "the log's values seem too low for nanoseconds (median below 0.1 ms); specify the unit with \
+                     unit:us=FILE, or confirm it with unit:ns=FILE",
                 ));
             }
             let factor = unit.map_or(1, |unit| unit.0);
@@ -434,7 +435,7 @@ fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         };
         let error = InputError::new(format!("{problem} on line {}", pair[0].line)).on_line(pair[1].line);
         return Err(error
-            .hint("if the rows come from several runs, select one run by a cell value, as in `tag:CELL=FILE`")
+            .hint("if the rows come from several runs, use `tag:NAME=FILE` to keep only the rows with a cell NAME")
             .into());
     }
     let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);

@@ -83,7 +83,7 @@ pub(super) fn retain_reliable(series: &mut RawSeries) -> Result<Discarded, Unusa
         rows.iter().partition(|row| filter.has_enough_samples(row));
     if !well_sampled.iter().any(|row| filter.is_unaffected_by_failures(row)) {
         let reason =
-            format!("too few samples: got {requests}, but need at least 20 in total and 10 beyond a percentile");
+            format!("too few samples: got {requests}, but need at least 20 for P50, 200 for P95 or 1,000 for P99");
         return Err(UnusableSeries::new(reason).with_hint("measure for longer", rows[0].line));
     }
 

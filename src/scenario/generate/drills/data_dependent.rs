@@ -123,7 +123,7 @@ fn join_overrides(subject: &DrillContext<'_>) -> Result<Json, &'static str> {
 pub(super) fn streaming(subject: &DrillContext<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     streaming_secs(subject)?;
     let limit = streaming_config(subject).max_rate(subject.config.network.bandwidth);
-    limit.ok_or("without `cluster.storage.throughput` or `network.bandwidth` a stream costs nothing")?;
+    limit.ok_or("without `cluster.storage.throughput` or `network.bandwidth`, streaming slows no requests")?;
     // By this time the sources of the streams have learned of the change.
     let from = START + subject.config.node.transfer.wait + Span::from_secs(10);
     let mut overrides = join_overrides(subject)?;

@@ -60,7 +60,7 @@ pub(super) fn node_killed(subject: &DrillContext<'_>, length: Option<Span>) -> R
     if config.node.coordination.crashed_peers == CrashVisibility::Silent
         && config.groups.iter().all(|group| group.driver.reconnect.is_none())
     {
-        return Err("neither nodes nor clients notice a refused connection, so it is `node-down`");
+        return Err("it would equal `node-down`, because neither nodes nor clients detect that a process was killed");
     }
     single_step_case(
         outage_length(subject, length),
@@ -125,14 +125,14 @@ pub(super) fn region_cut(subject: &DrillContext<'_>, length: Option<Span>) -> Re
 
 pub(super) fn double_load(subject: &DrillContext<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     if !subject.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_))) {
-        return Err("only open clients have a rate to double");
+        return Err("only open-loop clients have a rate to double");
     }
     single_step_case(length.unwrap_or(Span::from_secs(20)), 1, json!({ "load": { "factor": 2 } }))
 }
 
 pub(super) fn hot_key(subject: &DrillContext<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     if subject.spec.clients.iter().all(|group| group.keys == KeyChoice::New) {
-        return Err("all keys are new");
+        return Err("every write uses a new key, so no key can become hot");
     }
     single_step_case(length.unwrap_or(Span::from_secs(20)), 1, json!({ "load": { "hot": 0.1 } }))
 }

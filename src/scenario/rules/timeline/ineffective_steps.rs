@@ -25,8 +25,8 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
             && let Some(random_term) = terms.find(|term| matches!(term, Select::Some(..)))
         {
             let reason = format!(
-                "`{random_term}` is chosen once per run, so every repetition affects the same nodes; use `in_turn` \
-                 or `chaos` to vary the nodes"
+                "the random selection `{random_term}` is made once per run and reused in every repetition; use \
+                 `in_turn` or `chaos` to vary the nodes"
             );
             rules.notice(&format!("{}.repeat", rules.step_paths[index]), reason);
         }
@@ -40,11 +40,12 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
     let rows = match action {
         Action::Run(run) if run.task == Task::Hints => vec![
             (hints.is_none(), "run.task", "has no effect because `cluster.hints` is off, so no node stores hints"),
-            (run.with.is_some(), "run.with", "has no effect because a hint scan delivers hints to all of their owners"),
+            (run.with.is_some(), "run.with", "has no effect because hint delivery cannot be limited to one node"),
             (
                 hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan),
                 "run.task",
-                "delivers only the hints found by an earlier scan, because `cluster.hints.deliver` is \"second_scan\"",
+                "with `cluster.hints.deliver` set to \"second_scan\", this task finds new hints but delivers them only \
+                 the next time; run it twice",
             ),
         ],
         Action::Run(run) => {
@@ -104,7 +105,8 @@ fn ineffective_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'sta
         (
             !(asks.is_empty() || reads && has_order),
             "picks.asks",
-            "has no effect unless the step is a read that selects a subset of replicas randomly or by latency",
+            "has no effect unless the step is a read, `cluster.reads.ask` is not \"all\", and `cluster.reads.order` \
+             is random or adaptive",
         ),
         (
             !forwards_to.is_empty() && matches!(step.action, Action::Get(_)),

@@ -58,8 +58,8 @@ pub(super) fn merge_into_operations(
         } else {
             found.omits_failures = true;
             format!(
-                "ignoring the {name} latencies, because these requests did not find their key and percentiles \
-                 cannot be merged"
+                "ignoring the {name} latencies (key not found), because their percentiles cannot be merged with \
+                 those of {operation}"
             )
         };
         report.notes.push(note);

@@ -20,17 +20,17 @@ pub(super) fn describe_loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> St
 pub(super) fn loss_cause_phrase(cause: LossCause) -> &'static str {
     match cause {
         LossCause::LastWriteWins => " due to last-write-wins",
-        LossCause::ClockCollision => " due to a vector clock collision (avoided by `cluster.versioning=dotted`)",
+        LossCause::ClockCollision => " when a vector clock hid a concurrent write (fix: `cluster.versioning=dotted`)",
         LossCause::Truncation => " due to vector clock truncation",
         LossCause::StandInCrash => " due to disk loss on the node holding the hint",
         LossCause::HintExpired => " due to hint expiry",
         LossCause::DiskLoss => " due to disk loss",
-        LossCause::Unflushed => " in a crash before being flushed",
+        LossCause::Unflushed => " due to a crash before the flush to disk",
         LossCause::Tombstone => " due to a tombstone",
         LossCause::Cleanup => " when a former owner cleaned up its data",
         LossCause::Banned => " on a node that was replaced and banned from the cluster",
         LossCause::Stranded => " on non-owners that never hand them off to the owners",
-        LossCause::NeverStored => " without ever being stored",
+        LossCause::NeverStored => " because consistency level `any` acknowledges before storing",
         LossCause::Unexplained => " for an unknown reason",
     }
 }

@@ -221,8 +221,8 @@ fn write_ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
     add_row("total", &last_step.1, Some(model));
     let _ = writeln!(
         out,
-        "\n  {DIM}each row adds one effect: fraction of fresh reads at 0ms, time until 99 % fresh, latencies \
-         (ms){RESET}"
+        "\n  {DIM}each row adds one simulated mechanism to the row above{RESET}\n  {DIM}columns: fraction of fresh \
+         reads right after a write, time until 99 % are fresh, latencies (ms){RESET}"
     );
     out.push_str(&render_table(&mut rows, 1));
 }

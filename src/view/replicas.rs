@@ -24,12 +24,12 @@ pub(super) fn describe(run: &SingleRunSummary) -> Option<(SyncState, String)> {
         (SyncState::CaughtUp, None) if keys_behind > 0 => {
             let keys = pluralize(keys_behind, "key");
             format!(
-                "earlier acknowledged writes were in sync {when}, but later writes left {keys} out of sync at the end"
+                "writes acknowledged before the fault ended were in sync {when}; later ones left {keys} out of sync"
             )
         }
         (SyncState::CaughtUp, None) => format!("acknowledged writes were in sync {when}"),
         (SyncState::CaughtUp, Some(ongoing)) => format!("replicas were restored {when}; {ongoing} when the run ended"),
-        (SyncState::Stalled, _) => format!("{behind}, and background repair will not restore them all"),
+        (SyncState::Stalled, _) => format!("{behind}; the enabled background repairs cannot fix them all"),
         _ => format!("{behind}, when the run ended"),
     };
     Some((state, text))

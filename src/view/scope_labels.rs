@@ -46,7 +46,7 @@ pub(super) fn settle_note(column: &Column) -> Option<String> {
     let up_to = if column.cells.len() > 1 { "up to " } else { "" };
     query.narrow.window = Some("settle".into());
     Some(format!(
-        "`{}` is counted only until the load ends; `{query}` shows {up_to}{amount} more after that",
+        "`{}` is counted only until the load ends; the metric `{query}` counts {up_to}{amount} more after that",
         query.metric
     ))
 }

@@ -57,8 +57,11 @@ pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart
             .to_string(),
     ];
     if strips.iter().any(|strip| strip.slices.iter().all(|slice| slice.latency.is_none())) {
-        notes
-            .push("Strips without P99 have too few reads or come from sampled runs, which miss brief failures.".into());
+        notes.push(
+            "Strips without P99 have too few reads, or come from runs that simulate only a sample of the operations \
+             and so miss brief failures."
+                .into(),
+        );
     }
     let empty = truncated_list(empty.iter().map(|strip| strip.label.as_str()), 8);
     if !empty.is_empty() {

@@ -222,12 +222,15 @@ impl Latencies {
 
     /// Returns notes that define the latencies and list the settings that lack them.
     pub fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
-        let pooled_suffix = if self.kind.is_median_of_runs { "" } else { ", pooled" };
+        let pooled_suffix = if self.kind.is_median_of_runs { "" } else { " and pooled across runs" };
+        let failures = if self.kind.includes_failures { " (failed operations are included)" } else { "" };
         let name = self.name();
         let window = describe_window(&self.window);
-        let harm_scope = if settings.harm_window() == "all" { "whole runs" } else { "the same window" };
-        let mut notes =
-            vec![format!("Latency is the {name}{pooled_suffix}, {window}. Stale reads are pooled over {harm_scope}.")];
+        let harm_scope = if settings.harm_window() == "all" { "the whole run" } else { "the same window" };
+        let mut notes = vec![format!(
+            "Latency is the {name}{failures}, measured {window}{pooled_suffix}. Stale reads cover {harm_scope} and \
+             are pooled."
+        )];
         for &side in sides {
             let column = self.percentile_for(side).column_name();
             let lacks_latency =

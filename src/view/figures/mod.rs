@@ -144,7 +144,7 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
         GRIDS => Some("the grid requires a sweep over R or W"),
         FAULT_CURVES | FAULT_GRIDS | fault_availability::NAME => Some(
             "this figure requires a sweep over R or W, operations both without a fault and during or after a fault, \
-             and results from version 0.11 or later (0.13 with cases)",
+             and results from version 0.11 or later (0.13 for test cases such as drills)",
         ),
         "visibility" => Some(visibility::SPARSE_DATA_HINT),
         tail::NAME => Some("this figure requires runs made with `--show tail`"),
@@ -159,11 +159,16 @@ pub(crate) fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'s
     if !sweep.values.has_cases() || SWEEP_FIGURES.iter().all(|(other, _)| *other != name) {
         None
     } else if name == fault_availability::NAME {
-        Some("this figure is not available for sweeps with cases; use `fault-quorums` to see their failures")
+        Some("this figure is not available for test cases such as drills; use `fault-quorums` to see failure rates")
     } else if !names(results).contains(&name) {
-        Some("this figure compares whole runs, but cases differ in length; use `drills` or the per-phase figures")
+        Some(
+            "this figure compares whole runs, but test cases such as drills differ in length; use `drills`, \
+             `fault-trade-off` or `fault-quorums`",
+        )
     } else {
-        sweep.values.is_sampled.then_some("some cases are sampled runs, which do not measure latency")
+        sweep.values.is_sampled.then_some(
+            "some runs were scaled down and do not measure latency; set `sample` to 1 to simulate the full load",
+        )
     }
 }
 

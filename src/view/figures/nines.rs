@@ -152,7 +152,11 @@ fn notes(rows: &[SettingRisks]) -> Vec<String> {
         notes.push("Some nines are lower bounds; see nines.json for details.".into());
     }
     if rows.iter().any(|row| row.cross_check.is_some()) {
-        notes.push("Intervals cover both the computed value and the 95 % interval from simulated episodes.".into());
+        notes.push(
+            "Each interval is the 95 % interval from a cross-check by simulation, widened to include the computed \
+             value."
+                .into(),
+        );
     }
     notes
 }

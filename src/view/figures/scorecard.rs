@@ -102,7 +102,7 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
     notes.extend(settings.warnings());
     if settings.answer.is_none() && visible.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push(
-            "Faded: another setting with at least as many replicas is better on one metric and worse on none.".into(),
+            "Faded: another setting is better on one metric and worse on none, without giving up any replicas.".into(),
         );
     }
 
@@ -144,13 +144,13 @@ fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     }
 
     let times = match (has_medians, has_pooled) {
-        (true, true) => "Times are medians across seeds, unless a bound is set on them. ",
+        (true, true) => "Times are medians across seeds, but pooled if they have a bound (a required limit). ",
         (true, false) => "Times are medians across seeds. ",
         (false, true) => "Percentiles are pooled, and cover only successful requests unless marked. ",
         (false, false) => "",
     };
     let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
-    let lines = if has_bounds { "Vertical lines are bounds, and thin lines are" } else { "Thin lines are" };
+    let lines = if has_bounds { "Vertical lines are required limits, and thin lines are" } else { "Thin lines are" };
     let has_undecided =
         criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
     let undecided_note =

@@ -87,7 +87,7 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
             notes.push(format!("{}: no data.", y.label));
         } else if is_count && all_zero {
             let when = if STATE_COLUMNS.contains(&columns[0].0) { "at the end of" } else { "in" };
-            notes.push(format!("{}: 0 {when} each bucket.", y.label));
+            notes.push(format!("{}: not drawn, because the value is 0 {when} every time bucket.", y.label));
         } else {
             panels.push(Panel { title: String::new(), y, series: all_series });
         }

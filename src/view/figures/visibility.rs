@@ -29,9 +29,9 @@ const DECAY_FACTOR: f64 = 100.0;
 const EXTENSION_THRESHOLD: f64 = 0.1;
 const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
-pub const SPARSE_DATA_HINT: &str = "curves require at least ten stale reads at each of five delays after a write; to measure all delays, use \
-     clients with the mix `write_then_read` and \"keys\": \"new\", and disable read repair, hints, retries and disk \
-     latency";
+pub const SPARSE_DATA_HINT: &str = "a curve needs at least five points (times since a write) with ten or more stale \
+     reads each; to get a point at every time, use clients with the mix `write_then_read` and \"keys\": \"new\", and \
+     disable read repair, hints, retries and disk latency";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {
@@ -161,7 +161,7 @@ pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
     let mut notes = vec![if is_sparse {
         format!("Only individual points are shown: {SPARSE_DATA_HINT}.")
     } else {
-        "Each line ends once the rate has dropped and fewer than ten reads are stale.".into()
+        "Each line ends where fewer than ten reads are stale, or later if the stale-read rate is still high.".into()
     }];
     let omitted = lines(&omitted).filter_map(|line| settings.find(line.dots[0].point.setting? as usize));
     let omitted: Vec<String> = omitted.map(|setting| settings.label(setting)).collect();

@@ -55,7 +55,14 @@ pub fn text(name: &str, fitted: &FitResult, width: usize) -> String {
     write_notices(&mut out, "\n", fitted.notes.iter(), width);
     if let Some(advice) = &fitted.advice {
         out.push('\n');
-        write_paragraph(&mut out, "  ", 2, &format!("To narrow the forecasts, {advice}"), width, BOLD);
+        write_paragraph(
+            &mut out,
+            "  ",
+            2,
+            &format!("To narrow the latency ranges forecast above, {advice}"),
+            width,
+            BOLD,
+        );
     }
     out
 }

@@ -15,12 +15,13 @@ use crate::view::figures::quorums_overlap;
 use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 
 /// The note that replaces all columns of the `after` phase, if that phase does not differ from `before`.
-pub(in crate::view) const AFTER_UNCHANGED_NOTE: &str = "after: no harm seen, P50 and P99 within 10% of before";
+pub(in crate::view) const AFTER_UNCHANGED_NOTE: &str =
+    "\"after\" phase: no problems seen, P50 and P99 within 10% of \"before\"";
 
 /// Returns the note that replaces the latencies of `classes` in the `after` phase.
 pub(super) fn unchanged_latency_note(classes: &[OpClass]) -> String {
     let operations: Vec<_> = classes.iter().map(|class| class_label(*class) + "s").collect();
-    format!("after: P50 and P99 of {} within 10% of before", operations.join(" and "))
+    format!("\"after\" phase: P50 and P99 of {} within 10% of \"before\"", operations.join(" and "))
 }
 
 /// Returns notes on how to read `columns`, which contain `measures` of the `shown` outcomes.
@@ -37,7 +38,7 @@ pub(super) fn cell_notes(
         if columns.iter().flat_map(|column| &column.cells).any(|cell| cell == NO_DATA) {
             let mostly_fail =
                 shown.iter().flat_map(|outcome| &outcome.operations).any(OperationOutcome::is_mostly_failing);
-            notes.push(if mostly_fail { "– too few samples or successes" } else { "– too few samples" }.into());
+            notes.push(format!("\"–\" means too few samples{}", if mostly_fail { " or successes" } else { "" }));
         }
         notes.extend(missing_maximum_note(table, shown));
         notes
@@ -124,7 +125,7 @@ pub(super) fn sample_note(run: &SingleRunSummary) -> Option<String> {
         return None;
     }
     Some(format!(
-        "1 in {} keys and operations is simulated, so counts are scaled up and latency is unknown",
+        "keys and operations are simulated at 1/{} scale, so counts are scaled up and latency is unknown",
         with_commas(sample)
     ))
 }

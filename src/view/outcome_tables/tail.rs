@@ -155,7 +155,7 @@ fn settings_table(sweep: &SweepSummary, breakdowns: &[&LatencyBreakdown]) -> Tai
     }
     table.above.push(format!("{noun} latency{suffix}, {}, mean ms", band_name(first)));
     if bands.contains(&None) {
-        table.below.push("– too few successes".into());
+        table.below.push("\"–\" means too few successes".into());
     }
 
     let keys = breakdowns.iter().map(|breakdown| RowKey { setting: breakdown.setting, clients: ALL_CLIENTS });

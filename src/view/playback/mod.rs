@@ -21,6 +21,7 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::AxisValue;
+use crate::scenario::values::scalars::duration_text;
 use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
 use dynamo_sim_data::column_encoding::deflate_base64;
@@ -75,7 +76,8 @@ pub(crate) fn encode_run(
     if let Some((from, _)) = opening.time_range
         && from > recording.end
     {
-        return Err(InputError::new(format!("--from {from} is after the end of the run at {}", recording.end)));
+        let [from, end] = [from, recording.end].map(|time| duration_text(time.since(SimTime::ZERO)));
+        return Err(InputError::new(format!("--from {from} is after the end of the run at {end}")));
     }
     let time_range = opening.time_range.unwrap_or((SimTime::ZERO, SimTime::MAX));
     let selection = message_selection::select_messages(recording, time_range, MessageLimits::for_recording(recording));

@@ -96,7 +96,7 @@ pub(crate) fn simulate_seed(
         if messages > MAX_MESSAGES && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);
             return Err(InputError::new(format!(
-                "too many messages to play back: more than {MAX_MESSAGES} in {choices}"
+                "too many messages to play back (more than {MAX_MESSAGES} in total): {choices}"
             )));
         }
         Ok(run)

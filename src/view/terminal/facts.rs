@@ -13,7 +13,7 @@ use crate::view::outcome_tables::DetailLevel;
 use crate::view::replicas;
 use crate::view::topics::{self, format_nonzero_counts};
 
-const NOT_RECOVERED: &str = "not yet recovered when the run ended";
+const NOT_RECOVERED: &str = "the affected nodes had not recovered when the run ended";
 
 /// Pairs of a label and a text.
 type Facts = Vec<(String, String)>;
@@ -186,10 +186,10 @@ fn describe_fault(run: &SingleRunSummary, fault: &FaultOutcome) -> String {
         // A sampled run simulates only a fraction of the operations, but all other messages, such as heartbeats. The
         // number of affected messages mixes the two, so it is omitted.
         _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
-        (_, hits) if fault.loses_data => format!("affected {} keys and messages", with_commas(hits)),
+        (_, hits) if fault.loses_data => format!("affected keys and messages ({} in total)", with_commas(hits)),
         (_, hits) if fault.holds_messages => format!("delayed or dropped {}", pluralize(hits, "message")),
         ("cut", hits) => format!("dropped {}", pluralize(hits, "message")),
-        ("slow", hits) => format!("affected {} messages and disk accesses", with_commas(hits)),
+        ("slow", hits) => format!("affected messages and disk accesses ({} in total)", with_commas(hits)),
         ("link" | "crash" | "pause", hits) => format!("affected {}", pluralize(hits, "message")),
         ("wipe", hits) => format!("deleted {}", pluralize(hits, "key")),
         ("skew", hits) => format!("changed {}", pluralize(hits, "timestamp")),
@@ -214,11 +214,11 @@ fn describe_fault_failures(fault: &FaultOutcome) -> String {
     // If this fault had no effect, other faults caused the failures.
     let prefix =
         format!("{} {} failed", if fault.hits == 0 { "; meanwhile" } else { "," }, pluralize(failed, "operation"));
-    let warm_up = if fault.in_warmup { ", warm-up included" } else { "" };
+    let warm_up = if fault.in_warmup { ", counting those in the warm-up" } else { "" };
     match fault.failures_begun_before {
         0 => format!("{prefix}{warm_up}"),
-        earlier if earlier == failed => format!("{prefix} (started before the fault{warm_up})"),
-        earlier => format!("{prefix} ({} started before the fault{warm_up})", with_commas(earlier)),
+        earlier if earlier == failed => format!("{prefix}{warm_up} (started before the fault)"),
+        earlier => format!("{prefix}{warm_up} ({} started before the fault)", with_commas(earlier)),
     }
 }
 
@@ -235,7 +235,7 @@ fn describe_recovery_time(fault: &FaultOutcome) -> String {
 fn describe_sync_time(fault: &FaultOutcome) -> String {
     let mut text = match fault.sync_ms.map(Value::as_f64) {
         None => String::new(),
-        Some(Some(0.0)) => ", no replicas behind when the fault ended".into(),
+        Some(Some(0.0)) => ", replicas already in sync when the fault ended".into(),
         Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration_ms(ms)),
         Some(None) => format!(", {YELLOW}acknowledged writes not in sync when the run ended{RESET}"),
     };

@@ -23,7 +23,7 @@ use crate::view::percentile::Percentile;
 use crate::view::replicas::load_ends_in_fault;
 
 const ENDLESS_FAULT_NOTE: &str =
-    "the time to sync ignores a fault that never ends, so replicas may still be out of sync";
+    "one fault never ends and the time to sync ignores it, so replicas may still be out of sync";
 
 /// Returns whether `show` selects the table's metrics.
 pub(super) fn has_custom_table(sweep: &SweepSummary) -> bool {
@@ -235,7 +235,11 @@ fn legend_notes(sweep: &SweepSummary, sheet: &Sheet, added: &[&Column], headings
     let candidates = [
         (
             has_gap(MissingReason::NoData),
-            if sweep.is_sampled { "– no data, or not measured in sampled runs" } else { "– no data" },
+            if sweep.is_sampled {
+                "\"–\" means no data, or not measured in scaled-down runs"
+            } else {
+                "\"–\" means no data"
+            },
         ),
         (has_gap(MissingReason::TooFewSamples), "too few: not enough samples to compute the value"),
         (has_never, legend::NEVER),

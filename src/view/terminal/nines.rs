@@ -57,7 +57,7 @@ pub fn render_nines(title: &Title<'_>, goal: &EpisodeOptions, rows: &[SettingRis
         let header = ["any loss", "simulated", "fraction lost", "simulated", "episodes"];
         write_section(
             &mut out,
-            "Cross-check by simulated episodes: single-disk failures only, with 95 % intervals",
+            "Data loss cross-checked by simulating single-disk failures (episodes), with 95 % intervals",
             &header,
             rows,
             |row| row.cross_check.as_ref().map_or_else(|| vec![NO_VALUE.into(); header.len()], check_cells),

@@ -34,7 +34,7 @@ pub(super) fn write_operations(out: &mut String, run: &SingleRunSummary, overvie
         ),
         (
             lines.iter().flatten().any(|cell| cell == "–"),
-            "– too few samples: p50 needs 20, p99 1,000, p99.9 10,000".into(),
+            "\"–\" means too few samples: p50 needs 20, p99 1,000, p99.9 10,000".into(),
         ),
         (
             rows.iter().any(|row| !row.lower_bounds.is_empty()),

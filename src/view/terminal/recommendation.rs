@@ -233,7 +233,10 @@ pub(super) fn write_precision(out: &mut String, precision: &Precision, width: us
             let mut latencies = precision.settings.iter().flat_map(|setting| &setting.latencies);
             let window_suffix =
                 if latencies.all(|latency| latency.window == BEFORE) { " before the first fault" } else { "" };
-            format!("precision reached: the headline latencies{window_suffix} are known to within {target}")
+            format!(
+                "precision reached: the highest well-sampled latency percentiles{window_suffix} are known to within \
+                 {target}"
+            )
         }
         (Some((failed, metric)), _) => {
             format!(

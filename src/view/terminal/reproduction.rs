@@ -103,8 +103,8 @@ impl Reproduction {
             0 if self.is_same_build => format!("Not reproduced: the digests of {runs} match, but {difference}."),
             0 => {
                 format!(
-                    "Reproduced: the digests of {runs} match. {difference}, possibly because this build measures \
-                     differently."
+                    "Reproduced: the digests of {runs} match. {difference}, possibly because this build computes \
+                     metrics differently from the same events."
                 )
             }
             count => format!("Not reproduced: the digest differs in {} of {runs}.", with_commas(count as u64)),

@@ -166,7 +166,7 @@ fn write_unasserted_violations(out: &mut String, run: &SingleRunSummary, width: 
         .collect();
     if !violated.is_empty() {
         let text = format!(
-            "violated, but not asserted ({} of {}): {}",
+            "properties violated, but not required by the scenario ({} of {}): {}",
             violated.len(),
             properties.count(),
             violated.join(", ")

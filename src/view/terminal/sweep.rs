@@ -200,11 +200,8 @@ pub(super) fn write_violated_steps(out: &mut String, sweep: &SweepSummary, verbo
         write_paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if steps.len() > limit {
-        let _ = writeln!(
-            out,
-            "  {RED}✗{RESET} and unexpected step results in {}",
-            pluralize(steps.len() - limit, "more run")
-        );
+        let runs = pluralize(steps.len() - limit, "more run");
+        let _ = writeln!(out, "  {RED}✗{RESET} {runs} had unexpected step results");
     }
 }
 

@@ -20,13 +20,13 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     }
 
     let shadowed = match run.count(Metric::ShadowedLost) {
-        0 => "shadowed by an earlier write's timestamp".into(),
-        lost => format!("shadowed by an earlier write's timestamp ({} of them lost)", with_commas(lost)),
+        0 => "hidden by an earlier write with a higher timestamp".into(),
+        lost => format!("hidden by an earlier write with a higher timestamp ({} counted as lost)", with_commas(lost)),
     };
     let losers = [
         (run.count(Metric::Lost(LossCause::LastWriteWins)), "lost to a higher timestamp"),
         (run.count(Metric::ShadowedWrites), &shadowed),
-        (run.count(Metric::OverwrittenWrites), "overwritten by a concurrent write (counted at the end)"),
+        (run.count(Metric::OverwrittenWrites), "overwritten by a concurrent write (not counted as lost)"),
     ];
     for (writes, outcome) in losers {
         if writes > 0 {
@@ -44,5 +44,5 @@ fn siblings_clause(run: &TopicMetrics) -> Option<String> {
     }
     // Two decimals would round rare siblings away.
     let mean = if mean < 1.005 { "under 1.01".into() } else { compact_number(mean) };
-    Some(format!("{mean} siblings per non-empty read, at most {}", with_commas(max)))
+    Some(format!("{mean} siblings per non-empty read on average (max {})", with_commas(max)))
 }

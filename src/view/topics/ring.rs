@@ -55,7 +55,7 @@ fn key_balance_clause(run: &TopicMetrics) -> Option<String> {
     }
     // Former owners may still hold their copies.
     let ownership = imbalance(LoadKind::Ring)?;
-    Some(format!("the fullest node ends with {keys} times the mean key count ({ownership} by ring ownership)"))
+    Some(format!("the fullest node ends with {keys} times the mean key count (the ring layout predicts {ownership})"))
 }
 
 fn movement_clause(run: &TopicMetrics) -> Option<String> {
@@ -63,7 +63,8 @@ fn movement_clause(run: &TopicMetrics) -> Option<String> {
     let copies = run.number(Metric::MovementTotalKeys)? as u64;
     let sent = format!("{} {}", format_count(copies, "key replica was", "key replicas were"), run.terms.sent);
     if moved.incomplete > 0 {
-        return Some(format!("{} not complete when the run ended; {sent}", pluralize(moved.incomplete, "change")));
+        let changes = pluralize(moved.incomplete, "membership change");
+        return Some(format!("{changes} not complete when the run ended; {sent} by then"));
     }
 
     let duration = duration_ms(run.number(Metric::MovementTime)?);
@@ -84,6 +85,6 @@ fn movement_clause(run: &TopicMetrics) -> Option<String> {
     Some(match copies.cmp(&reassigned) {
         Ordering::Equal => text,
         Ordering::Less => format!("{text}; {sent}"),
-        Ordering::Greater => format!("{text}; including repeats, {sent}"),
+        Ordering::Greater => format!("{text}; with retries and duplicates, {sent}"),
     })
 }

@@ -89,7 +89,9 @@ impl<'a> Baseline<'a> {
             let template = match (ratio.value, ratio.interval) {
                 // The metric itself already has a note.
                 _ if cell.value.is_err() => None,
-                _ if baseline.is_none() => Some("No ratio for {}, because the sweep skipped the baseline setting"),
+                _ if baseline.is_none() => {
+                    Some("No ratio for {} in these settings, because the sweep skipped their baseline")
+                }
                 (Err(_), _) => Some("No ratio for {}, because the baseline value is 0 or missing"),
                 (_, None) if !is_exact && self.settings.seed_count_range.1 > 1 => {
                     Some("No confidence interval could be computed for the ratio of {}")
@@ -122,11 +124,12 @@ impl<'a> Baseline<'a> {
         let (medians, others): (Vec<_>, Vec<_>) = known().partition(|ratio| ratio.statistic == Statistic::Median);
         let other_note = others.first().map(|_| "Ratios have 95 % confidence intervals from paired seeds.".to_string());
         let median_note = medians.first().map(|_| {
-            let prefix = if others.is_empty() { "Ratios" } else { "Where runs are not pooled, ratios" };
-            format!(
-                "{prefix} are computed from paired seeds: {}",
-                lowercase_first(&self.settings.describe_statistic(medians.iter().copied()))
-            )
+            let prefix = if others.is_empty() {
+                "Ratios are computed from paired seeds"
+            } else {
+                "The exception is metrics that are not pooled across runs, whose ratios are computed per seed"
+            };
+            format!("{prefix}: {}", lowercase_first(&self.settings.describe_statistic(medians.iter().copied())))
         });
         other_note.into_iter().chain(median_note).collect::<Vec<_>>().join(" ")
     }

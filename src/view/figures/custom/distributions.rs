@@ -96,7 +96,8 @@ impl LineNotes {
             ("Failed operations are excluded", self.failures_left_out),
             ("Failed operations are ranked as the slowest, so lines end where the failures begin", self.failures_last),
             (
-                "Values known only as lower bounds are ranked as the largest, so lines end where those values begin",
+                "Samples that were unfinished at the end of the run or too large to track are ranked as the largest, \
+                 so lines end where they begin",
                 self.lower_bounds,
             ),
             ("Too few samples to draw", self.too_few),

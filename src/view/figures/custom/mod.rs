@@ -227,7 +227,7 @@ fn with_default_columns(
         _ => Ok((
             FigureOptions { y, ..options.clone() },
             Some(format!(
-                "Omitted, because these metrics do not work with the table's options: {}.",
+                "Omitted, because one of the given options does not apply to them: {}. Select one with --y to see why.",
                 format_list(&rejected)
             )),
         )),
@@ -334,7 +334,7 @@ fn empty_figure_error(figure: &CustomFigure, content: &Content) -> InputError {
     let sentences = content.warnings.iter().chain(notes);
     let reasons: Vec<_> = sentences.map(|sentence| lowercase_first(sentence.trim_end_matches('.'))).collect();
     let hint = if reasons.is_empty() { "no run has enough data for this metric".into() } else { reasons.join("; ") };
-    InputError::new(format!("`{}` has no values to plot", figure.y[0])).hint(hint)
+    InputError::new(format!("cannot plot `{}`", figure.y[0])).hint(hint)
 }
 
 /// Returns the file name for a plot of one `summary.csv` or `windows.csv` column against an axis or another column. It

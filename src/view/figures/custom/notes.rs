@@ -28,8 +28,8 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
             }
             Err(MissingReason::TooFewSamples) if cell.statistic == Statistic::Median && points.len() > 1 => add(
                 &format!(
-                    "At least one run has too few samples for {name}; rerun with this metric in `--show` to pool \
-                     the runs"
+                    "At least one run has too few samples for {name}; rerun with this metric in `--show`, which \
+                     stores its samples so that runs can be pooled"
                 ),
                 "",
             ),
@@ -62,8 +62,10 @@ pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: 
         }
         if cell.value.is_ok() && cell.unfinished_runs > 0 {
             let note = match quantity.metric().and_then(|metric| metric.cause_of_lower_bound()) {
-                Some(_) => format!("Some runs have only a lower bound for {name}, and count as the largest values"),
-                None => format!("Some runs ended with {name} unfinished, and count as the largest values"),
+                Some(_) => {
+                    format!("Some runs have only a lower bound for {name}, which is ranked as the largest value")
+                }
+                None => format!("Some runs ended before {name} was known, so their values are ranked as the largest"),
             };
             add(&note, &pluralize(cell.unfinished_runs, "run"));
         }

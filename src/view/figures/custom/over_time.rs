@@ -116,7 +116,7 @@ pub(super) fn content<'a>(
         // buckets would hide the stall.
         let reason =
             if has_stall { Some("some buckets have too few samples".into()) } else { sparse_buckets_note(&series) };
-        content.warnings.extend(reason.map(|reason| format!("The lines have gaps because {reason}.")));
+        content.warnings.extend(reason.map(|reason| format!("Some points are missing because {reason}.")));
     }
     Ok(content)
 }
@@ -210,7 +210,7 @@ fn statistic_note(lines: &[Line], figure: &CustomFigure) -> String {
         [name] => name.clone(),
         _ => format_list(&names.iter().map(|(name, quantity)| format!("{name} for {quantity}")).collect::<Vec<_>>()),
     };
-    format!(" Lines are {text}, and bands show the range across seeds.")
+    format!(" Lines show {text}. Bands show the range across seeds.")
 }
 
 fn statistic_name(lines: &[Line], y: usize) -> Option<&'static str> {
@@ -218,7 +218,7 @@ fn statistic_name(lines: &[Line], y: usize) -> Option<&'static str> {
     Some(match all_buckets.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
         Statistic::Median => "medians",
         Statistic::Mean => "means",
-        Statistic::Pooled => "pooled",
+        Statistic::Pooled => "pooled values",
     })
 }
 

@@ -256,7 +256,9 @@ fn write_reasons(
             (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
                 format!("met over all runs combined, but violated in {violated} of {runs} runs")
             }
-            (Verdict::Held, Some((Fit::Fails, ..))) => "passed per run, but violated over all runs combined".into(),
+            (Verdict::Held, Some((Fit::Fails, ..))) => {
+                "passed when runs are evaluated separately, but violated when their samples are pooled".into()
+            }
             // The recommendation has already given the reason.
             (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => continue,
             _ => reason_with_seed(verdict, sweep),

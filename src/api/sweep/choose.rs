@@ -126,7 +126,7 @@ impl Scenario {
             (Some(index), _) => Ok(Some(RankBy::from_axis(&loaded, index))),
             (None, Some(suggestion)) => invalid(&format!("unknown metric or axis; did you mean `{suggestion}`?")),
             (None, None) if names.is_empty() => invalid(&metric_error),
-            (None, None) => invalid(&format!("expected an axis ({}) or a metric: {metric_error}", names.join(", "))),
+            (None, None) => invalid(&format!("{metric_error}; or rank by an axis ({})", names.join(", "))),
         }
     }
 

@@ -241,14 +241,14 @@ impl<'a> SequentialTest<'a> {
         match fit {
             Fit::Fails if value == f64::INFINITY => Some(format!("{name}: still in progress when some runs ended")),
             Fit::Fails if value == bound => Some(format!("{name} is exactly {limit}")),
-            Fit::Fails => Some(format!("{name} {} is {side} {limit}", format_value(value))),
+            Fit::Fails => Some(format!("{name} is {}, {side} {limit}", format_value(value))),
             _ if straddles_limit
                 && saw_no_slow_run
                 && requirement.percentile().is_some()
                 && value < CLOSE_TO_LIMIT * bound =>
             {
                 Some(format!(
-                    "{name} {} is below {limit} so far, but these runs may have missed rare slow operations",
+                    "{name} is {}, below {limit} so far, but these runs may have missed rare slow operations",
                     format_value(value)
                 ))
             }
@@ -262,15 +262,15 @@ impl<'a> SequentialTest<'a> {
                 Some(format!("{name} varies across runs from {} to {maximum}", format_value(minimum)))
             }
             _ if straddles_limit && [*low, *high].contains(&Some(bound)) => {
-                Some(format!("{name} {} is too close to the limit of {limit} to decide", format_value(value)))
+                Some(format!("{name} is {}, too close to the limit of {limit} to decide", format_value(value)))
             }
             _ if straddles_limit => {
                 let interval =
                     confidence_interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &format_value);
-                Some(format!("{name} {} {interval} may be above or below {limit}", format_value(value)))
+                Some(format!("{name} is {} {interval}, which may be above or below {limit}", format_value(value)))
             }
             _ if requirement.allows(value) => None,
-            _ => Some(format!("{name} {} is {side} {limit} so far", format_value(value))),
+            _ => Some(format!("{name} is {}, {side} {limit} so far", format_value(value))),
         }
     }
 

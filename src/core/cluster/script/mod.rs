@@ -320,7 +320,7 @@ impl Script {
             self.add_notice(
                 env.config,
                 step_index,
-                &format!("{description} was rejected: {reason} (`cluster.membership.commands`)"),
+                &format!("{description} was rejected: {reason} (to skip this check, set `cluster.membership.commands` to \"forced\")"),
             );
             self.finish_command(env, step_index);
             return;

@@ -92,7 +92,8 @@ pub(super) fn retain_reliable(series: &mut RawSeries) -> Result<Discarded, Unusa
         let names: Vec<_> = undersampled.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)).collect();
         let names = truncated_list(names.iter().map(String::as_str), 6);
         discarded.notes.push(format!(
-            "ignoring {names}, because a reliable percentile needs at least 10 slower requests, and there are only \
+            "ignoring {names}, because a reliable percentile needs at least 10 requests on each side, and there are \
+             only \
              {requests}"
         ));
     }

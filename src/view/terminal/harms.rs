@@ -74,8 +74,8 @@ fn describe_unseen(harm: &Harm, sweep: &SweepSummary) -> String {
         sweep.harms.iter().any(|other| other.kind == harm.kind && other.total == 0 && other.runs > harm.runs);
     match (sweep.settings.len(), have_more) {
         (1, _) => harm.text(),
-        (_, false) => harm.qualified_text(" each"),
-        (_, true) => harm.qualified_text(" or more"),
+        (_, false) => harm.qualified_text(" per setting"),
+        (_, true) => harm.qualified_text(" or more per setting"),
     }
 }
 

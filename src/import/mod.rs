@@ -182,7 +182,7 @@ fn report_unused(contents: &Contents, writer: &mut ScenarioWriter) {
     if let Some((version, location)) = &contents.version {
         writer.report_not_simulated(
             "release",
-            format!("{version}; the simulation uses the store model listed above"),
+            format!("{version}; the store model listed above is used, whatever the exact release"),
             location,
         );
     }

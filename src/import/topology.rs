@@ -264,7 +264,11 @@ impl<'a> Topology<'a> {
             let racks =
                 format_list(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
             let nodes = pluralize(members.len(), "node");
-            let text = format!("{nodes} starting at {}, in {order} order; racks {racks}", node_name(members[0]));
+            let first = node_name(members[0]);
+            let text = match members.len() {
+                1 => format!("{nodes}, named {first}; rack: {racks}"),
+                _ => format!("{nodes}, named from {first} in {order} order; racks: {racks}"),
+            };
             writer.report_taken(&format!("region {region}"), text, &self.nodes[members[0]].table.location);
         }
         type RowPredicate = fn(&NodeRow) -> bool;
@@ -393,7 +397,7 @@ impl<'a> Topology<'a> {
         let description = if are_fitted {
             "generated to match the reported ownership"
         } else if is_allocated && writer.store_default(TOKEN_PLACEMENT_PATH) == "allocated" {
-            "allocated for replication factor 3"
+            "chosen to balance ownership at replication factor 3"
         } else {
             "random"
         };

@@ -137,16 +137,16 @@ impl<'a> WorkloadImporter<'a> {
         let is_latest = self.value_equals("requestdistribution", "latest") == Some(true);
         if insert > 0.0 {
             let text = if is_latest {
-                "a simulated insert overwrites the oldest key, and reads may select that key before the insert is \
-                 acknowledged"
+                "the number of keys is fixed, so an insert reuses the oldest key; unlike in YCSB, that key may be \
+                 read before the insert is acknowledged"
             } else {
                 "an insert is simulated as a put to an existing key, so each key is written more often than in YCSB"
             };
             self.report_not_simulated("new records", text, &["insertproportion"]);
         }
         if update + read_modify_write > 0.0 && insert > 0.0 && is_latest {
-            let text = "YCSB updates the newest keys, but each simulated write overwrites the oldest key, which \
-                becomes the newest";
+            let text = "YCSB mostly updates recently inserted keys, but a simulated update acts like an insert and \
+                reuses the oldest key";
             self.report_not_simulated("keys of updates", text, &["requestdistribution"]);
         }
         if self.value_equals("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
@@ -200,7 +200,7 @@ impl<'a> WorkloadImporter<'a> {
         let remark = if is_fixed { " (equivalent to zipf, as there are no inserts)" } else { "" };
         self.report_taken(
             "keys",
-            format!("{count}, {name}{remark}"),
+            format!("{}, `{name}` distribution{remark}", pluralize(count, "key")),
             &["requestdistribution", "insertcount", "recordcount"],
         );
         Ok(())

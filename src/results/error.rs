@@ -159,7 +159,7 @@ impl fmt::Display for Cause {
             Cause::ManifestHashMismatch => {
                 write!(f, "is corrupt or was edited: its embedded hash does not match; {AGAIN}")
             }
-            Cause::Overwritten => f.write_str("has been overwritten by different results"),
+            Cause::Overwritten => f.write_str("was overwritten by other results after it was opened; open it again"),
             Cause::UnsupportedResultsFormat { build, format } => {
                 write!(
                     f,
@@ -186,7 +186,11 @@ impl fmt::Display for Cause {
                 write!(f, "uses journal format {format}, which this version cannot read; use {program} or later")
             }
             Cause::UnknownMetrics { program } => {
-                write!(f, "has metrics that match no release of {program}; merge it with the build that wrote it")
+                write!(
+                    f,
+                    "was written by an unreleased build of {program} with different metrics; use that build to merge \
+                     it"
+                )
             }
             Cause::DamagedLine => f.write_str("the line is corrupt"),
             Cause::DamagedAt { byte } => write!(f, "the line at byte {byte} is corrupt"),

@@ -262,7 +262,7 @@ impl ManifestFile {
         Some(if provenance.build() != runs.build() {
             format!("results from {} instead of {}", provenance.build(), runs.build())
         } else if !runs.has_scenario_hash(&self.scenario_hash) {
-            "results for a different scenario, or with different --set values or bounds".into()
+            "results for a different scenario, or with different --set or --require values".into()
         } else if let Some(files) = changed_files(provenance.data.as_ref(), runs.data.as_ref()) {
             format!("results produced with {files}")
         } else if provenance.sampling != runs.sampling {

@@ -232,10 +232,10 @@ impl Group {
         let named = saturated_windows(&self.notice).unwrap_or_default();
         let others: Vec<_> = self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned().collect();
         if !others.is_empty() {
-            details.push(format!("in some runs also {}", format_windows(&others)));
+            details.push(format!("in some runs, also saturated {}", format_windows(&others)));
         }
         if self.varies {
-            details.push("exact numbers vary".into());
+            details.push("the numbers vary between runs".into());
         }
 
         let details = details.join("; ");

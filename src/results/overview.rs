@@ -203,11 +203,11 @@ fn describe_fault_window(config: &RunConfig, measured: &Measured) -> String {
     let end = measured.end();
     let covers_changes = config.after_recovery.is_some() && !end.moves.is_empty();
     let during = match (end.faults.len(), covers_changes) {
-        (0, _) if end.moves.len() > 1 => "from the first membership change until the last ends",
+        (0, _) if end.moves.len() > 1 => "from the first membership change until the last one ends",
         (0, _) => "during the membership change",
         (1, false) => "while the fault lasts",
-        (_, false) => "from the first fault until the last ends",
-        _ => "from the first fault or membership change until the last ends",
+        (_, false) => "from the first fault until the last one ends",
+        _ => "from the first fault or membership change until the last one ends",
     };
     // A fault that begins during warm-up opens its windows then, so the phases add up to more than the total.
     let warm_up = if end.faults.iter().any(|fault| fault.from < config.warmup) { ", warm-up included" } else { "" };

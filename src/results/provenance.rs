@@ -113,7 +113,7 @@ impl Header {
         }
         if self.scenario_hash != other.scenario_hash {
             return Some(
-                "was written for a different scenario, or with different --set values, --axis values or bounds".into(),
+                "was written for a different scenario, or with different --set, --axis or --require values".into(),
             );
         }
         if self.seeds != other.seeds {

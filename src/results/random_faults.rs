@@ -27,7 +27,7 @@ const NOUNS: [(&str, &str, &str); 14] = [
     ("machine", "machine failure", "machine failures"),
     ("rack", "node down in a rack outage", "nodes down in rack outages"),
     ("region", "node down in a region outage", "nodes down in region outages"),
-    ("burst", "node down in a burst", "nodes down in bursts"),
+    ("burst", "node down in a correlated failure", "nodes down in correlated failures"),
 ];
 
 pub(super) fn has_random_faults(spec: &Spec) -> bool {
@@ -69,12 +69,12 @@ pub(super) fn describe_random_faults(specs: &[&Spec], seeds: &[u64], files: &Fil
         subject += &format!(" in the first {COUNTED_SEEDS_MAX} seeds");
     }
     if !specs.iter().all(|other| has_same_fault_model(spec, other)) {
-        subject += " (first setting with random faults)";
+        subject += " (for the first configuration that has any)";
     }
     let mut text = format!("{subject}: {}", faults.join(", "));
     let limits: Vec<String> = reached_limits(specs, counted_seeds, files).iter().map(u32::to_string).collect();
     if !limits.is_empty() {
-        text += &format!("; chaos.down_at_once={} suppressed overlapping outages", limits.join(","));
+        text += &format!("; faults that would exceed chaos.down_at_once ({}) were skipped", limits.join(" or "));
     }
     Some(text)
 }

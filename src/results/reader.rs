@@ -229,17 +229,19 @@ impl Results {
     pub(crate) fn omissions(&self) -> Option<String> {
         let missing = match self {
             Results::Run(_) => {
-                "a valid confidence interval for P(fresh), and each fault's failed operations and recovery time"
+                "a valid confidence interval for the probability of a fresh read, and each fault's failed operations \
+                 and recovery time"
             }
             Results::Sweep(_) => {
-                "a valid confidence interval for P(fresh), the confidence levels in tables, and recovery times"
+                "a valid confidence interval for the probability of a fresh read, the confidence levels in tables, \
+                 and recovery times"
             }
         };
         let build = self.build();
         if self.manifest().format() != 1 {
             return None;
         }
-        Some(format!("Omitted because results from {build} do not include them: {missing}."))
+        Some(format!("Results from {build} do not include the following, so they are omitted: {missing}."))
     }
 
     /// Reads the directory of a run or a sweep.

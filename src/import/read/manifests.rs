@@ -156,7 +156,11 @@ impl ManifestReader<'_> {
             );
         }
         if let Some(stopped) = datacenter.get("stopped").filter(|stopped| stopped.as_text() == Some("true")) {
-            self.report_not_simulated("stopped", "the data centre is simulated as running", stopped);
+            self.report_not_simulated(
+                "stopped",
+                "the manifest stops this data centre, but it is simulated as running",
+                stopped,
+            );
         }
         Ok(())
     }

@@ -295,7 +295,7 @@ fn parse_row(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -
     }
     if words.is_empty() && columns[rack..].contains(&Column::Unknown) {
         // The unknown column may have taken the name of the rack.
-        return Err(InputError::new("the header has more columns than this row")
+        return Err(InputError::new("the header has an unknown column after `Rack`, and this row has no value for it")
             .hint("remove the text after `Rack` in the header"));
     }
     if rack < columns.len() {

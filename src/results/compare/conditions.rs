@@ -71,7 +71,10 @@ impl TestConditions {
         let conditions =
             [(self.duration_differs, "duration"), (self.faults_differ, "faults"), (self.load_differs, "load")];
         let names: Vec<_> = conditions.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name).collect();
-        (!names.is_empty()).then(|| names.join(" and "))
+        (!names.is_empty()).then(|| match names[..] {
+            [first, second, third] => format!("{first}, {second} and {third}"),
+            _ => names.join(" and "),
+        })
     }
 
     pub fn old_group_name<'a>(&'a self, group: &'a str) -> &'a str {
@@ -146,7 +149,7 @@ impl TestConditions {
                 }
                 // A cluster that repairs less, such as one without hints, appears to recover sooner.
                 (Better, _) if measurement.subject == MeasureKind::RecoveryTime && repairs_less => {
-                    "possibly because less data is repaired".into()
+                    "new may be faster only because it repairs less".into()
                 }
                 _ => continue,
             };

@@ -160,10 +160,14 @@ pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Prope
         };
         let loss = if weakened(reader) == Some(Overlap::None) {
             let is_local = reader[0].has_local_reads();
-            let reason = if is_local { "local quorums no longer overlap" } else { "their quorums no longer overlap" };
+            let reason = if is_local {
+                "local quorums no longer overlap"
+            } else {
+                "their read and write quorums no longer overlap"
+            };
             (Property::ReadYourWrites, reason)
         } else if classes.iter().any(|(writer, _)| weakened(writer).is_some()) {
-            (Property::Regular, "their read quorums no longer overlap some clients' write quorums")
+            (Property::Regular, "the read quorums no longer overlap some clients' write quorums")
         } else {
             continue;
         };
@@ -205,8 +209,12 @@ pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     let threats = Property::NoLostAcknowledgedWrites.threats().filter(is_new);
     threats
         .map(|threat| {
-            let prefix = if old_long_run.has(threat) { "triggered sooner in new" } else { "only in new" };
-            format!("{prefix}: {}; this voids guarantees, but only in runs longer than these", threat.reason())
+            let prefix = if old_long_run.has(threat) { "sooner in new than in old" } else { "only in new" };
+            format!(
+                "{prefix}: {}; this voids the guarantee against lost writes, but these runs are too short to trigger \
+                 it",
+                threat.reason()
+            )
         })
         .collect()
 }

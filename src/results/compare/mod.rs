@@ -198,8 +198,8 @@ record! {
 /// Maps each note to its position within a setting's notes (most urgent first) and to the settings that have it.
 type NoteIndex = BTreeMap<String, (usize, BTreeSet<String>)>;
 
-const DRILLS_NOTE: &str = "harms are counted from the start of the fault, over the period that both drills cover; \
-                           latencies are measured during the fault unless a window is named";
+const DRILLS_NOTE: &str = "problems such as stale reads are counted from the start of the fault, over the period \
+                           that both drills cover; latencies are measured during the fault unless a window is named";
 
 impl Changes {
     /// Returns violated if any row is worse. Otherwise returns inconclusive if any row is undecided, there are no rows
@@ -214,12 +214,14 @@ impl Changes {
         self.left_out.iter().find(|omission| omission.excuse == OmissionKind::Unexcused)
     }
 
-    /// Returns a summary of the verdicts, such as `1 worse, 2 better`.
+    /// Returns a summary of the verdicts, such as `1 metric worse, 2 metrics better`.
     pub fn statement(&self) -> String {
         let count = |verdict: ChangeVerdict| self.rows.iter().filter(|row| row.verdict == verdict).count();
         let tally = ChangeVerdict::ALL[..4].iter().filter(|verdict| count(**verdict) > 0);
-        let tally =
-            tally.map(|verdict| format!("{} {}", count(*verdict), verdict.words())).collect::<Vec<_>>().join(", ");
+        let tally = tally
+            .map(|verdict| format!("{} {}", pluralize(count(*verdict), "metric"), verdict.words()))
+            .collect::<Vec<_>>()
+            .join(", ");
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
             Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished_sweep().is_some() => {

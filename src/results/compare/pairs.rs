@@ -449,7 +449,7 @@ impl<'a> PairedRuns<'a> {
         let outlier = self.find_outlier(|run| slow.fraction_if_enough(run), limit);
         measurement.add_outlier(outlier, |max_new| {
             format!(
-                "{} slower than {}, worst old run {}",
+                "{} of ops over {}, worst old run {}",
                 precise_percent(max_new),
                 duration_ms(slow.above_ms),
                 precise_percent(max_old)

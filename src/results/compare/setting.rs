@@ -121,8 +121,8 @@ impl<'a> SettingComparison<'a> {
         comparison.notes.extend(stranded_note);
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDE_NAMES[index]) {
             comparison.notes.push(format!(
-                "the {side} results have more seeds; the extra runs affect the verdict only if they lose data or many \
-                 of them show a problem such as stale reads"
+                "the {side} results have more seeds; the extra runs cannot be compared seed by seed, so they affect \
+                 the verdict only if they lose data or often show a problem such as stale reads"
             ));
         }
 
@@ -269,7 +269,7 @@ impl<'a> SettingComparison<'a> {
             }
         }
         for ((property, reason), groups) in groups_by_loss {
-            let scope = format!(" for clients {}", truncated_list(affected_groups(property, &groups, pairs), 3));
+            let scope = format_group_scope(&affected_groups(property, &groups, pairs));
             self.record_lost_guarantee(property, &scope, &reason, pairs);
         }
         self.add_lost_overlaps(old, new, pairs);
@@ -285,7 +285,7 @@ impl<'a> SettingComparison<'a> {
             return;
         }
         for ((property, reason), groups) in lost_overlaps(old, new) {
-            self.record_lost_guarantee(property, &format!(" for clients {}", truncated_list(groups, 3)), reason, pairs);
+            self.record_lost_guarantee(property, &format_group_scope(&groups), reason, pairs);
         }
     }
 
@@ -294,7 +294,8 @@ impl<'a> SettingComparison<'a> {
         let lifetimes = [old, new].map(|spec| Some(tombstone_lifetime(spec)?.as_ms()));
         let mut measurement = pairs.untested_row(MeasureKind::Guarantee, "tombstones kept for", "ms", lifetimes);
         measurement.row.lost_guarantee = Some(format!(
-            "an outage within the hint window of {} can resurrect deleted data, because tombstones now expire sooner",
+            "tombstones now expire before the hint window of {} ends, so an outage that hints used to cover can \
+             resurrect deleted data",
             duration_ms(window.as_ms())
         ));
         self.rows.push(measurement);
@@ -315,7 +316,7 @@ impl<'a> SettingComparison<'a> {
             }
         }
         if !gained.is_empty() {
-            self.notes.push(format!("guaranteed only in new: {}", gained.join(", ")));
+            self.notes.push(format!("properties guaranteed only in new: {}", gained.join(", ")));
         }
     }
 
@@ -373,7 +374,7 @@ impl<'a> SettingComparison<'a> {
         if !are_reads_newly_fresh || lost.new_guaranteed {
             return None;
         }
-        Some(format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
+        Some(format!("stale reads are ruled out, but writes can still be lost; {LOST_IS_NOT_STALE}"))
     }
 
     /// Removes empty and incomparable rows, and returns the subjects that the two builds count differently.
@@ -419,7 +420,7 @@ impl<'a> SettingComparison<'a> {
                     return true;
                 }
             };
-            notes.push(format!("not compared: {}; {reason}", row.measure));
+            notes.push(format!("not compared: \"{}\"; {reason}", row.measure));
             false
         });
         recounted
@@ -433,8 +434,7 @@ impl<'a> SettingComparison<'a> {
             new.clients.iter().map(|group| &*group.name).filter(|name| !self.conditions.old_names.contains_key(*name))
         {
             if has_unmatched_old {
-                self.not_compared
-                    .push(undecided_group_row(name, "no old client group has the same name, or the same keys and load"))
+                self.not_compared.push(undecided_group_row(name, "no old client group matches by name or by workload"))
             } else {
                 self.notes
                     .push(format!("not compared separately: client group {name}, which exists only in the new results"))
@@ -457,11 +457,9 @@ impl<'a> SettingComparison<'a> {
             );
             let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| match_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
-            self.not_compared.extend(
-                changed.map(|[_, new]| {
-                    undecided_group_row(&new.name, "the group changed, but its metrics are not stored")
-                }),
-            );
+            self.not_compared.extend(changed.map(|[_, new]| {
+                undecided_group_row(&new.name, &format!("redefined, but the {side} results lack per-group metrics"))
+            }));
             return self.notes.push(format!("not compared: individual client groups; {explanation}"));
         }
         for name in new {
@@ -492,6 +490,13 @@ impl<'a> SettingComparison<'a> {
 
 fn undecided_group_row(group: &str, reason: &str) -> Change {
     Change { measure: format!("clients {group}"), reason: reason.into(), ..Change::default() }
+}
+
+/// Formats the phrase that limits a lost guarantee to the named client groups, with a leading space.
+fn format_group_scope(groups: &[&str]) -> String {
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
+    let names: Vec<_> = groups.iter().map(|name| format!("`{name}`")).collect();
+    format!(" in client {noun} {}", truncated_list(names.iter().map(String::as_str), 3))
 }
 
 fn measure_name(property: Property) -> &'static str {

@@ -143,7 +143,7 @@ impl Measurement {
             *value = value.map(|mean| if has_unfinished { f64::INFINITY } else { mean });
         }
         if self.has_unfinished.contains(&true) && !row.reason.is_empty() {
-            row.reason += " in seeds where both runs recovered";
+            row.reason += "; unfinished recoveries excluded";
         }
     }
 
@@ -155,7 +155,7 @@ impl Measurement {
         match (self.row.old, self.row.new) {
             (_, None) => (Undecided, "not measured in new".into()),
             // A new value of zero cannot be a regression.
-            (None, Some(0.0)) if self.worst_run.is_none() => (NoChangeSeen, "not measured in old".into()),
+            (None, Some(0.0)) if self.worst_run.is_none() => (NoChangeSeen, "zero in new, not measured in old".into()),
             (None, _) => (Undecided, "not measured in old".into()),
             (old, new) if old == new && self.has_same_events && !self.has_differences() && !self.has_outlier => {
                 (Identical, String::new())
@@ -259,7 +259,7 @@ impl Measurement {
         } else if failures_reach && has_more_failures && mean > 0.0 {
             "too many failures to measure".into()
         } else if !failures_reach && has_fewer_failures && mean <= 0.0 {
-            "fewer failures, now measurable".into()
+            "failures no longer dominate this percentile".into()
         } else {
             format!(
                 "failure rate went from {} to {}",

@@ -78,9 +78,13 @@ impl<'a> FolderContents<'a> {
 
         if let Some(conflict) = conflict {
             let suffix = if self.has_interrupted_sweep { ", and an interrupted sweep" } else { "" };
+            let effect = if self.manifest.is_none() && !self.has_interrupted_sweep {
+                "write beside them, replacing any of the same name"
+            } else {
+                "overwrite them"
+            };
             let reason = format!(
-                "contains {conflict}{suffix}; use {force_advice} to overwrite them, or --out to choose another \
-                     directory"
+                "contains {conflict}{suffix}; use {force_advice} to {effect}, or --out to choose another directory"
             );
             return Err(OutputError { path: self.path.into(), reason });
         }

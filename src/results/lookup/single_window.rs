@@ -74,7 +74,7 @@ impl MetricReader<'_> {
         values.harms =
             settings.clone().flat_map(|index| slices[..2].iter().filter_map(move |slice| slice.harm(index))).collect();
         if values.harms.is_empty() && slices[1].is_stored() {
-            return Err(self.not_stored_error(&format!("the operation counts for window `{window}`"), "").into());
+            return Err(self.not_stored_error(&format!("an operation count for window `{window}`"), "").into());
         }
         values.answer = None;
         values.frontier = None;

@@ -58,7 +58,7 @@ impl Builder<'_> {
                 let count = count.parse::<u32>().unwrap_or_else(|_| {
                     self.record_error(
                         &path,
-                        format!("invalid dot: expected a node and a counter such as \"A:2\", got {dot:?}"),
+                        format!("invalid `dot` field: expected a node and a counter such as \"A:2\", got {dot:?}"),
                     );
                     0
                 });

@@ -33,7 +33,10 @@ impl Builder<'_> {
                 if layout.position_owned_by(ring, node).is_none() {
                     self.record_error(
                         &format!("{path}.first"),
-                        format!("node {first} does not own any range of the ring"),
+                        format!(
+                            "cannot place the key on node {first}, which owns no range of the initial ring; choose \
+                             another node"
+                        ),
                     );
                 }
                 self.keys.put(id, Place::First(node));
@@ -85,7 +88,10 @@ impl Builder<'_> {
             if let Some(other) = clash {
                 self.record_error(
                     "clients",
-                    format!("the key prefixes {other:?} and {prefix:?} produce duplicate key names"),
+                    format!(
+                        "the key prefixes {other:?} and {prefix:?} produce duplicate names once key numbers are \
+                         appended; change one `key_prefix`"
+                    ),
                 );
             }
         }

@@ -102,7 +102,7 @@ impl Builder<'_> {
     fn node_for_role(&self, name: &str, place: u32, preference: &[NodeId], taken: &[NodeId]) -> Result<NodeId, String> {
         let Some(&named_node) = self.node_ids_by_name.get(name) else {
             return Err(format!(
-                "unknown node {name}; name the role after an existing node, both here and in the script"
+                "unknown node {name}; replace it with the name of an existing node, both here and in the script"
             ));
         };
         let peers = self.ranking_peers(named_node, preference);
@@ -116,13 +116,13 @@ impl Builder<'_> {
         if taken.contains(&node) && !self.replicas_per_region().is_empty() {
             let region = &self.name_table.nodes[named_node.index()].region;
             return Err(format!(
-                "two roles have position {place} in the preference list of region {region}; if the regions have \
-                 changed, rename each role, here and in the script, after a node in its former region"
+                "two nodes have position {place} in the preference list of region {region}; if a node has moved to \
+                 another region, replace it, here and in the script, with a node from its former region"
             ));
         }
         if taken.contains(&node) {
             return Err(format!(
-                "two roles have position {place} in the preference list; give each role a different position"
+                "two nodes have position {place} in the preference list; give each node a different position"
             ));
         }
         Ok(node)
@@ -133,7 +133,7 @@ impl Builder<'_> {
         for (name, _) in &roles.places.0 {
             let actual_name = &self.name_table.nodes[mapping.get(name)?.index()].name;
             if actual_name != name {
-                changes.push(format!("{name} to {actual_name}"));
+                changes.push(format!("{name} becomes {actual_name}"));
             }
         }
         if changes.is_empty() {

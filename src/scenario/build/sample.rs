@@ -99,7 +99,8 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     let keys: u64 = scaled.clients.iter().filter_map(|group| group.keys.count()).map(u64::from).sum();
     if keys > MAX_KEYS {
         return Err(vec![format!(
-            "sample: {keys} keys would be simulated, but the limit is {MAX_KEYS}; increase `sample`"
+            "sample: {keys} keys would be simulated, but the limit is {MAX_KEYS}; increase `sample`, the number of \
+             real keys per simulated key"
         )]);
     }
     let mut built = build_without_sampling(&scaled, seed, files)?;
@@ -167,8 +168,8 @@ fn too_few_detector_requests_notice(config: &RunConfig) -> Option<String> {
         return None;
     }
     Some(
-        "sample: the failure detector relies on unanswered requests and a sampled run sends few requests, so more \
-         operations fail than at full load"
+        "sample: the failure detector counts unanswered requests and a sampled run sends few requests, so faults are \
+         detected later and more operations fail than at full load"
             .into(),
     )
 }
@@ -210,7 +211,9 @@ fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<S
     }
     if config.network.links.iter().any(|link| link.bandwidth.is_some()) {
         notices.push(
-            "network.links: per-link bandwidth limits are ignored when estimating full-scale streaming time".into(),
+            "network.links: per-link bandwidth limits are ignored when estimating the time to stream \
+             the full data set"
+                .into(),
         );
     }
     config.bulk = Some(streaming);

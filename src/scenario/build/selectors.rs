@@ -161,15 +161,17 @@ impl Builder<'_> {
         let position = match place {
             Place::Hash => layout.position(key.as_bytes()),
             Place::At(position) => position,
-            Place::First(node) => {
-                match layout.position_owned_by(ring, node) {
-                    Some(position) => position,
-                    None => {
-                        self.record_error(path, format!("cannot place the key {key:?} because its `first` node does not own any range of the ring"));
-                        return None;
-                    }
+            Place::First(node) => match layout.position_owned_by(ring, node) {
+                Some(position) => position,
+                None => {
+                    let message = format!(
+                        "cannot place the key {key:?}, because the node in its `first` field owns no range of \
+                         the initial ring; set `first` to another node"
+                    );
+                    self.record_error(path, message);
+                    return None;
                 }
-            }
+            },
         };
         Some(layout.segment_of(position))
     }

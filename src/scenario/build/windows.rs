@@ -40,7 +40,7 @@ impl Builder<'_> {
             }
             if windows.len() >= MAX_WINDOWS {
                 self.notices.push(format!(
-                    "reached the limit of {MAX_WINDOWS} windows, so step {name} and later steps are not measured in \
+                    "reached the limit of {MAX_WINDOWS} windows, so step `{name}` and later steps are not measured in \
                      windows of their own"
                 ));
                 break;

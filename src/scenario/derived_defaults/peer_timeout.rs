@@ -81,6 +81,7 @@ pub(crate) fn describe_change([old, new]: [&Spec; 2]) -> Option<String> {
         return None;
     }
     Some(format!(
-        "{PATH} changed from {before} to {after}; in version 2, its default is derived from the delays between nodes"
+        "{PATH} changed from {before} to {after}; in scenario format version 2, its default is derived from the \
+         delays between nodes"
     ))
 }

@@ -12,7 +12,7 @@ pub(crate) fn ambiguity_notice(path: &str, input: &str, decoded_tree: impl FnOnc
         return None;
     }
     let interpretation = match (list, path.rsplit('.').next()?) {
-        (Some(_), "r" | "w") => "one consistency level that requires all of these counts".into(),
+        (Some(_), "r" | "w") => "a single value: each request must meet all of these replica counts".into(),
         (Some(_), _) => return None,
         (None, _) => {
             let value = pretty_print::format_inline(&paths::get(&decoded_tree(), path)?.to_json());
@@ -20,7 +20,7 @@ pub(crate) fn ambiguity_notice(path: &str, input: &str, decoded_tree: impl FnOnc
         }
     };
     Some(format!(
-        "{path}: {input} is interpreted as {interpretation}; to try several values, write each value in full in \
-         `sweep --axis`"
+        "{path}: {input} is interpreted as {interpretation}; to try several values, use `sweep --axis {path}=A,B` and \
+         repeat any unit in each value"
     ))
 }

@@ -16,7 +16,7 @@ pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
     let (description, suffix) = match &step.action {
         Action::Crash(crash) => describe_crash(crash, step.for_.is_none() && has_restarts, spec),
-        Action::Wipe(wipe) => (describe_wipe(wipe), " (the nodes stay up)".into()),
+        Action::Wipe(wipe) => (describe_wipe(wipe), " (without going down)".into()),
         Action::Cut(cut)
             if !spec.clients.is_empty() && cut.between.as_ref().is_some_and(|sides| are_only_nodes(sides)) =>
         {
@@ -131,8 +131,8 @@ fn describe_endpoints(between: Option<&Vec<Selector>>, from: Option<&Selector>, 
         Some(sides) => format!("between {}", sides.iter().map(describe_selector).collect::<Vec<_>>().join(" | ")),
         None => format!(
             "from {} to {}",
-            from.map_or("all".into(), describe_selector),
-            to.map_or("all".into(), describe_selector)
+            from.map_or("anywhere".into(), describe_selector),
+            to.map_or("anywhere".into(), describe_selector)
         ),
     }
 }
@@ -142,7 +142,7 @@ fn describe_link_fault(link: &LinkFault) -> String {
         link.loss.map(|loss| format!("lose {} of messages", precise_percent(loss.0))),
         link.duplicate.map(|fraction| format!("duplicate {} of messages", precise_percent(fraction.0))),
         link.slower.map(|factor| format!("are {} times slower", compact_number(factor))),
-        link.extra.as_ref().map(|_| "have an extra delay".into()),
+        link.extra.as_ref().map(|_| "have higher latency".into()),
     ];
     let effects = effects.into_iter().flatten().collect::<Vec<_>>().join(" and ");
     format!("links {} {effects}", describe_endpoints(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
@@ -165,6 +165,9 @@ fn describe_action(action: &Action) -> Option<String> {
             let offset = span(Span(skew.by.0.unsigned_abs()));
             let direction = if skew.by.0 < 0 { "behind" } else { "ahead" };
             format!("{} {offset} {direction}", subject_and_verb(&skew.nodes, ["has a clock", "have clocks"]))
+        }
+        Action::Cut(cut) if cut.between.is_none() => {
+            format!("messages {} are blocked one way", describe_endpoints(None, cut.from.as_ref(), cut.to.as_ref()))
         }
         Action::Cut(cut) => {
             format!(
@@ -220,7 +223,7 @@ fn describe_timing(step: &Step, is_open_ended: bool) -> String {
             format!("{duration}one {} at a time, {start}", if turns.by == TurnBy::Rack { "rack" } else { "node" })
         }
         (_, Some(repeat), ..) => {
-            format!("{duration}every {}, {}, {start}", span(repeat.every), pluralize(repeat.times, "time"))
+            format!("{duration}every {} ({}, starting {start})", span(repeat.every), pluralize(repeat.times, "time"))
         }
         (_, _, Some(from), Some(span)) => match format_time(Span(from.0.saturating_add(span.0))) {
             end if end == format_time(from) => format!("{duration}at {end}"),

@@ -89,7 +89,11 @@ pub(super) fn build_dist<T: Quantity>(
         DistSpec::Scaled(scaled) => Dist::Scaled { by: scaled.by, of: Box::new(build_dist(&scaled.of, leg, files)?) },
         DistSpec::Published(published) => match leg {
             Some(leg) => published_fit(published.fit, leg),
-            None => return Err(InputError::new("`published` applies only to network delays")),
+            None => {
+                return Err(InputError::new(
+                    "`published` (measured message delays) applies only to network delays; use another distribution",
+                ));
+            }
         },
         DistSpec::ByLeg(legs) => {
             let Some(leg) = leg else { return Err(InputError::new("`by_leg` applies only to network delays")) };

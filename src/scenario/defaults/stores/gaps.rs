@@ -123,8 +123,8 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
         Trigger::Run(relays_through_queues),
-        "a node relays a write within its data centre only after the write has passed through the node's own queue; \
-         the model relays it immediately",
+        "a write from another data centre waits in the receiving node's queue before that node relays it to the other \
+         local replicas; the model relays it immediately",
     ),
     gap(
         CASSANDRA,
@@ -135,8 +135,8 @@ const GAPS: &[Gap] = &[
     gap(
         SCYLLADB,
         Trigger::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
-        "a request's remaining time counts down only once a replica receives it; in the model, it also counts down \
-         while the replica is paused or partitioned",
+        "the time until a replica receives a request does not count towards the request's deadline; in the model it \
+         does, so requests can expire while the replica is paused or partitioned",
     ),
     gap(
         SCYLLADB,
@@ -156,8 +156,8 @@ const GAPS: &[Gap] = &[
         Trigger::Run(|_, run| {
             timeout_count(run, MetricOp::Put) > 0.0 && metric_value(run, Metric::StorageUtilization) >= 0.95
         }),
-        "a coordinator requeues its own expired write, and hints arrive one page at a time; the model does neither, \
-         and fewer writes fail under overload (36 % instead of 48 % at 110 % load)",
+        "a coordinator queues its local write again if it expires, and hints arrive in batches; the model does \
+         neither, and fewer writes fail under overload (at 110 % load, 36 % in the model and 48 % in a real cluster)",
     ),
     gap(
         CASSANDRA,
@@ -166,14 +166,14 @@ const GAPS: &[Gap] = &[
                 && metric_value(run, Metric::Count(MetricOp::Get)) > 0.0
                 && metric_value(run, Metric::StorageUtilization) >= 0.75
         }),
-        "at 80 % storage utilisation, speculative retries make queues unstable: simulated latencies vary widely \
-         between seeds, and the simulated P99 was about half the real P99",
+        "at 80 % storage utilisation, speculative retries make the simulated queues unstable, so latencies vary \
+         widely between seeds; in one test, the simulated P99 was about half that of a real cluster",
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Run(saturates_connections),
-        "a Java driver allows at most 1,024 requests in flight per node, and version 3 queues 256 more for up to 5 \
-         s; in the model, only `java-3` has this limit, only for an unresponsive replica, and without the queue",
+        "Java drivers allow at most 1,024 requests in flight per node, and driver 3.x queues 256 more for up to 5 s; \
+         the model has no such queue, and applies the limit only to unresponsive replicas when `driver` is `java-3`",
     ),
     gap(
         SCYLLADB,
@@ -188,15 +188,15 @@ const GAPS: &[Gap] = &[
     gap(
         RIAK,
         Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
-        "without dotted version vectors, a put that overlaps another put restores the siblings that the other put \
-         replaced; the model does not restore them, so a contended key has up to five times fewer siblings",
+        "without dotted version vectors, siblings that one put has replaced reappear if another put runs \
+         concurrently; in the model they do not, so a contended key may have only a fifth as many siblings",
     ),
     gap(
         RIAK,
         Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
         "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer \
-         value; in the model, the highest timestamp wins, so clock skew loses writes instead. For `allow_mult: \
-         false`, use `newest_sibling`",
+         value; in the model, the highest timestamp wins, so clock skew loses writes instead. To model `allow_mult: \
+         false`, set `versioning` to `newest_sibling`",
     ),
     gap(
         RIAK,
@@ -234,7 +234,7 @@ const GAPS: &[Gap] = &[
                 .is_some_and(|max| metric_value(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(max))
         }),
         "every vnode checks the sibling limit when it stores a put; in the model, only the coordinator checks it, \
-         before queueing the put, so a backlog creates too many siblings",
+         before queueing the put, so queued puts can each pass the check and together exceed the limit",
     ),
     gap(
         RIAK,
@@ -264,7 +264,7 @@ const GAPS: &[Gap] = &[
         &Store::ALL,
         Trigger::Run(|config, _| config.retransmits_lost_packets()),
         "TCP slows down after packet loss, and a large message spans many packets; the model omits both effects, so \
-         it underestimates tail latency: at 1 % loss, a real P99 was twice as high",
+         it underestimates tail latency (in a test at 1 % loss, the real P99 was twice the simulated one)",
     ),
     gap(
         &Store::ALL,
@@ -285,7 +285,8 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::None,
-        "speculative retry in the second round of a read and in read repair; hint replay that blocks requests",
+        "speculative retry in read repair and in the second read after a digest mismatch; requests that have to wait \
+         for hint replay",
     ),
     gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "limits on request bytes and on hints in flight"),
     gap(CASSANDRA, Trigger::None, "the limit of two concurrent hint delivery targets"),
@@ -328,10 +329,14 @@ const GAPS: &[Gap] = &[
     gap(
         RIAK,
         Trigger::None,
-        "with the leveled backend, a read that returned \"not found\" after two empty vnode responses does not \
-         repair those vnodes from a later response; the model repairs them, as with Bitcask",
+        "with the leveled backend, if a read returns \"not found\" because two vnodes lack the key, they are not \
+         repaired when another vnode later responds with the value; the model repairs them, as with Bitcask",
     ),
-    gap(RIAK, Trigger::None, "separate `w` and `dw`, one actor per partition, `node_confirms`, object size limits"),
+    gap(
+        RIAK,
+        Trigger::None,
+        "separate `w` and `dw`, one vector clock entry per vnode, `node_confirms`, object size limits",
+    ),
     gap(
         RIAK,
         Trigger::None,

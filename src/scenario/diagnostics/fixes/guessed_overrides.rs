@@ -61,7 +61,9 @@ const MECHANISMS: &[Mechanism] = &[
         .caveat("failure detection is configured separately, in `detector`"),
     Mechanism::new("detector failure_detector failure_detection", "detector", &[])
         .with_switch("local", r#"{"local":{"failures":1000000}}"#)
-        .caveat("the failure detector cannot be disabled, but a very high threshold stops it from suspecting nodes"),
+        .caveat(
+            "the failure detector cannot be disabled, but it suspects no node if its `failures` threshold is very high",
+        ),
     Mechanism::new("phi phi_accrual", "detector.phi", &["threshold"]).with_switch_at("detector", "phi", "local"),
     Mechanism::new("heartbeat heartbeat_interval", "detector.phi.heartbeat_every", &[]),
     Mechanism::new("sloppy sloppy_quorum quorum_sloppy", "replication.quorum", &[]).with_switch("sloppy", "strict"),

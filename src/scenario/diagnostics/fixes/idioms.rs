@@ -4,13 +4,13 @@
 const IDIOMS: [(&str, &str, &str, &str); 14] = [
     (
         "pr",
-        "reads that require a primary replica",
+        "reads that wait for 2 replicas, including 1 primary",
         "cluster.replication",
         r#""r": [2, { "count": 1, "of": "owners" }]"#,
     ),
     (
         "pw",
-        "writes that require a primary replica",
+        "writes that wait for 2 replicas, including 1 primary",
         "cluster.replication",
         r#""w": [2, { "count": 1, "of": "owners" }]"#,
     ),

@@ -53,7 +53,7 @@ impl Trace<'_> {
         let duration_ms = segment.duration().as_ms();
 
         let text = format!(
-            "critical path: {component}{location}, {} ms from {} ms",
+            "critical path: {component}{location}, {} ms starting at {} ms",
             format_millis(segment.duration().0),
             format_millis(segment.from.0)
         );

@@ -43,7 +43,7 @@ impl Trace<'_> {
             }
             NodeEvent::HintDelivered { owner, key, redirected, .. } => {
                 let action = if *redirected {
-                    "delivers its hint to the current owners instead of"
+                    "delivers its hint to the current owners instead of the departed node"
                 } else {
                     "delivered its hint to"
                 };
@@ -129,7 +129,7 @@ impl Trace<'_> {
             let versions = || node.versions(key).iter().map(|version| names.export_version(version)).collect();
             // A fallback vnode's response can differ from what the node stores as an owner.
             let may_stand_in = names.config.ring.has_vnodes() && node.suspects().next().is_some();
-            let qualifier = if may_stand_in { " from one of its vnodes; as an owner it stores" } else { ":" };
+            let qualifier = if may_stand_in { " (possibly as a stand-in); its own replica holds" } else { ":" };
             let text = format!("reads locally{qualifier} {}{hints}", names.versions(node.versions(key)));
             (text, style.json_fields(|| vec![("versions", versions())]))
         });
@@ -222,7 +222,7 @@ impl Trace<'_> {
     fn on_change_completed(&mut self, site: EventSite, change: u32) {
         let description = self.change_descriptions.get(&change).cloned().unwrap_or_else(|| format!("change {change}"));
         self.emit_node_line(site, LineTags::new(Kind::Membership, "change_in_place"), |_| {
-            (format!("completed: {description}"), vec![("change", json!(change))])
+            (format!("membership change complete: {description}"), vec![("change", json!(change))])
         });
     }
 

@@ -15,7 +15,7 @@ pub(super) const GUARANTEED: usize = 1;
 #[cfg(feature = "cli")]
 pub(super) mod legend {
     pub const GUARANTEED_CELL: &str = super::ZERO_LABELS[super::GUARANTEED];
-    pub const NEVER: &str = "never: ruled out by the configuration";
+    pub const NEVER: &str = "never: cannot occur with this configuration";
 }
 
 /// Returns the index of `zero` in [`ZERO_LABELS`].
@@ -86,9 +86,9 @@ pub(super) fn unseen_zeros_note<'a>(cells: impl IntoIterator<Item = &'a Cell>) -
     let runs =
         |cell: &Cell| if let ZeroMeaning::NotObserved { runs } = cell.zero_meaning()? { Some(runs) } else { None };
     Some(match cells.into_iter().filter_map(runs).min()? {
-        1 => "None seen in 1 run, which is not a guarantee".into(),
+        1 => "None seen: no occurrence in 1 run, which is not a guarantee".into(),
         runs => format!(
-            "None seen in {}, but up to {} of runs could still be affected",
+            "None seen: no occurrence in {}, but up to {} of runs could still be affected (95% confidence)",
             pluralize(runs, "run"),
             precise_percent(unseen_upper_limit(runs))
         ),

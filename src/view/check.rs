@@ -162,7 +162,7 @@ impl Report<'_> {
             fault_fraction.map(|fraction| format!("Faults were active {} of the time.", precise_percent(fraction)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
         let fault_note = fault_note.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
-        let advice = "To fail the check when one of these problems occurs, add its `assert` line to \"expect\".";
+        let advice = "To make a problem below fail the check, copy the `assert` line under it into \"expect\".";
         let notes: Vec<_> = fault_note.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())).collect();
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
         lines
@@ -209,8 +209,8 @@ impl Report<'_> {
             lines.push(format!("`settle` was too short to check convergence in {runs}; add --set settle=10min"));
         }
         let labels = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
-        lines
-            .extend(wrap_list(if self.has_sample { "Not seen in sampled runs:" } else { "Not seen:" }, labels(unseen)));
+        let heading = if self.has_sample { "Not seen in the simulated sample of the load:" } else { "Not seen:" };
+        lines.extend(wrap_list(heading, labels(unseen)));
         lines.extend(wrap_list("Not tested by this scenario:", labels(untested)));
         lines
     }

@@ -36,7 +36,7 @@ fn lost_guarantee(changes: &Changes) -> Option<String> {
     if harms.is_empty() {
         return Some(possible);
     }
-    Some(format!("the new runs had more {}; in addition, {possible}", row_names(harms, 2)))
+    Some(format!("the new runs had more problems ({}); in addition, {possible}", row_names(harms, 2)))
 }
 
 fn row_names<'a>(rows: impl IntoIterator<Item = &'a Change>, limit: usize) -> String {

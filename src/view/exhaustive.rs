@@ -294,7 +294,7 @@ fn search_notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = S
     let candidates = [
         (
             spec.clients.is_empty() && inherits_clients,
-            "the scenario has no `clients`, so the search uses the clients and `chaos` of its base scenario",
+            "the scenario has no `clients`, so the search uses the clients and `chaos` of the file it `extends`",
         ),
         (
             spec.clients.is_empty() && !inherits_clients,

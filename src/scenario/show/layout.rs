@@ -84,7 +84,7 @@ pub(crate) fn parse_length(text: &str) -> Result<f64, InputError> {
         Some(length @ 1.0..=10_000.0) => Ok(length),
         Some(10_000.0..) => {
             let widest = (WIDTH_RANGE.end() * PRINT_FONT_SIZE / Sheet::default().text * 25.4 / 96.0).floor();
-            Err(InputError::new(format!("must be at most {widest}mm, or 10000px with a larger font size")))
+            Err(InputError::new(format!("must be at most {widest}mm; a larger font size allows up to 2645mm")))
         }
         Some(_) => Err(InputError::new("must be at least 1px")),
         None => Err(InputError::new("expected a length in mm, cm, in, pt or px, such as 84mm")),

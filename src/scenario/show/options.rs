@@ -274,7 +274,7 @@ fn axis_syntax_error(text: &str) -> InputError {
 /// Returns the error for a built-in figure that cannot be restricted to a window.
 pub(crate) fn no_window_error(figure: &str) -> InputError {
     InputError::new(format!("`{figure}` cannot be restricted to a window"))
-        .hint(format!("only {} and the latency figures support windows", WINDOWED_FIGURES.join(", ")))
+        .hint(format!("only these figures support windows: {}", WINDOWED_FIGURES.join(", ")))
 }
 
 fn to_string_list(texts: &Option<OneOrMany<String>>) -> Vec<String> {

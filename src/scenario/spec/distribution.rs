@@ -246,7 +246,10 @@ pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), Stri
         return Err(format!("the quantiles must range from 0 to 1, got {} to {}", first.at.0, last.at.0));
     }
     match points.windows(2).position(|pair| pair[0].at >= pair[1].at || pair[0].value > pair[1].value) {
-        Some(index) => Err(format!("the points must be in increasing order, but point {} is out of order", index + 1)),
+        Some(index) => Err(format!(
+            "the points must be in increasing order, but the point at quantile {} is out of order",
+            points[index + 1].at.0
+        )),
         None => Ok(()),
     }
 }

@@ -125,12 +125,12 @@ pub(super) fn check_expect(expect: &StepExpect, action: &Action, node: &Node, cx
         ("latency", expect.latency.is_some(), is_operation, "operations"),
         ("coordinator", expect.coordinator.is_some(), is_operation, "operations"),
         ("stale", expect.stale.is_some(), is_operation, "operations"),
-        ("copies", expect.copies.is_some(), inspects_key, "`inspect` of a key"),
-        ("holders", expect.holders.is_some(), inspects_key, "`inspect` of a key"),
-        ("hints", expect.hints.is_some(), inspects_key, "`inspect` of a key"),
-        ("list", expect.list.is_some(), inspects_key, "`inspect` of a key"),
-        ("members", expect.members.is_some(), inspects_node, "`inspect` of a node"),
-        ("suspects", expect.suspects.is_some(), inspects_node, "`inspect` of a node"),
+        ("copies", expect.copies.is_some(), inspects_key, "`inspect` with `key`"),
+        ("holders", expect.holders.is_some(), inspects_key, "`inspect` with `key`"),
+        ("hints", expect.hints.is_some(), inspects_key, "`inspect` with `key`"),
+        ("list", expect.list.is_some(), inspects_key, "`inspect` with `key`"),
+        ("members", expect.members.is_some(), inspects_node, "`inspect` with `node`"),
+        ("suspects", expect.suspects.is_some(), inspects_node, "`inspect` with `node`"),
     ];
     for (name, is_set, is_allowed, applies_to) in table {
         if is_set && !is_allowed {
@@ -139,7 +139,7 @@ pub(super) fn check_expect(expect: &StepExpect, action: &Action, node: &Node, cx
                 cx.within(name, |cx| {
                     cx.error(
                         &field.origin,
-                        format!("applies only to {applies_to}, but this step's action is `{}`", action.name()),
+                        format!("not valid in this `{}` step; it applies only to {applies_to}", action.name()),
                     )
                 })
             });

@@ -179,7 +179,8 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let values = tree.value_count();
     if size * values > MAX_TOTAL_VALUES {
         let message = format!(
-            "the sweep is too large: {size} combinations of {values} JSON values each exceed the limit of 2^25 values"
+            "the sweep is too large: {size} combinations × {values} values in the scenario exceeds the limit of \
+             {MAX_TOTAL_VALUES}; use fewer combinations or a shorter scenario"
         );
         return cx.error_in(tree, "sweep.axes", message);
     }
@@ -287,7 +288,7 @@ pub(super) fn combination_with_rules(
                 && !(rules(axis).switches == SwitchRule::Keep && switches_on(axis, path, &tree, schema))
             {
                 let reason =
-                    format!("--set would have no effect because the sweep axis {:?} overrides this field", axis.name.0);
+                    format!("this override has no effect because the sweep axis {:?} sets the same field", axis.name.0);
                 cx.error_at(path.to_string(), &override_origin, reason);
                 is_valid = false;
             }

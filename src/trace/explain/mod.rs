@@ -141,7 +141,7 @@ impl WriteTracker<'_> {
         }
         events.push((
             successor.started_at,
-            format!("{}; it replaces the first version of the write", self.write_event(successor).1),
+            format!("{}; it replaces the earlier write, but not its retry", self.write_event(successor).1),
         ));
         events.push((read.ended_at(), format!("{}, and returns the write again", self.describe_operation(read))));
         let cause = "a write was applied a second time after a timeout, which restored the old value";

@@ -168,7 +168,8 @@ impl WriteTracker<'_> {
             ReplicaEvent::Stored => format!("{name} stores the write"),
             ReplicaEvent::Hinted(owner) => format!("{name} keeps the write as a hint for {}", self.node_name(owner)),
             ReplicaEvent::Displaced(winner) => {
-                format!("{name} keeps {} instead of the write", self.describe_replacement(winner, write))
+                let kept = self.describe_replacement(winner, write);
+                format!("{name} treats {} as superseded and keeps {kept}", self.subject(write))
             }
             ReplicaEvent::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, including the write"),
             ReplicaEvent::Destroyed(DiskFate::TailLost) => {
@@ -191,10 +192,11 @@ impl WriteTracker<'_> {
 
     /// Describes the event in which the last replica drops `write` in favour of `winner`.
     pub(super) fn displacement_event(&self, write: &TrackedOp, winner: &TrackedOp) -> Option<TimedClause> {
-        let (time, ..) = write.replica_events.iter().rfind(|(.., fate)| matches!(fate, ReplicaEvent::Displaced(_)))?;
+        let (time, node, _) =
+            write.replica_events.iter().rfind(|(.., fate)| matches!(fate, ReplicaEvent::Displaced(_)))?;
         let kept = self.distinct_subject(winner, write);
         let dropped = self.distinct_subject(write, winner);
-        Some((*time, format!("the last replica keeps {kept} and drops {dropped}")))
+        Some((*time, format!("{} is the last replica to drop {dropped}; it keeps {kept}", self.node_name(*node))))
     }
 
     pub(super) fn describe_cause(&self, read: &TrackedOp, write: &TrackedOp) -> String {
@@ -235,7 +237,7 @@ impl WriteTracker<'_> {
         let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {
             let description = self.names.action(&self.names.config.steps[skew.step as usize].action);
             if skew.has_ended {
-                format!("{description} until shortly before that write, and timestamps from one clock never decrease")
+                format!("{description} until just before that write; its timestamps never decrease, so they stay ahead")
             } else {
                 description
             }
@@ -254,8 +256,8 @@ impl WriteTracker<'_> {
             _ if is_truncated => format!("a truncated vector clock makes {winner} appear to supersede {loser}"),
             Scheme::VectorClock { .. } if hiding_write.ended_at() <= write.started_at => {
                 format!(
-                    "{loser} gets a vector clock that is not greater than that of {winner}, which came first, so \
-                     replicas ignore it"
+                    "{loser} came after {winner} but gets an equal or lower vector clock, so replicas ignore it as \
+                     outdated"
                 )
             }
             Scheme::VectorClock { .. } => {
@@ -279,9 +281,9 @@ impl WriteTracker<'_> {
             ReplicaEvent::Destroyed(DiskFate::Lost) => Some("lost with a disk"),
             ReplicaEvent::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
             ReplicaEvent::Discarded | ReplicaEvent::CleanedUp => Some("discarded"),
-            ReplicaEvent::HintDropped => Some("a hint that expired before it was delivered"),
+            ReplicaEvent::HintDropped => Some("held as a hint that expired before delivery"),
             ReplicaEvent::Stored => Some("left on a non-owner that never handed it off"),
-            ReplicaEvent::Hinted(_) => Some("a hint that never reached an owner"),
+            ReplicaEvent::Hinted(_) => Some("held as a hint that never reached an owner"),
             _ => None,
         });
         match Vec::from_iter(std::collections::BTreeSet::from_iter(reasons)) {

@@ -2,7 +2,7 @@
 
 use super::{MIN_RELIABLE_EVENTS, format_duration, format_rough_percent, format_two_digits, notes};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
-use crate::measure::humanize::{capitalize, pluralize, precise_percent};
+use crate::measure::humanize::{pluralize, precise_percent};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SweepSummary;
 use crate::scenario::text::escape_control_chars;
@@ -38,8 +38,8 @@ fn describe_worst_scope(sweep: &SweepSummary) -> Option<String> {
     let rates = columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
     let (max_rate, scope) = rates.max_by(|a, b| a.0.total_cmp(&b.0))?;
     Some(format!(
-        "{}, up to {} of operations fail.",
-        capitalize(&describe_scope(scope, "`").join(", ")),
+        "Counting only operations {}, the highest failure rate of any case is {}.",
+        describe_scope(scope, "`").join(" and "),
         precise_percent(max_rate)
     ))
 }
@@ -58,13 +58,13 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
     // permanent, so report the risk even if no run showed it.
     if let Some((table, row)) = rows.iter().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0))
     {
-        sentences.push(format!("Deleted data can reappear after {}.", case_name(sweep, table, row)));
+        sentences.push(format!("Risk: deleted data can reappear after {}.", case_name(sweep, table, row)));
     }
 
     if has_faults {
-        sentences.push(format!("Worst: {}.", case_name(sweep, table, worst)));
+        sentences.push(format!("Worst observed: {}, where", case_name(sweep, table, worst)));
     } else {
-        sentences.push("Only the baseline ran.".into());
+        sentences.push("Only the baseline ran:".into());
     }
     sentences.push(describe_effects(table, worst));
 
@@ -72,7 +72,7 @@ fn describe_worst_case(sweep: &SweepSummary) -> Option<String> {
     if let Some((table, row)) = faults.clone().max_by_key(|(_, row)| failures_at_full_load(row))
         && failures_at_full_load(row) > failures_at_full_load(worst)
     {
-        sentences.push(format!("Largest outage: {}. {}.", case_name(sweep, table, row), describe_failures(row)));
+        sentences.push(format!("Largest outage: {}, where {}.", case_name(sweep, table, row), describe_failures(row)));
     }
 
     // The ranking puts a single failure above any number of stale reads. If another case has a higher stale read rate,
@@ -116,14 +116,16 @@ fn describe_effects(table: &CaseTable, row: &CaseRow) -> String {
 
 fn describe_failures(row: &CaseRow) -> String {
     match (row.total_failures(), row.sample) {
-        (0, 1) => "No operations fail".into(),
-        (0, _) => "No sampled operations fail".into(),
-        (1, 1) => "1 operation fails".into(),
-        (failed @ 2..MIN_RELIABLE_EVENTS, 1) => format!("{failed} operations fail"),
-        (failed @ 1..MIN_RELIABLE_EVENTS, _) => format!("The sampled run has {}", pluralize(failed, "failure")),
+        (0, 1) => "no operations fail".into(),
+        (0, _) => "no operations fail in a simulated sample of the load".into(),
+        (1, 1) => "1 operation fails in total".into(),
+        (failed @ 2..MIN_RELIABLE_EVENTS, 1) => format!("{failed} operations fail in total"),
+        (failed @ 1..MIN_RELIABLE_EVENTS, _) => {
+            format!("a simulated sample of the load has {}", pluralize(failed, "failed operation"))
+        }
         _ => {
             let rate = format_rough_percent(row.failed_fraction);
-            format!("Up to {rate} of {}operations fail for {}", region_qualifier(row), format_duration(row.outage_s))
+            format!("up to {rate} of {}operations fail for {}", region_qualifier(row), format_duration(row.outage_s))
         }
     }
 }

@@ -64,7 +64,10 @@ fn repair_note(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
             format!(" within {} (tombstones expire after {grace_period})", format_duration(remaining))
         }
     };
-    let writes = format_two_digits(row.unhinted_writes as f64);
+    let writes = match row.unhinted_writes {
+        count @ ..10 => count.to_string(),
+        count => format_two_digits(count as f64),
+    };
     if row.unhinted_writes > 0 {
         let noun = if row.unhinted_writes == 1 { "write" } else { "writes" };
         Some(format!("{name}: {writes} {noun} had no hint stored, so a repair is needed{deadline}"))
@@ -94,7 +97,7 @@ fn remote_writes_note(rows: &[NamedRow<'_>]) -> Option<String> {
             };
             let exceptions = list_rows(|fraction| fraction < NEARLY_ALL);
             if 2 * exceptions.len() < fractions.len() {
-                list_sentence(&format!("Nearly all stale reads {REMOTE_ONLY}, except"), &exceptions)
+                list_sentence(&format!("Nearly all stale reads {REMOTE_ONLY}, but fewer did in some rows"), &exceptions)
             } else {
                 list_sentence(&format!("Stale reads that {REMOTE_ONLY}"), &list_rows(|fraction| fraction > 0.0))
             }
@@ -112,17 +115,17 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     let sampled = match sampled {
         0 => String::new(),
         1 if sampled_are_last => {
-            format!(" The last {noun} is a sampled run: {SAMPLE_CAVEAT}.")
+            format!(" The last {noun} simulates only a sample of the load: {SAMPLE_CAVEAT}.")
         }
         _ => {
             let subject =
                 if sampled_are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {subject} are sampled runs: {SAMPLE_CAVEAT}.")
+            format!(" {subject} simulate only a sample of the load: {SAMPLE_CAVEAT}.")
         }
     };
     format!(
-        "Rates and times are for the worst region{seeds}. P99 is for successful operations in the drill's worst \
-         phase.{sampled}"
+        "Rates and outage durations are for the worst region{seeds}. P99 is for successful operations in the drill's \
+         worst phase.{sampled}"
     )
 }
 

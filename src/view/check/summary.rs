@@ -107,7 +107,10 @@ impl Report<'_> {
                 None if self.outcome.coverage_broken().is_empty() => {
                     format!("Failed: an expectation aggregated over all {runs} was violated.")
                 }
-                None => format!("Failed: a required coverage point (a rare internal state) was not reached in {runs}."),
+                None => format!(
+                    "Failed: the self-checks must trigger every rare event, but {runs} missed {}.",
+                    truncated_list(self.outcome.coverage_broken().iter().map(|point| point.name()), 1)
+                ),
             },
         }
     }

@@ -143,8 +143,9 @@ fn test_cases(
             Verdict::NotJudged => case.inconclusive_reason = Some(format!("inconclusive: {}", ruling.reason)),
         }
     }
-    let describe_missed =
-        |point: &CoveragePoint| format!("coverage point {} was not reached: {}", point.name(), point.about());
+    let describe_missed = |point: &CoveragePoint| {
+        format!("coverage point {} was not reached; no run had this rare event: {}", point.name(), point.about())
+    };
     if !outcome.coverage_broken().is_empty() {
         cases.entry("marks".into()).or_default().violations =
             outcome.coverage_broken().iter().map(describe_missed).collect();

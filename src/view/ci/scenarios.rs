@@ -94,7 +94,7 @@ impl ScenarioReport {
     pub fn from_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
         let seed =
             report.seeds.failures.first().map_or(String::new(), |failure| format!("; see seed {}", failure.seed));
-        let added = if report.has_added_faults { " (random faults were added)" } else { "" };
+        let added = if report.has_added_faults { "; the file has no faults, so random ones were added" } else { "" };
         let verdict = format!("{}{added}{seed}", report.verdict_sentence().trim_end_matches('.'));
         let combined = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
         combined

@@ -106,9 +106,10 @@ impl<'a> BackgroundObserver<'a> {
                 self.writes.push(*op);
             }
             NodeEvent::HintDropped { owner, key, expired, version } if Some(*key) == self.key => {
-                let reason = if *expired { " expires" } else { " is dropped because the hint store is full" };
-                let prefix =
-                    format!("The hint containing {} for {} on ", self.describe_value(version), self.names.node(*owner));
+                let (verb, reason) =
+                    if *expired { ("expires", "") } else { ("is dropped", " because the hint store is full") };
+                let value = self.describe_value(version);
+                let prefix = format!("The hint for {}, which contains {value}, {verb} on ", self.names.node(*owner));
                 self.record(at, prefix, both_forms(reason.into()));
             }
             NodeEvent::HintDelivered { owner, key, version, .. } if Some(*key) == self.key => {
@@ -172,8 +173,8 @@ impl<'a> BackgroundObserver<'a> {
     fn on_lost(&mut self, header: Header, message: &Message) {
         let label = match (message, header.leg) {
             (Message::ForwardAck { .. }, _) => "confirmation of the forwarded write",
-            (Message::Poll { .. }, _) => "coordinator poll",
-            (Message::PollAck { .. }, _) => "response to the coordinator poll",
+            (Message::Poll { .. }, _) => "request for a coordinator",
+            (Message::PollAck { .. }, _) => "offer to act as coordinator",
             (_, Leg::Forward) => "forwarded write",
             (_, Leg::WriteRequest) => "write",
             (_, Leg::WriteAck) => "acknowledgement",

@@ -69,7 +69,7 @@ fn describe_steps(
         steps.push((
             now,
             format!(
-                "{} has {} of the {replicas} replicas of {KEY}.",
+                "{} has {} of the {replicas} replicas of {KEY}, on different vnodes.",
                 scope.node_name(execution.case, position),
                 participant.replica_count
             ),
@@ -102,8 +102,8 @@ fn describe_steps(
             now,
             match operation.next {
                 NextStart::WhileInFlight => format!(
-                    "{} starts its {} through {}{remarks}. It completes only after the reads below. Result: \
-                     {description}.",
+                    "{} starts its {} through {}{remarks}. The operation completes only after the reads below. \
+                     Eventually, {description}.",
                     operation.client.name(),
                     op_kind_name(operation.kind),
                     scope.node_name(execution.case, via)
@@ -131,10 +131,13 @@ fn matching_node_names(
 /// Describes what the search chose for an operation apart from faults: late messages, and whether a read skips its
 /// repair. Returns clauses to append to the operation's sentence.
 fn operation_remarks(scope: &Scope, execution: &Execution, phase: &Phase) -> String {
-    let legs =
-        [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "response from"), (Leg::ReadRepair, "read repair of")];
+    let legs = [
+        (Leg::WriteRequest, "write", "to"),
+        (Leg::ReadResponse, "response", "from"),
+        (Leg::ReadRepair, "read repair", "of"),
+    ];
     let mut remarks = String::new();
-    for (leg, label) in legs {
+    for (leg, label, preposition) in legs {
         let nodes = matching_node_names(
             scope,
             execution,
@@ -142,7 +145,8 @@ fn operation_remarks(scope: &Scope, execution: &Execution, phase: &Phase) -> Str
             |choice| matches!(choice, Choice::Late(late_leg, _) if late_leg == leg),
         );
         if !nodes.is_empty() {
-            remarks += &format!("; the {label} {} is late", join_with_and(nodes));
+            let (ending, verb) = if nodes.len() == 1 { ("", "is") } else { ("s", "are") };
+            remarks += &format!("; the {label}{ending} {preposition} {} {verb} late", join_with_and(nodes));
         }
     }
     if phase.choices.contains(&Choice::NoRepair) {
@@ -162,7 +166,9 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
             let end = execution.outage_end(phase, node).map(|gap| gap.at);
             let phase_label = |later: &Arc<Phase>| match later.operation {
                 Some((operation, _)) => Some(op_kind_name(operation.kind).to_string()),
-                None => later.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
+                None => {
+                    later.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "waiting time".into())
+                }
             };
             let during = execution.phases[phase..].iter().filter(|later| end.is_none_or(|end| later.at < end));
             let during = join_with_and(during.filter_map(phase_label).collect());

@@ -210,8 +210,8 @@ impl Report {
         } else {
             align_rows(shown.iter().map(|finding| vec![finding.subject(), finding.min_faults_cell()]).collect())
         };
-        [vec!["Minimum number of faults that violate each property (✗ if that fails the check):".into()], lines]
-            .concat()
+        let title = "Minimum number of faults that violate each property (✗ contradicts an expectation or guarantee):";
+        [vec![title.into()], lines].concat()
     }
 
     /// Describes what was and was not tried.

@@ -129,7 +129,7 @@ pub(in crate::scenario) fn warn_default_max<T: Quantity>(path: &str, node: &Node
     let clamped_fraction = percentiles.clamped_fraction();
     if clamped_fraction > 0.001 {
         cx.notice(format!(
-            "{text}. This caps the top {} of values; set `max` or `p99.9`",
+            "{text}. The extrapolated tail puts {} of values above that, so they are capped; set `max` or `p99.9`",
             precise_percent(clamped_fraction)
         ));
     } else {

@@ -44,13 +44,13 @@ pub(in crate::scenario) fn sparse_quantiles_warning<T: Quantity>(points: &[Quant
         if ratio > MAX_OVERESTIMATE && is_wide_segment(from.at.0, to.at.0) {
             let [from, middle, to] = [from.at.0, middle, to.at.0].map(to_percent);
             let replacement = if lacks_median {
-                "`percentiles` with a median".into()
+                "`percentiles` that include `p50`".into()
             } else {
                 json!({ "percentiles": smooth.encode() }).to_string().replace(',', ", ")
             };
             return Some(format!(
-                "linear interpolation from P{from} to P{to} makes P{middle} {ratio:.1} times as high as on a smooth \
-                 curve. Write {replacement}"
+                "linear interpolation from P{from} to P{to} makes their midpoint (P{middle}) {ratio:.1} times as high \
+                 as on a lognormal curve. Replace `quantiles` with {replacement}"
             ));
         }
     }

@@ -158,7 +158,7 @@ pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let distributions = Vec::from_iter(latencies(measured));
     let tagged: Vec<_> = distributions.iter().map(|(labels, stats)| (labels.join("."), stats.histogram())).collect();
     dynamo_sim_data::hlog::write(
-        "latency in nanoseconds, from each operation's scheduled start",
+        "latency in nanoseconds, from the intended start",
         from,
         to.saturating_sub(from),
         &tagged,

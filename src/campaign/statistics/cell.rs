@@ -52,11 +52,7 @@ pub(crate) struct UnfinishedDuration {
 
 impl UnfinishedDuration {
     pub fn label(self) -> String {
-        if self.needs_repair {
-            "unfinished; waiting won't help".into()
-        } else {
-            format!("> {}", duration_ms(self.lasted_ms))
-        }
+        if self.needs_repair { "needs a manual repair".into() } else { format!("> {}", duration_ms(self.lasted_ms)) }
     }
 }
 

@@ -111,7 +111,7 @@ fn count_faults_by_seed(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTr
     Some(counts)
 }
 
-/// Formats a range of counts, such as `0–3 crashes (in 4 of 10 seeds)`.
+/// Formats a range of counts, such as `0–3 crashes (at least one in 4 of 10 seeds)`.
 fn format_count_range(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> {
     let min = *by_seed.iter().min()?;
     let max = *by_seed.iter().max()?;
@@ -119,7 +119,9 @@ fn format_count_range(by_seed: &[u64], singular: &str, plural: &str) -> Option<S
     Some(match (min, max) {
         (0, 0) => format!("no {plural}"),
         (1, 1) => format!("1 {singular}"),
-        (0, _) => format!("0–{} {plural} (in {affected_seeds} of {} seeds)", with_commas(max), by_seed.len()),
+        (0, _) => {
+            format!("0–{} {plural} (at least one in {affected_seeds} of {} seeds)", with_commas(max), by_seed.len())
+        }
         _ if min == max => format!("{} {plural}", with_commas(max)),
         _ => format!("{}–{} {plural}", with_commas(min), with_commas(max)),
     })

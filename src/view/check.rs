@@ -389,9 +389,9 @@ fn denominator_noun(kind: CheckHarmKind) -> &'static str {
 }
 
 fn fix_line(Fix { overrides: set, runs, before, after }: &Fix) -> String {
-    let gone = if *after == 0 { "gone" } else { "mostly gone" };
+    let effect = if *after == 0 { "fixed" } else { "mostly fixed" };
     let runs = pluralize(*runs, "run");
-    format!("{gone} with{} ({} → {} in {runs})", assignments(set), with_commas(*before), with_commas(*after))
+    format!("{effect} by{} ({} → {} in {runs})", assignments(set), with_commas(*before), with_commas(*after))
 }
 
 fn fault_free_suffix(harm: &CheckHarm) -> String {

@@ -164,8 +164,8 @@ impl Campaign {
 
     /// Returns why this run may differ from the one that `shrink` saw.
     fn shrink_caveat(&self, seed: u64, digest: u128) -> Option<String> {
-        const ADVICE: &str = "so this run does not prove that the failure is fixed; search for it with `check` on the original \
-             scenario";
+        const ADVICE: &str = "This run therefore does not prove that the failure is fixed; run `check` on the \
+        original scenario";
         let spec = &self.loaded.base;
         // With an override, an axis or another seed, the user expects a different run anyway.
         if seed != spec.seed.0 || self.loaded.is_overridden() || !spec.sweep.axes.is_empty() {
@@ -174,12 +174,12 @@ impl Campaign {
         match spec.digest {
             Some(shrunk) if shrunk.0 == digest => None,
             Some(shrunk) => Some(format!(
-                "the file was shrunk by another build or has been edited since (digest {shrunk} when shrunk, \
-                 {digest:032x} in this run), {ADVICE}"
+                "the file was shrunk by another build or has been edited since (its digest is {shrunk}, but this \
+                 run's is {digest:032x}). {ADVICE}"
             )),
             None if is_legacy_seed_dependent_shrink(spec) => Some(format!(
                 "the failure depends on random values, such as delays, that another build may generate differently, \
-                 and the file has no digest to detect this, {ADVICE}"
+                 and the file has no digest to detect this. {ADVICE}"
             )),
             None => None,
         }

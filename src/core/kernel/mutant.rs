@@ -278,7 +278,7 @@ mutants! {
         "engine", "panics at the 100th event of runs with N = 1 and a seed divisible by 5", Check("panic");
     /// It shows that runs withdraw a guarantee whose conditions are incomplete.
     P02 OVERLOOKS_LOST_DISKS =
-        "guarantee analysis", "ignores data loss on disks", Check("guarantee");
+        "guarantee analysis", "considers properties guaranteed even if disks can lose data", Check("guarantee");
 }
 
 impl Mutant {

@@ -57,7 +57,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
     let operation = if side == Parameter::R { "Read" } else { "Write" };
     Some(Figure {
         name: name.into(),
-        title: format!("{operation} latency against stale reads"),
+        title: format!("{operation} latency vs. stale reads"),
         about: settings.subtitle_with_keys("Dominated settings are faded."),
         x: axis(format!("{operation} latency, {} (ms)", latencies.name()), Scale::Log, Form::Plain),
         panels: [stale].into_iter().chain(failed).collect(),

@@ -75,7 +75,8 @@ const PHRASES: &[(&str, &str)] = &[
     ("that are slower", "above this latency"),
     ("too few to draw", "too few stale reads to plot"),
     // Titles.
-    ("balance of the ring against the size of its metadata", "ring balance against metadata size"),
+    ("against", "vs."),
+    ("balance of the ring against the size of its metadata", "ring balance vs. metadata size"),
     ("chance to lose", "chance of losing"),
     ("healthy latency", "fault-free latency"),
     ("load of each node", "load per node"),

@@ -62,7 +62,7 @@ fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
     let fault = if settings.numbers.has_single_fault() { "the fault" } else { "faults" };
     Some(Figure {
         name: file.name,
-        title: format!("Fault-free latency against availability during {fault}{}", file.title_suffix),
+        title: format!("Fault-free latency vs. availability during {fault}{}", file.title_suffix),
         about: settings.subtitle(&format!("Labels are N/R/W; lower right is better.{interval_note}")),
         x: Axis { least: Some(0.0), most: Some(x_max), ..x },
         panels,

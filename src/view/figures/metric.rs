@@ -203,7 +203,7 @@ pub fn balance_figure(settings: &Settings) -> Option<Figure> {
     }
     figure.x =
         common::axis(format!("Size of the metadata: nodes × {axis}"), choose_scale(sizes.into_iter()), Form::Plain);
-    let title = "Ring balance against metadata size (Dynamo, Figure 8)".into();
+    let title = "Ring balance vs. metadata size (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }
 

@@ -50,7 +50,7 @@ fn risk_figure(
 
     Figure {
         name: format!("nines-against-{name}"),
-        title: format!("Nines against {name}"),
+        title: format!("Nines vs. {name}"),
         about: format!("{scenario}: higher is safer; 3 nines means a risk of 0.001."),
         x: swept.axis(name),
         panels,

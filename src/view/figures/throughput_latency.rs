@@ -87,7 +87,7 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
     let mut limits: Vec<_> = settings.answer.iter().flat_map(|answer| &answer.load_limits).collect();
     limits.retain(|limit| limit.within.iter().chain(&limit.beyond).all(|number| settings.find(*number).is_some()));
     let mut notes: Vec<String> = limits.iter().take(2 * LINES_MAX).map(|limit| format!("{}.", limit.text)).collect();
-    let mut title = String::from("Latency and throughput against load");
+    let mut title = String::from("Latency and throughput vs. load");
     let mut shades = Vec::new();
     // With a single line, its load limit is the main result, so it becomes the title.
     if line_names.len() == 1

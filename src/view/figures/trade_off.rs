@@ -93,7 +93,7 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
     let figure = assemble_figure(settings, &file.settings, rows, x_labels.collect(), "Stale reads".into())?;
     Some(Facets {
         name: file.name,
-        title: format!("Stale reads against latency, with and without the fault{}", file.title_suffix),
+        title: format!("Stale reads vs. latency, with and without the fault{}", file.title_suffix),
         notes: [file.notes, figure.notes.clone()].concat(),
         ..figure
     })
@@ -151,7 +151,7 @@ fn figure(
         if groups.len() > 1 || groups[0].label.is_empty() { String::new() } else { format!(", {}", groups[0].label) };
     Some(Facets {
         name,
-        title: format!("Stale reads against latency as {} rises{title_suffix}", letters.join(" or ")),
+        title: format!("Stale reads vs. latency as {} rises{title_suffix}", letters.join(" or ")),
         notes: [latencies.notes(settings, &all_settings, sides), figure.notes.clone()].concat(),
         ..figure
     })

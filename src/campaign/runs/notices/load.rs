@@ -53,8 +53,8 @@ pub(crate) fn format_windows(windows: &[String]) -> String {
     }
     match named[..] {
         [] => {}
-        [name] => phrases.push(format!("in window {name}")),
-        _ => phrases.push(format!("in windows {}", named.join(", "))),
+        [name] => phrases.push(format!("in window `{name}`")),
+        _ => phrases.push(format!("in windows `{}`", named.join("`, `"))),
     }
     phrases.join(" and ")
 }

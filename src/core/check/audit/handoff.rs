@@ -393,7 +393,7 @@ impl HandoffAudit {
             step,
             HintsAreHandedOver,
             continues_delivery || starts_delivery && step.trusts(to),
-            "sent hints to {name} when no delivery was due"
+            "sent hints to {name} although nothing had triggered a delivery"
         );
         let is_owner = to == owner
             || step.protocol().membership.redirects_hints

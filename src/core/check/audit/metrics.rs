@@ -326,7 +326,7 @@ impl MetricsAudit {
                     let value = value.number().map_or("missing".into(), |value| value.to_string());
                     violations.add(Property::MetricsMatchHistory, || {
                         format!(
-                            "{metric} in window {window} is {value}, but recomputing it from the history gives \
+                            "{metric} in window `{window}` is {value}, but recomputing it from the history gives \
                              {expected}"
                         )
                     });

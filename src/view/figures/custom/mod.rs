@@ -367,10 +367,10 @@ fn name_and_title(numbers: &MetricReader, figure: &CustomFigure, baseline: Optio
         XAxis::Quantities => Default::default(),
         XAxis::Time => ("over-time".into(), "over time".into()),
         XAxis::Dimension(x @ Dimension::Axis(axis)) => {
-            (format!("against-{}", x.name()), format!("against {}", qualified_axis_name(numbers, axis)))
+            (format!("against-{}", x.name()), format!("vs. {}", qualified_axis_name(numbers, axis)))
         }
-        XAxis::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
-        XAxis::Quantity(x) => (format!("against-{x}"), format!("against {}", lowercase_first(&x.label()))),
+        XAxis::Dimension(x) => (format!("against-{}", x.name()), format!("vs. {}", x.name())),
+        XAxis::Quantity(x) => (format!("against-{x}"), format!("vs. {}", lowercase_first(&x.label()))),
     };
     let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
     let y = figure.y.iter().map(PlottedQuantity::to_string);

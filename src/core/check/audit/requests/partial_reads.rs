@@ -109,7 +109,7 @@ impl InFlightRequest {
             step,
             TimeoutsAreKept,
             !is_early && self.may_hedge(),
-            "sent a speculative retry after {}, although no retry was due",
+            "sent a speculative retry after {}, although none was needed yet",
             span(waited)
         );
         self.partial.hedge_deadline = None;

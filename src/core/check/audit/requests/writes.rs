@@ -79,7 +79,7 @@ impl InFlightRequest {
                 step,
                 HintsAreHandedOver,
                 has_cause,
-                "stored a hint for {} although no hint was due for that replica",
+                "stored a hint for {} although that replica did not need one",
                 names.node(owner)
             );
         }

@@ -80,8 +80,8 @@ pub(super) fn print_results(results: &Results, text: &str, has_details: bool) ->
     let policies = super::load::policies();
     match results.fallback_nines(policies) {
         Some(nines) if !has_details => print_styled(&format!(
-            "{}\nNo `duration` is set, so these risks are computed, not simulated.\nTo write them to result files, \
-             use `dynamo-sim nines`.\n",
+            "{}\nNo `duration` is set, so these risks are computed, not simulated.\nTo write them to result \
+             files, use `dynamo-sim nines`.\n",
             nines.text(terminal_width())
         )),
         _ => print_styled(&format!("{text}{}\n", results.next_step(policies, has_details))),

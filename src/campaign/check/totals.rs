@@ -286,8 +286,8 @@ impl Seeds {
         let handling = |index: usize, setting| {
             if refers_to_nines(&expectations[index]) {
                 Handling::Unsupported(
-                    "durability and availability estimates (nines) are computed from failure rates, not from runs; \
-                     use `sweep` to check them",
+                    "durability and availability estimates (nines) are computed from failure rates, not from \
+                     runs; use `sweep` to check them",
                 )
             } else {
                 default_handling(index, setting)

@@ -6,7 +6,6 @@ use std::rc::Rc;
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::timestamp;
 use crate::node::anti_entropy::RepairRequest;
 use crate::node::outputs::Input;
 use crate::protocol::config::AdminCommandPolicy;
@@ -113,7 +112,7 @@ impl Script {
     }
 
     fn report_repair(&mut self, env: &Environment<'_>, round: &RepairRound) {
-        let start_time = timestamp(round.started_at);
+        let start_time = Span(round.started_at.0);
         if !round.down.is_empty() {
             let reason = format!(
                 "the repair round that started at {start_time} skipped nodes that had crashed: {}",

@@ -88,8 +88,8 @@ impl SpotCheck {
         let names = Vec::from_iter(self.plan.campaign.loaded.settings[setting as usize].spec.policy_names());
         let message = format!(
             "is not deterministic, or a library or file that it uses has changed: repeating setting {setting} with \
-             seed {seed} produced a different run. Get time and randomness from the policy's `cx` argument, and keep \
-             no state in libraries. Use {} to discard the stored runs",
+             seed {seed} produced a different run. Get time and randomness from the policy's `cx` argument, and avoid \
+             libraries with global state. Use {} to discard the stored runs",
             self.force_hint
         );
         Err(Error::Bug(plugin::failure_message(&names.join("` or `"), &message)))

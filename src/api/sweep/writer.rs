@@ -106,7 +106,8 @@ impl Plan {
             policies.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
                 let message = format!(
                     "is not deterministic: two runs of setting {setting} with seed {seed} differ. Get time and \
-                     randomness from the policy's `cx` argument, keep no state in libraries, and do not depend on \
+                     randomness from the policy's `cx` argument, avoid libraries with global state, and do not depend \
+                     on \
                      hash set iteration order"
                 );
                 (

@@ -271,7 +271,7 @@ fn results_reject_access_after_directory_changes() {
     let other = Destination::new(dir.join("run")).existing(Existing::Overwrite);
     load_scenario().seed(2).validate().unwrap().run_into(other).unwrap();
     for error in [first.save(dir.join("copy")).err(), first.file("summary.json").err(), first.figures().err()] {
-        assert!(error.unwrap().to_string().contains("overwritten by different results"));
+        assert!(error.unwrap().to_string().contains("overwritten by other results"));
     }
     assert!(!dir.join("copy").exists());
 }

@@ -107,7 +107,7 @@ fn explanation_names_put_coordinated_twice() {
     let text = collapse_whitespace(&text);
     assert_eq!(code, 1, "{text}");
     assert_one_with_terms(text.split(". "), &["251 ms", "n3", "coordinates", "again"]);
-    assert_terms(&text, &["coordinated twice"]);
+    assert_terms(&text, &["applied a second time", "timeout"]);
 }
 
 /// While its clock is 2 s ahead, n1 gives a put the timestamp 2.1 s. The clock is correct again at 1 s, but n1's
@@ -123,7 +123,7 @@ fn explanation_names_ended_skew_as_timestamp_cause() {
         { "at": "1.3s", "client": "bob", "get": { "key": "K" } }] }"#;
     let (code, text) = status_and_output(&folder(&[("skew.json", scenario)]), "check skew.json --as-is --seeds 1");
     assert!(
-        code == 1 && collapse_whitespace(&text).contains("(clock of n1 is 2000 ms ahead until shortly before"),
+        code == 1 && collapse_whitespace(&text).contains("(clock of n1 is 2000 ms ahead until just before"),
         "{text}"
     );
 }
@@ -135,7 +135,7 @@ fn two_writes_of_one_session_have_different_names() {
         "network": { "client": "20ms" }, "clients": [ { "count": 1, "rate": "100/s", "keys": 1, "mix": { "update": 1 } } ],
         "expect": [ "no_lost_acknowledged_writes" ] }"#;
     let output = crate::common::folder(&[("s.json", scenario)]).assert_exit("check s.json --as-is --seeds 1", 1, &[]);
-    let (_, rest) = output.split_once("replica keeps ").expect(&output);
-    let (kept, dropped) = rest.split_once(" and drops ").expect(&output);
-    assert!(!dropped.starts_with(kept), "{output}");
+    let (_, rest) = output.split_once("last replica to drop ").expect(&output);
+    let (dropped, kept) = rest.split_once("; it keeps ").expect(&output);
+    assert!(!kept.starts_with(dropped), "{output}");
 }

@@ -98,7 +98,7 @@ fn advice_for_wide_linear_segment_gives_smooth_curve() {
     let folder = measurement_files();
     let output = folder.assert_exit("validate sla.json", 0, &["linear interpolation from P50 to P99"]);
     let mut mine = folder.json("mine.json");
-    for (access, rest) in ["read", "write"].into_iter().zip(output.split("Write ").skip(1)) {
+    for (access, rest) in ["read", "write"].into_iter().zip(output.split("Replace `quantiles` with ").skip(1)) {
         let mut values = serde_json::Deserializer::from_str(rest).into_iter::<Json>();
         mine["cluster"]["storage"][access] = values.next().unwrap().unwrap();
     }

@@ -91,7 +91,7 @@ fn group_without_operations_gets_error_or_notice() {
     let result = load_with_data(&TRACE.replace("\"data\"", "\"data\", \"offset\": \"-1h\""), "at,op,key\n1s,get,a\n");
     assert_terms(&result.expect_err("nothing runs"), &["clients.users.arrival.trace:", "1 in total", "`offset`"]);
     let rare = TRACE.replace(r#"{ "trace": { "file": "data" } }"#, r#"{ "open": { "rate": "1/d" } }"#);
-    folder(&[("x.json", &rare)]).assert_exit("run x.json", 0, &["group users started no operations"]);
+    folder(&[("x.json", &rare)]).assert_exit("run x.json", 0, &["group `users` started no operations"]);
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn choose_checks_fault_cases_per_region() {
     place.assert_exit(
         &format!("{choose} --require get.latency.p90<20ms -o slow"),
         1,
-        &["get.latency.p90 in region b 5"],
+        &["get.latency.p90 in region b is 5"],
     );
     place.run_ok(&format!("{choose} --require get.latency.p50<60ms -o fast"));
 }
@@ -48,10 +48,9 @@ fn choose_warns_when_small_group_violates_bound() {
     let fixed = [("cluster.replication.n", "3"), ("cluster.replication.r", "1"), ("cluster.replication.w", "1")];
     let answer = choose_with_budget(scenario_with_overrides("own-levels", &fixed), "ops.success>=98%", 5);
     assert_eq!(answer.settings[0].fit, Fit::Meets, "0.75 % of all operations fail");
-    let warning = answer
-        .warnings
-        .iter()
-        .find_map(|warning_text| warning_text.strip_prefix("with N=3 R=1 W=1, ops.success for client group billing "));
+    let warning = answer.warnings.iter().find_map(|warning_text| {
+        warning_text.strip_prefix("with N=3 R=1 W=1, ops.success for client group billing is ")
+    });
     let success: f64 = warning.and_then(|rest| rest.split('%').next()?.parse().ok()).expect("the group is named");
     assert!((success - 25.0).abs() < 12.0, "{success}");
     assert!(!answer.warnings.concat().contains("client group app"), "{:?}", answer.warnings);
@@ -65,5 +64,5 @@ fn choose_omits_read_level_if_all_groups_override_it() {
     let sweep = scenario.budget(5).choose().expect("it is valid");
     let answer = sweep.answer().expect("a choice has one");
     assert!(answer.statement.starts_with("N=2 R=own W=1 is the cheapest"), "{}", answer.statement);
-    assert!(sweep.notices().iter().any(|notice| notice.starts_with("clients app, billing set their own `r`")));
+    assert!(sweep.notices().iter().any(|notice| notice.contains("their own `r` (app, billing)")));
 }

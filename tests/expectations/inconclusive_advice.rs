@@ -78,7 +78,7 @@ fn late_reads_need_longer_duration_not_write_then_read() {
 #[test]
 fn larger_budget_reaches_verdict() {
     for (command, small, advice, large) in [
-        ("choose x.json --axis r=1,2 --require get.latency.p50<0.82ms", 5, "a higher --budget", 40),
+        ("choose x.json --axis r=1,2 --require get.latency.p50<0.82ms", 5, "raise --budget", 40),
         ("sweep x.json --precision 2%", 40, "raise --budget to continue", 80),
     ] {
         let folder = project();

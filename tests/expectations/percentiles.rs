@@ -102,5 +102,5 @@ fn too_few_samples_reports_required_count_per_run() {
 fn choose_attributes_undecided_bound_to_run_variance() {
     let command = "choose sizes.json --set sweep.axes.nodes.values=[2] --set cluster.storage.read={\"lognormal\":{\"median\":\"325us\",\"sigma\":1.5}} \
         --require get.latency.p99<90ms --budget 5";
-    cluster_sizes_fixture().assert_exit(command, 3, &["varies across runs from", "and the disk is"]);
+    cluster_sizes_fixture().assert_exit(command, 3, &["varies across runs from", "88% disk utilization"]);
 }

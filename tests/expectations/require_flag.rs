@@ -18,8 +18,8 @@ fn required_percentile_passes_if_pooled_runs_meet_it() {
 #[test]
 fn bound_met_when_pooled_still_shows_number_of_violating_runs() {
     let place = gate_scenarios();
-    let screen =
-        place.assert_exit(&format!("{SWEEP} --require get.latency.p50<6.4ms -o out"), 1, &["met with all runs pooled"]);
+    let command = format!("{SWEEP} --require get.latency.p50<6.4ms -o out");
+    let screen = place.assert_exit(&command, 1, &["met over all runs combined"]);
     let runs = place.table("out/runs.csv");
     let slow = runs.iter().filter(|run| run["r"] == "2" && run["get.latency.p50_ms"].parse::<f64>().unwrap() >= 6.4);
     assert!(screen.contains(&format!("✓ but ✗ in {}/20", slow.count())), "{screen}");

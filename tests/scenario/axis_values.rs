@@ -60,5 +60,5 @@ fn expectation_selects_settings_by_equal_quantity() {
     assert_eq!(dynamo_sim::campaign::expect::expectations(&loaded).unwrap()[0].settings, [1, 3]);
     let (folder, sweep) = (disk_sweep_folder(), format!("sweep a.json --set expect={expect} --where disk=500us"));
     folder.assert_exit(&format!("{sweep} --where disk=0.01s"), 1, &["violated"]);
-    folder.assert_exit(&format!("{sweep} --where disk=1ms"), 0, &["drops 1 expectation"]);
+    folder.assert_exit(&format!("{sweep} --where disk=1ms"), 0, &["ignoring 1 expectation"]);
 }

@@ -117,7 +117,7 @@ fn rejected_command_works_with_suggested_option() {
         ("run x.json", "--nodes 7", "use '", "'"),
         ("run x.json", "--json", "use '", "'"),
         ("run x.json", "--max-memory 1MiB", "use `", "`"),
-        ("trace x.json --format svg -o x.svg", "", "like ", "\n"),
+        ("trace x.json --format svg -o x.svg", "", "for example ", "\n"),
     ] {
         let folder = project();
         let output = folder.assert_exit(&format!("{command} {wrong}"), 2, &[]);

@@ -66,7 +66,7 @@ fn released_results_that_override_keys_can_be_replayed() {
 fn single_value_resembling_list_gets_notice() {
     let notices = |set| load_text(&with_keys(&json!(9)), &[set]).notices.join("\n");
     for (set, reading) in [
-        (("r", "[1,2,3]"), "requires all of these counts"),
+        (("r", "[1,2,3]"), "all of these replica counts"),
         (("script.down.for", "1s,100ms"), "single value 1.1s"),
         (("clients.users.rate", "50,75/s"), "single value 50.75/s"),
     ] {

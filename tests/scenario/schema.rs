@@ -158,7 +158,9 @@ fn manual_lists_exactly_the_implemented_metrics() {
     let page = include_str!("../../docs/reference/metrics.md");
     let rows: Vec<String> = dynamo_sim::measure::Metric::rows().into_iter().map(|(row, ..)| row).collect();
     let mut documented = Vec::new();
-    for line in page.lines().filter(|line| line.starts_with("| `")) {
+    // The table of unfinished durations refers to metrics that other tables define.
+    let sections = page.split("\n## ").filter(|section| !section.starts_with("Unfinished durations"));
+    for line in sections.flat_map(str::lines).filter(|line| line.starts_with("| `")) {
         let cell = line.split('|').nth(1).expect("a first cell");
         let mut first: Option<String> = None;
         for path in cell.split('`').skip(1).step_by(2) {

@@ -91,7 +91,8 @@ fn axis_replaces_same_path_and_keeps_bounds_with_points() {
                     { "metric": "get.count", "where": { "length": 10 }, "equals": 10 } ],
         "sweep": { "axes": [ { "name": "length", "path": "clients.users.operations", "values": [10, 20] } ] } }"#;
     let folder = folder(&[("a.json", file)]);
-    folder.assert_exit("sweep a.json --axis clients.0.operations=20,30 -o out", 0, &["drops 1 expectation", "1 of 1"]);
+    let command = "sweep a.json --axis clients.0.operations=20,30 -o out";
+    folder.assert_exit(command, 0, &["ignoring 1 expectation", "1 of 1"]);
     assert_eq!(folder.table("out/runs.csv").iter().map(|row| &row["length"]).collect::<Vec<_>>(), ["20", "30"]);
     folder.assert_exit("sweep a.json --axis length=20,30 --require get.count<100", 0, &["1 of 1"]);
 }

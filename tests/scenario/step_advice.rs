@@ -12,7 +12,7 @@ fn leave_or_restart_resolves_blocked_join() {
     let blocked = join("");
     blocked.assert_prints("`leave`").assert_prints("`restart`");
     for action in ["leave", "restart"] {
-        assert_advice_resolves("had not completed", &blocked, &join(&format!(r#",{{"at":"1s","{action}":"n6"}}"#)));
+        assert_advice_resolves("was not complete", &blocked, &join(&format!(r#",{{"at":"1s","{action}":"n6"}}"#)));
     }
 }
 
@@ -38,7 +38,7 @@ fn replacement_is_advised_to_use_old_rack() {
 
 #[test]
 fn repeated_random_fault_suggests_in_turn_or_chaos() {
-    const COMPLAINT: &str = "chosen once";
+    const COMPLAINT: &str = "once per run";
     let crash = r#"script=[{"at":"100ms","for":"50ms","crash":"2\u0020of\u0020all"}] cluster.replication.quorum=strict n=5 r=3 w=3"#;
     run(&format!(r#"{crash} script.0.repeat={{"every":"300ms","times":3}}"#))
         .assert_prints(COMPLAINT)

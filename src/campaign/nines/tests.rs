@@ -82,7 +82,7 @@ fn intervals_have_nominal_coverage() {
 fn no_estimate_if_one_episode_dominates_losses() {
     let row = evaluate_episodes(|number| (1.0, if number == 7 { 1.0 } else { 1e-3 }));
     assert_eq!(row.cross_check.expect("it was checked").simulated, [None; 2]);
-    assert!(row.inconclusive_reasons[0].contains("effective sample size"), "{:?}", row.inconclusive_reasons);
+    assert!(row.inconclusive_reasons[0].contains("50 independent samples"), "{:?}", row.inconclusive_reasons);
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_mean_weight_far_from_one_gives_no_estimate() {
     assert!(evaluate_episodes(|_| (1.0, 1e-3)).inconclusive_reasons.is_empty());
     let row = evaluate_episodes(|_| (0.8, 1e-3));
     assert_eq!(row.cross_check.expect("it was checked").simulated, [None; 2]);
-    assert!(row.inconclusive_reasons[0].contains("their mean is 0.80"), "{:?}", row.inconclusive_reasons);
+    assert!(row.inconclusive_reasons[0].contains("average 0.80"), "{:?}", row.inconclusive_reasons);
 }
 
 /// Evaluates up to 500 episodes. `outcome` gives the weight and the loss of each.

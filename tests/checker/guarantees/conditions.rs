@@ -4,7 +4,7 @@ use crate::commands::check::exit_status::{WRONG_GUARANTEE, check_fixture, status
 use crate::common::{assert_one_with_terms, copy_fixtures, folder, one_line};
 
 /// The text with which `choose` marks a bound that the configuration guarantees.
-pub(super) const BY_GUARANTEE: &str = "guaranteed by configuration";
+pub(super) const BY_GUARANTEE: &str = "rules out violations";
 
 #[test]
 fn durability_is_not_guaranteed_with_timeouts_and_vector_clocks() {

@@ -14,7 +14,7 @@ fn has_notice(scenario: &Json, terms: &[&str]) -> bool {
 #[test]
 fn transfer_too_small_to_throttle_produces_notice() {
     let mut scenario = fixture("small-throttle");
-    assert!(has_notice(&scenario, &["`batch`", TOO_LARGE, "`cluster.transfer.throttle`"]));
+    assert!(has_notice(&scenario, &["`cluster.transfer.batch`", TOO_LARGE, "`cluster.transfer.throttle`"]));
     // The seventh node receives a seventh of 1,500 replicas of 1 kB. From six sources at 3 kB/s each, that takes 12 s,
     // less the time for the first batch, which is not throttled.
     scenario["cluster"]["transfer"]["batch"] = json!("2kB");

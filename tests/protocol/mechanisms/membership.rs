@@ -207,7 +207,7 @@ fn repeats_extending_run_by_years_are_rejected() {
     let text = r#"{ "version": 1, "cluster": { "nodes": 3 },
       "script": [{ "at": "1s", "for": "1s", "crash": { "nodes": "n1" }, "repeat": { "every": "1000d", "times": 2 } }] }"#;
     let dir = crate::common::folder(&[("long.json", text)]);
-    dir.assert_refused("run long.json", 2, "until the last repetition");
+    dir.assert_refused("run long.json", 2, "more than 365 days");
     dir.run_ok("run long.json --set cluster.anti_entropy=off --set cluster.membership.gossip_every=never");
 }
 
@@ -323,7 +323,7 @@ fn blocked_membership_change_reports_its_blocker() {
     let stuck = run_file("membership/two-dead-nodes-removed", &[script, "cluster.spares=1"]);
     stuck
         .assert_status(1)
-        .assert_prints("2 changes not complete")
+        .assert_prints("2 membership changes not complete")
         .assert_prints("movement.time > 593 s expected ≤ 60 s");
     stuck.assert_warns(&["removal of n2", "step first", "waiting for n3 (down)"]);
     stuck.assert_warns(&["join of n7", "step second", "removal of n2"]);
@@ -345,9 +345,9 @@ fn minimal_movement_is_asserted_only_where_guaranteed() {
     };
     let elsewhere = run_file("membership/replacement-in-another-rack", &[]);
     let field = "script.1.replace.with:";
-    elsewhere.assert_status(0).assert_warns(&[field, "n7 is in rack r1", "n2 is in rack r2"]);
+    elsewhere.assert_status(0).assert_warns(&[field, "n7 is in rack r1", "n2 in rack r2"]);
     let named = run_file("membership/replacement-in-another-rack", &[r#"expect=[{"property": "minimal_movement"}]"#]);
-    named.assert_status(1).assert_prints("after the replacement of n2 by n7 segment");
+    named.assert_status(1).assert_prints("after the replacement of n2 by n7, segment");
     assert!(!is_asserted(&elsewhere) && !named.contains_text("NodeId"));
 
     let in_place =

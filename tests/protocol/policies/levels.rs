@@ -111,7 +111,7 @@ fn invalid_level_policies_are_refused() {
         assert_terms(&error, terms);
     }
     let error = scenario(&[("levels.by", "policy:two")]).run().unwrap_err().to_string();
-    assert_terms(&error, &["`two`", "level 2", "listed"]);
+    assert_terms(&error, &["`two`", "level `2`", "`levels`", "does not list"]);
     assert!(error.contains("at 1.0"), "the time is missing: {error}");
     let failing = scenario(&[("keys", "null")])
         .set("failures", r#"{ "disk": { "mtbf": "1000d", "replaced_after": "1h" } }"#)

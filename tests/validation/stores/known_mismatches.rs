@@ -115,7 +115,7 @@ fn gap_notice_requires_matching_store_and_affected_run() {
 #[test]
 #[ignore = "slow"]
 fn runs_affected_by_cassandra_gaps_get_notices() {
-    let gaps = ["128 requests at a time", "half the real P99", "after packet loss"];
+    let gaps = ["128 requests at a time", "half that of a real cluster", "after packet loss"];
     for (name, reached) in [
         ("queue-50", &gaps[..0]),
         ("queue-80", &gaps[1..2]),

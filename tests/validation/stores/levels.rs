@@ -150,7 +150,7 @@ fn local_quorums_guarantee_fresh_reads_only_within_a_region() {
 fn unknown_level_error_lists_allowed_values() {
     let folder = crate::common::folder(&[]);
     for (r, allowed) in
-        [("many", r#"expected a count, "one", "#), (r#"{"count":"many"}"#, r#"expected a count, "quorum", "#)]
+        [("many", r#"expected a count, "one", "#), (r#"{"count":"many"}"#, r#"expected a count, "quorum" or "all""#)]
     {
         folder.assert_refused(&format!("validate smallest --set cluster.replication.r={r}"), 2, allowed);
     }

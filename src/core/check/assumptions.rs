@@ -88,7 +88,7 @@ threats! {
     LossStays = "random message loss continues until the end of the run, which can block repair",
     LossStaysForHints = "random message loss continues until the end of the run, which can block repair",
     NoAntiEntropy = "anti-entropy is off",
-    FewRepairRounds = "`settle` is too short for anti-entropy to repair all replicas, which takes 20 or more rounds",
+    FewRepairRounds = "`settle` is too short for anti-entropy, which needs 20 rounds (more with over 7 nodes or `one_range`)",
     NoHints = "hints are off, so stand-ins never hand their writes to the owners",
     HintsLimited = "hints can expire or be dropped",
     HintsThrottled = "hints are throttled",

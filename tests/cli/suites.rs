@@ -75,9 +75,9 @@ fn where_option_filters_settings_and_expectations() {
     file["sweep"] = json!({ "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 2, 3] }] });
     let folder = folder(&[("s.json", &file.to_string())]);
     for command in ["run -o one --force", "sweep", "check --as-is --seeds 1"] {
-        folder.assert_exit(&format!("{command} s.json --where r=2"), 1, &["drops 1 expectation"]);
-        folder.assert_exit(&format!("{command} s.json --where r=3"), 0, &["drops 2 expectations"]);
-        folder.assert_refused(&format!("{command} s.json --where r=4"), 2, "axis r has no value");
+        folder.assert_exit(&format!("{command} s.json --where r=2"), 1, &["ignoring 1 expectation"]);
+        folder.assert_exit(&format!("{command} s.json --where r=3"), 0, &["ignoring 2 expectations"]);
+        folder.assert_refused(&format!("{command} s.json --where r=4"), 2, "axis `r` has no value");
     }
     folder.run_ok("replay one");
     folder.assert_exit("run s.json --where r=1 --where r=3 -o two", 1, &[]);
@@ -93,7 +93,7 @@ fn where_option_handles_numeric_labels_and_invalid_combinations() {
     let points = [2, 3].map(|n| json!({ "label": n.to_string(), "set": { "cluster.replication.n": n } }));
     let reads = json!({ "name": "r", "path": "cluster.replication.r", "values": [1, 3] });
     file["sweep"] = json!({ "axes": [{ "name": "n", "points": points }, reads] });
-    folder(&[("s.json", &file.to_string())]).assert_exit("run s.json --where n=2", 0, &["drops 1 ", "✓"]);
+    folder(&[("s.json", &file.to_string())]).assert_exit("run s.json --where n=2", 0, &["ignoring 1 ", "✓"]);
 }
 
 #[test]

@@ -170,12 +170,12 @@ fn assert_plotted_and_reported(releases: &[&str]) {
     for &release in releases {
         let folder = Folder::from_release(release);
         let output = folder.assert_exit("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
-        assert_eq!(output.contains("Omitted"), release == "be0eea6", "{output}");
+        assert_eq!(output.contains("they are omitted"), release == "be0eea6", "{output}");
         folder.assert_exit("report .", 0, &[]);
         for (page, results) in [("run.html", "run"), ("report.html", "sweep")] {
             let (page, manifest) = (folder.read(page), folder.json(&format!("{results}/manifest.json")));
             assert!(page.contains(&format!("(build {})", manifest["build"].as_str().unwrap_or(release))), "{release}");
-            assert_eq!(page.contains("Omitted because"), release == "be0eea6");
+            assert_eq!(page.contains("they are omitted"), release == "be0eea6");
         }
     }
 }
@@ -454,7 +454,7 @@ fn property_unchecked_by_other_build_is_inconclusive() {
 
 #[test]
 fn unreleased_journal_formats_are_rejected_with_reason() {
-    for (field, value, message) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "no release")] {
+    for (field, value, message) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "unreleased build")] {
         let folder = Folder::from_release("1b82a3f");
         folder.edit_journal("shard-1-of-2/runs.jsonl", |_, line| line[field] = value.clone());
         folder.assert_exit(MERGE, 2, &["runs.jsonl:1", message]);

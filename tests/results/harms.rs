@@ -211,11 +211,11 @@ fn guarantee_of_fresh_reads_comes_with_warning_about_lost_writes() {
         &["1 read-your-writes violation occurred", "1 acknowledged write (50%) was lost"],
     );
     let choose = "choose a.json --set cluster.replication.n=3 --require stale.reads=0";
-    guarantees_fixture("never").assert_exit(choose, 0, &["guaranteed by configuration", "still be lost", CAVEAT]);
+    guarantees_fixture("never").assert_exit(choose, 0, &["configuration rules out", "still be lost", CAVEAT]);
     let safe = guarantees_fixture("never").assert_exit(
         &format!("{choose} --set cluster.versioning=dotted"),
         0,
-        &["guaranteed by configuration"],
+        &["configuration rules out"],
     );
     assert!(!safe.contains(CAVEAT), "{safe}");
 }

@@ -56,5 +56,5 @@ fn series_gaps_are_explained_despite_stall() {
     place.run_ok("sweep s.json --seeds 1 -q -o out");
     let mut plot = place.command("plot out --x time -o figure.svg --y");
     let output = one_line(&combined_output(&plot.arg("put.latency.p90 of closed").output().unwrap()));
-    assert!(output.contains("lines have gaps because"), "{output}");
+    assert!(output.contains("points are missing because"), "{output}");
 }

@@ -65,8 +65,8 @@ fn header_names_outage_limit_only_if_it_suppressed_fault() {
         let output = folder.run_ok(&format!("sweep s.json --seeds 3 --set cluster.nodes=9 --set {chaos} {options}"));
         one_line(output.split("\n\n").next().unwrap())
     };
-    assert!(header("").contains("down_at_once=1 "));
-    assert!(header("--axis chaos.down_at_once=9,2").contains("down_at_once=2 "));
+    assert!(header("").contains("down_at_once (1)"));
+    assert!(header("--axis chaos.down_at_once=9,2").contains("down_at_once (2)"));
     assert!(!header("--axis chaos.down_at_once=9 --axis r=1,2").contains("down_at_once"));
 }
 

@@ -41,7 +41,7 @@ fn short_script_prints_operations_with_values() {
         &["! "],
     );
     assert_example("ce-1-new-old-inversion", &["via A → v1", "via B → v0"], &["stale reads"]);
-    assert_example("ce-2-failed-write-visible", &["→ timeout", "violated, as expected"], &["not asserted"]);
+    assert_example("ce-2-failed-write-visible", &["→ timeout", "violated, as expected"], &["not required"]);
     assert_example("equal-stamps", &["get K via C → b (timestamp 1s)"], &["higher timestamp"]);
     assert_example("e4-sibling-explosion", &["96 more"], &["#50 "]);
 }
@@ -51,10 +51,10 @@ fn lost_writes_show_cause_and_tied_settings() {
     let folder = folder(&[]);
     let screen = folder.run_expecting("run ce-6-same-coordinator -o out", 0);
     assert_line(&screen, &["Lost writes: 1 with versions=vector_clock", "1 with versions=context_plus_one"]);
-    assert_line(&screen, &["vector clock collision"]);
+    assert_line(&screen, &["vector clock hid a concurrent write"]);
     folder.run_ok("plot out --figure lost-writes");
     assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
-    assert_example("buffer-lost", &["before being flushed"], &[]);
+    assert_example("buffer-lost", &["before the flush"], &[]);
     assert_example("trace-replay", &[], &["were lost"]);
 }
 
@@ -90,7 +90,7 @@ fn drill_rows_do_not_wrap_and_resurrections_come_first() {
     assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{output}");
     assert!(output.lines().all(|line| line.chars().count() <= 100), "{output}");
     let output = output_at_100_columns(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
-    assert!(output.starts_with("Deleted data can reappear"), "{output}");
+    assert!(output.starts_with("Risk: deleted data can reappear"), "{output}");
 }
 
 /// The metric of each harm, and the phrases of which the output must contain at least one.

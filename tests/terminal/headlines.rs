@@ -74,7 +74,11 @@ fn outage_of_single_step_or_group_is_reported() {
         &["During `down`, 100% of operations failed."],
     );
     place.assert_exit("run x.json --set clients.web.w=all", 0, &["During `down`, 100% of operations failed."]);
-    place.assert_exit("drill x.json node-down=5s", 0, &["for `billing`, up to 100% of operations fail."]);
+    place.assert_exit(
+        "drill x.json node-down=5s",
+        0,
+        &["for `billing`, the highest failure rate of any case is 100%."],
+    );
 }
 
 #[test]

@@ -65,7 +65,7 @@ fn censored_time_shows_elapsed_lower_bound() {
     );
     let reported = one_line(&combined_output(&place.run("report run --text --show recovery.time")));
     assert_eq!(reported.matches("recovery.time > 1 s").count(), 2, "{reported}");
-    assert_eq!(place.run_ok("sweep unhealed.json").matches("not by background repair").count(), 2);
+    assert_eq!(place.run_ok("sweep unhealed.json").matches("needs a manual repair").count(), 2);
     assert_line(&place.run_expecting("sweep unhealed.json --set n=2 --axis w=1,2", 0), &["ended before", "in sync"]);
 }
 
@@ -89,7 +89,7 @@ fn only_lasting_resurrections_are_reported() {
 fn visibility_time_needs_reads_near_that_time() {
     let place = inputs();
     let run = "run visibility.json --set expect=[\"visibility.p999<20ms\"]";
-    place.assert_exit(run, 3, &["too few samples", "around the time a write becomes visible"]);
+    place.assert_exit(run, 3, &["too few samples", "near the visibility time"]);
     let pairs = r#"--set clients.0.mix={"write_then_read":1} --set clients.0.keys=new
         --set cluster.hints=off --set cluster.read_repair=off"#;
     let paired = place.assert_exit(&format!("{run} {pairs}"), 1, &[]);
@@ -144,9 +144,9 @@ fn drill_counts_all_regions_and_distinguishes_remote_writes() {
 fn drill_names_decisive_assumptions() {
     let place = inputs();
     let riak = "drill killed.json node-down=5s --set store=riak-3";
-    place.assert_exit(riak, 0, &["No operations fail", "detect unreachable nodes immediately"]);
+    place.assert_exit(riak, 0, &["no operations fail", "detect unreachable nodes immediately"]);
     let by_effects = one_line(&place.run_ok(&format!("{riak} --set clients.0.failures_known=by_effects")));
-    assert!(by_effects.contains("operations fail") && !by_effects.contains("No operations fail"), "{by_effects}");
+    assert!(by_effects.contains("operations fail") && !by_effects.contains("no operations fail"), "{by_effects}");
     assert!(!by_effects.contains("detect unreachable nodes immediately"), "{by_effects}");
 
     let killed = place.assert_exit("drill killed.json node-killed=5s -o out", 0, &["loses unflushed writes"]);
@@ -164,7 +164,7 @@ fn violated_sweep_does_not_ask_for_more_seeds() {
         1,
         &["✓ 1000/s", "✗ 4000/s"],
     );
-    assert!(!screen.contains("adds seeds") && !screen.contains('?'), "{screen}");
+    assert!(!screen.contains("more seeds") && !screen.contains('?'), "{screen}");
 }
 
 #[test]

@@ -24,7 +24,7 @@ const OPEN_LOOP: &str = r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#;
 fn closed_loop_clients_get_coordinated_omission_warning() {
     let closed = run_file("latency/closed-pause", &[]);
     let open = run_file("latency/closed-pause", &[OPEN_LOOP]);
-    closed.assert_prints("its p99 omits").assert_prints("`open` arrival");
+    closed.assert_prints("its p99 omits").assert_prints("`arrival` to `open`");
     assert!(closed.metric("get.latency.p99_ms") < 5.0 && open.metric("get.latency.p99_ms") > 300.0);
     assert!(
         !open.contains_text("coordinated omission")

@@ -73,7 +73,7 @@ fn named_groups_get_rows_and_fault_hints_are_shown() {
     assert!(screen.contains("\n    roaming  ") && screen.contains("\n    pinned  "), "{screen}");
     let screen = place.run_ok("run long-outage.json --set clients.0.rate=50/s --set clients.0.keys=1000 -o out");
     let hints = place.json("out/summary.json")["metrics"]["hints.created"].as_u64().unwrap();
-    assert!(screen.starts_with("✓ long-outage: convergence was not violated in 1 run\n"), "{screen}");
+    assert!(screen.starts_with("✓ long-outage: `convergence` was not violated in 1 run\n"), "{screen}");
     assert!(screen.replace(',', "").contains(&format!("{hints} stored for writes")), "{screen}");
 }
 
@@ -81,9 +81,12 @@ fn named_groups_get_rows_and_fault_hints_are_shown() {
 fn random_faults_are_counted_by_kind() {
     let place = inputs();
     let screen = one_line(&place.run_ok("sweep random-crashes.json --set sweep.axes=null --set clients.0.rate=1/s"));
-    for expected in
-        ["0–2 crashes (in 1 of 3 seeds)", "0–67 partitions", "also enabled by default: pause, slow, cut, link", "nines"]
-    {
+    for expected in [
+        "0–2 crashes (at least one in 1 of 3 seeds)",
+        "0–67 partitions",
+        "also enabled by default: pause, slow, cut, link",
+        "nines",
+    ] {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }
     let only = one_line(
@@ -97,7 +100,7 @@ fn wipe_description_notes_that_nodes_stay_up() {
     let screen = one_line(&combined_output(
         &inputs().run("run wiped-region.json --set clients.0.keys=100 --set clients.0.rate=20/s"),
     ));
-    assert!(screen.contains("region us loses all data at 20 s (the nodes stay up)"), "{screen}");
+    assert!(screen.contains("region us loses all data at 20 s (without going down)"), "{screen}");
     assert!(!screen.contains("stand-in") && !screen.contains("step-"), "{screen}");
 }
 

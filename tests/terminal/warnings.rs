@@ -192,7 +192,7 @@ fn message_loss_is_not_blamed_for_crash_failures() {
 
 #[test]
 fn comma_separated_value_suggests_axis() {
-    run("network.within_region=1,5ms").assert_prints("`sweep --axis`");
+    run("network.within_region=1,5ms").assert_prints("`sweep --axis network.within_region=");
     invoke("sweep x.json --seeds 1 --axis network.within_region=1ms,5ms", "")
         .assert_success()
         .assert_prints("2 settings");

@@ -30,7 +30,7 @@ fn chaos_off_disables_fault_injection() {
 #[ignore = "slow"]
 fn skip_sla_ignores_latency_bounds_but_checks_safety() {
     let dir = gate_scenarios();
-    dir.assert_exit(&format!("check {PAIR} --seeds 10"), 1, &["random faults were added"]);
+    dir.assert_exit(&format!("check {PAIR} --seeds 10"), 1, &["random ones were added"]);
     dir.assert_exit(
         &format!("check {PAIR} --seeds 10 --skip-sla"),
         0,

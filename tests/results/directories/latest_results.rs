@@ -6,7 +6,7 @@ use super::{project, suggested_comparisons, weaken_read_quorum};
 use crate::commands::compare::assert_none_worse;
 use crate::common::{Folder, assert_line, copy, entries, folder, released_path, status};
 
-const SEVERAL_RESULTS: &str = "multiple results";
+const SEVERAL_RESULTS: &str = "multiple result directories";
 
 fn save_baseline(folder: &Folder) {
     copy(&folder.join("results"), &folder.join("baseline"));

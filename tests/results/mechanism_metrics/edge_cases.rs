@@ -44,7 +44,7 @@ fn output_names_busiest_node_and_counts_keys() {
     crash_fixture().assert_exit(&format!("run x.json {hot}"), 0, &["the busiest node (n4) served 6 times"]);
     let wiped = r#"--set script=[{"at":"1s","wipe":"n2"}] --set clients.0.mix={"get":1}"#;
     let unrepaired = r#"--set cluster={"nodes":3,"read_repair":"off","anti_entropy":"off"}"#;
-    crash_fixture().assert_exit(&format!("run x.json {wiped} {unrepaired}"), 0, &["of 500 keys"]);
+    crash_fixture().assert_exit(&format!("run x.json {wiped} {unrepaired}"), 0, &["writes to 500 keys"]);
 }
 
 /// With N=3, each of the three nodes serves every request, so their load is even. A fourth node joins shortly before
@@ -53,7 +53,10 @@ fn output_names_busiest_node_and_counts_keys() {
 fn late_join_does_not_skew_ring_imbalance() {
     let join = r#"--set cluster={"nodes":3,"spares":1} --set script=[{"at":"5s","join":"n4"}] --set settle=5s"#;
     let ring = topic_line(&crash_fixture().run_ok(&format!("run x.json {join}")), "ring");
-    assert!(ring.contains("initially the busiest node served 1 times") && ring.contains("by ring ownership"), "{ring}");
+    assert!(
+        ring.contains("initially the busiest node served 1 times") && ring.contains("ring layout predicts"),
+        "{ring}"
+    );
 }
 
 #[test]
@@ -76,6 +79,6 @@ fn misnamed_mechanism_suggests_its_topic() {
     for (typed, topic) in
         [("hint", "hints"), ("Gossip", "gossip"), ("hinted_handoff", "hints"), ("vector-clocks", "clocks")]
     {
-        crash_fixture().assert_refused(&format!("run x.json --show {typed}"), 2, &format!("the topic `{topic}`"));
+        crash_fixture().assert_refused(&format!("run x.json --show {typed}"), 2, &format!("`--show {topic}`"));
     }
 }

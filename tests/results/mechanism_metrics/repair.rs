@@ -44,7 +44,7 @@ fn keys_still_being_repaired_are_not_shown_as_zero() {
     let run = Run::new(&format!("sweep wipe.json --seeds 1 --set clients.0.rate=100/s {axis}"));
     let keys: u64 = run.place.table("out/runs.csv")[0]["divergent_keys.end"].parse().unwrap();
     assert!(keys > 0);
-    assert!(run.screen.contains(&format!("{} (repairing)", with_commas(keys))), "{}", run.screen);
+    assert!(run.screen.contains(&format!("{} (repair in progress)", with_commas(keys))), "{}", run.screen);
 }
 
 #[test]

@@ -110,13 +110,13 @@ fn fast_failures_violate_mean_latency_bound() {
         &folder,
         &format!("run full-quorum.json {down} --set expect=[\"get.latency.mean<2s\"]"),
         1,
-        &["100% failed"],
+        &["100% of operations failed"],
     );
     assert_output(
         &folder,
         &format!("choose full-quorum.json {down} --axis r=2 --require 'get.latency.mean<2s'"),
         1,
-        &["100% failed"],
+        &["100% of operations failed"],
     );
 }
 

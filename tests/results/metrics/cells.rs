@@ -32,7 +32,7 @@ fn bound_on_absent_events_is_checked_as_zero_count() {
     let chosen = folder.assert_exit(
         "choose age.json --require stale.age.max<1ms",
         0,
-        &["N=3 R=3 W=1", "guaranteed by configuration"],
+        &["N=3 R=3 W=1", "configuration rules out"],
     );
     assert!(!chosen.contains("ndecided"), "{chosen}");
     for (bound, with_off) in [("read_repair.writes<=0", "meets"), ("read_repair.writes>=1", "fails")] {

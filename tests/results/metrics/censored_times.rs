@@ -37,7 +37,12 @@ fn under_replicated_write_gives_lower_bound_and_incomplete_cdf() {
         &["max ≥ 4,977 ms"],
     );
     assert_output(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
-    assert_output(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "count as largest"]);
+    assert_output(
+        &folder,
+        "plot out --y vulnerability -o cdf.csv --no-title",
+        0,
+        &["unfinished", "ranked as the largest"],
+    );
     // Each key is written once, so the writes with fewer than N replicas at the end are those that never had N.
     let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
     assert_near(&[csv_column(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
@@ -335,7 +340,7 @@ fn compare_and_figure_data_mark_censored_times() {
         &folder,
         "compare old new",
         1,
-        &["ms (unfinished in 1 run) worse", "both runs", "unfinished in 8 runs"],
+        &["ms (unfinished in 1 run) worse", "unfinished recoveries excluded", "unfinished in 8 runs"],
     );
     assert_output(
         &folder,

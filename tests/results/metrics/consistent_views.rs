@@ -154,7 +154,7 @@ fn sampled_gauge_is_not_described_as_always_zero() {
         &folder,
         "plot out --figure timeline --no-title",
         0,
-        &["Pending hints: 0 at the end of each bucket"],
+        &["Pending hints: not drawn, because the value is 0 at the end of every time bucket"],
     );
     assert!(!output.contains("always"), "{output}");
 }

@@ -51,7 +51,7 @@ fn bound_violated_only_by_in_flight_operations_warns() {
 #[ignore = "slow"]
 fn stale_age_beyond_checker_memory_is_lower_bound() {
     let folder = copy_fixtures(&["numbers"]);
-    folder.assert_exit("run old-writes.json", 3, &["≥ 36", "the checker tracks"]);
+    folder.assert_exit("run old-writes.json", 3, &["at least 36", "record of recent writes"]);
     folder.assert_exit("sweep old-writes.json --seeds 2 --axis w=1,2 -o out", 3, &["settings ≥ 3"]);
     folder.assert_exit("plot out --y stale.age.max --no-title", 0, &["lower bound", "a read missed"]);
 }
@@ -97,7 +97,7 @@ fn node_retaining_deleted_keys_has_not_recovered() {
     let folder = copy_fixtures(&["numbers"]);
     for deletes in [r#""remove""#, r#"{"tombstone":{"keep":"10s"}}"#] {
         let run = format!("run missed-deletes.json --set 'cluster.deletes={deletes}' --force");
-        assert_output(&folder, &run, 1, &["recovery.time not by background repair"]);
+        assert_output(&folder, &run, 1, &["recovery.time needs a manual repair"]);
         // With hints, the node learns of the deletes.
         assert_output(
             &folder,
@@ -114,10 +114,10 @@ fn node_retaining_deleted_keys_has_not_recovered() {
 #[ignore = "slow"]
 fn immediate_reads_cannot_measure_visibility_time() {
     let folder = copy_fixtures(&["numbers"]);
-    folder.assert_exit("run read-back.json", 3, &["long enough after"]);
+    folder.assert_exit("run read-back.json", 3, &["started late enough"]);
     let [pooled] = show_cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
     assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
-    let chosen = folder.assert_exit("choose read-back.json --axis r=1 --budget 5", 3, &["long enough after"]);
+    let chosen = folder.assert_exit("choose read-back.json --axis r=1 --budget 5", 3, &["started late enough"]);
     assert!(!chosen.contains("settle"), "{chosen}");
 }
 

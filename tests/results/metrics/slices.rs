@@ -50,7 +50,7 @@ fn window_option_applies_to_both_axes_and_labels() {
 fn shown_count_reports_part_accrued_during_settle() {
     let folder = slices_fixture("merkle.json");
     let command = "sweep merkle.json --where depth=4 --show anti_entropy.bytes --show anti_entropy.keys --long -o out";
-    assert_output(&folder, command, 0, &["`anti_entropy.bytes in settle` shows"]);
+    assert_output(&folder, command, 0, &["`anti_entropy.bytes in settle` counts"]);
     let summary = folder.json("out/summary.json");
     let requested = summary["columns"].as_array().expect("a list").iter().filter(|column| column["asked"] == true);
     assert_eq!(requested.map(|column| &column["average"]).collect::<Vec<_>>(), ["mean", "mean"]);
@@ -169,6 +169,6 @@ fn expected_count_reports_part_accrued_during_settle() {
         &folder(&[("late.json", scenario)]),
         "sweep late.json -o out",
         0,
-        &["`hints.delivered in settle` shows up to"],
+        &["`hints.delivered in settle` counts up to"],
     );
 }

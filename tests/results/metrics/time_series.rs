@@ -48,7 +48,7 @@ fn undersampled_buckets_are_gaps_with_suggested_length() {
         &["100 samples", "measure.bucket=1.2s for longer buckets"],
     );
     folder.run_ok("sweep cut.json --set measure.bucket=1200ms -o longer");
-    assert!(!assert_output(&folder, "plot longer --y get.latency.p90 --x time", 0, &[]).contains("gaps"));
+    assert!(!assert_output(&folder, "plot longer --y get.latency.p90 --x time", 0, &[]).contains("points are missing"));
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn advice_for_untried_fault_enables_it() {
 
 #[test]
 fn untried_default_fault_suggests_more_seeds_or_dropping_as_is() {
-    assert_has_all(&untried_faults("--seeds 1 --as-is")["pause"].to_string(), &["leave out --as-is"]);
+    assert_has_all(&untried_faults("--seeds 1 --as-is")["pause"].to_string(), &["omit --as-is"]);
     assert_has_all(&untried_faults("--seeds 1")["pause"].to_string(), &[MORE_SEEDS]);
     assert_eq!(untried_faults("--seeds 15")["pause"], Json::Null);
 }
@@ -47,7 +47,7 @@ fn exhausted_search_suggests_fewer_faults_or_larger_budget() {
     let folder = project();
     let search = r#"check x.json --exhaustive --set expect=["no_lost_acknowledged_writes"]"#;
     let output = folder.assert_exit(&format!("{search} --budget 5"), 3, &[]);
-    folder.run_ok(&format!("{search} --budget 5 {}", between(&output, "or take ", ".")));
+    folder.run_ok(&format!("{search} --budget 5 {}", between(&output, "or use ", ".")));
     folder.assert_exit(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
 }
 
@@ -59,7 +59,7 @@ fn suggested_drill_covers_untried_rack_or_region_failure() {
     ] {
         let options = format!("--seeds 1 --set cluster.nodes=6 {cluster}");
         let advice = untried_faults(&options)[domain].to_string();
-        let drill = between(&advice, "the drill ", " ");
+        let drill = between(&advice, "use the ", " drill");
         project().assert_exit(&format!("drill x.json {drill} {options} --set clients.app.rate=5/s"), 0, &[drill]);
     }
 }
@@ -78,7 +78,7 @@ fn suggests_exhaustive_after_pass_and_shrink_after_failure() {
 
 #[test]
 fn more_seeds_find_cause_of_rare_harm() {
-    const UNKNOWN: &str = "not known";
+    const UNKNOWN: &str = "unknown";
     let check = format!("{CHECK} --details --set w=3 --set cluster.replication.quorum=strict");
     assert_line(&project().run_expecting(&format!("{check} --seeds 1"), 0), &[UNKNOWN, "rare", MORE_SEEDS]);
     assert!(!project().assert_exit(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains(UNKNOWN));

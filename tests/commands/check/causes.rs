@@ -44,7 +44,7 @@ const OVERLOADED: &str = r#"{ "version": 1, "duration": "3s",
 fn blames_weak_consistency_level_and_suggests_working_fix() {
     let directory = folder(&[("levels.json", LEVELS)]);
     let command = "check levels.json --seeds 6";
-    let screen = directory.assert_exit(&format!("{command} -j 1"), 1, &["gone with --set clients.reports.r=quorum ("]);
+    let screen = directory.assert_exit(&format!("{command} -j 1"), 1, &["fixed by --set clients.reports.r=quorum ("]);
     let parallel = directory.assert_exit(&format!("{command} -j 2"), 1, &[]);
     assert_eq!(screen.split("digest").next(), parallel.split("digest").next());
     directory.assert_exit(
@@ -112,7 +112,7 @@ fn blames_sequential_client_anomalies_on_clock_skew() {
             &json_output(&folder_with_scenario(&format!("check/{name}")), "check s.json --seeds 3 --set duration=4s"),
             kind,
         );
-        assert!(cause.starts_with("clock skew") && !cause.contains("concurrent"), "{name}: {cause}");
+        assert!(cause.ends_with("(triggered by clock skew)") && !cause.contains("concurrent"), "{name}: {cause}");
     }
 }
 
@@ -127,7 +127,10 @@ fn blames_timeouts_on_responsible_fault_only() {
         ),
         "failed_operations",
     );
-    assert!(cause.starts_with("pauses") && !cause.contains("slow") && !cause.contains("timeouts"), "{cause}");
+    assert!(
+        cause.ends_with("(triggered by pauses)") && !cause.contains("slow") && !cause.contains("timeouts"),
+        "{cause}"
+    );
 }
 
 #[test]
@@ -146,7 +149,7 @@ fn finds_cause_that_is_a_sweep_axis() {
 fn blames_resurrected_items_on_sibling_union() {
     assert!(
         harm_cause(&json_output(&folder(&[]), "check chaos --seeds 1"), "returning_deletes")
-            .contains("union of siblings")
+            .contains("siblings by union")
     );
 }
 

@@ -5,10 +5,10 @@ use crate::common::{
 };
 
 /// Part of the message printed when a run violates a guaranteed property.
-pub const WRONG_GUARANTEE: &str = "wrongly expected";
+pub const WRONG_GUARANTEE: &str = "predicted to hold";
 
 /// Part of the notice about fault classes that a scenario does not mention.
-const DEFAULT_FAULTS: &str = "on by default";
+const DEFAULT_FAULTS: &str = "enabled by default";
 
 pub fn check_fixture(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/{name}")))])
@@ -25,12 +25,15 @@ fn insufficient_settle_time_makes_convergence_inconclusive() {
     let dir = check_fixture("converge.json");
     let (code, text) = status_and_output(&dir, "check converge.json --seeds 20");
     assert_eq!(code, 3, "{text}");
-    assert!(count_with_terms(text.lines(), &["convergence:", "settled"]) > 0, "{text}");
+    assert!(count_with_terms(text.lines(), &["`convergence`", "inconclusive", "settled"]) > 0, "{text}");
     // `run` is inconclusive for the same number of seeds.
     let is_inconclusive =
         |seed: &u32| status_and_output(&dir, &format!("run converge.json --chaos --seed {seed} -o {seed}")).0 == 3;
     let unsettled = (1..=20).filter(is_inconclusive).count();
-    assert!(count_with_terms(text.lines(), &["judged", &format!("{unsettled} of 20 runs")]) > 0, "{text}");
+    assert!(
+        count_with_terms(text.lines(), &["could not be evaluated", &format!("{unsettled} of 20 runs")]) > 0,
+        "{text}"
+    );
     assert_eq!(status_and_output(&dir, "check converge.json --seeds 20 --set settle=10min").0, 0);
     // Without anti-entropy, no settle time would be long enough.
     assert_eq!(
@@ -77,7 +80,7 @@ fn region_without_replicas_passes_placement_check() {
 fn undetected_partitions_are_reported_as_not_tried() {
     let dir = check_fixture("riak.json");
     // Riak suspects a peer after four pings, 15 s apart, and a timeout of 15 s.
-    let untried = ["detector", "75 s"];
+    let untried = ["failure detection", "75 s"];
     let (code, text) = status_and_output(&dir, "check riak.json --seeds 5 --details");
     assert_eq!(code, 0, "{text}");
     let line = assert_one_with_terms(text.lines(), &untried);

@@ -40,7 +40,7 @@ fn skew_targets_clocks_that_assign_timestamps() {
     let tried = "Faults tried";
     let effective = directory.run_expecting("check skew.json --seeds 1 -j 1 --details", 1);
     assert_line(&effective, &[tried, "clock skew", "1 run"]);
-    assert_line(&effective, &["cause clock skew"]);
+    assert_line(&effective, &["cause", "triggered by clock skew"]);
 
     let ineffective = directory.run_expecting("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0);
     assert_line(&ineffective, &["No fault", "effect"]);
@@ -82,7 +82,7 @@ fn reports_untried_rack_failures() {
       "chaos": { "present": 1, "down_at_once": 1, "pause": "off", "cut": "off", "slow": "off", "link": "off" },
       "expect": [ { "metric": "ops.success", "at_least": 0.99 } ] }"#;
     let directory = folder(&[("racks.json", racks)]);
-    directory.assert_exit("check racks.json --seeds 2 -j 1 --details", 0, &["each whole rack the drill rack-down"]);
+    directory.assert_exit("check racks.json --seeds 2 -j 1 --details", 0, &["each rack use the rack-down drill"]);
     let down = |rack: &str, at: &str| format!(r#"{{"at":"{at}","for":"1s","crash":{{"nodes":"rack:{rack}"}}}}"#);
     for (steps, is_left_out) in [(down("b", "1s"), true), ([down("a", "1s"), down("b", "2500ms")].join(","), false)] {
         let check =

@@ -233,8 +233,8 @@ fn invalid_usage_is_rejected() {
     };
     refused(&["check", "--seeds", "5..3"], "reversed");
     refused(&["check", "--seeds=-1"], "--seeds");
-    refused(&["check", "--seeds", "0"], "at least one seed");
-    refused(&["check", "--seeds", "1..1000000000000"], "1000000000000 runs are more than");
+    refused(&["check", "--seeds", "0"], "at least 1, got 0");
+    refused(&["check", "--seeds", "1..1000000000000"], "at most 1000000, got 1000000000000");
     refused(&["check", "--as-is"], "FILE");
     refused(&["check", "missing.json"], "missing.json");
     refused(&["check", "--set", "cluster.nodes=many"], "cluster.nodes");
@@ -298,6 +298,6 @@ fn reports_replacing_zero_settle_time_with_600_seconds() {
     copy_fixtures(&["compare/groups"]).assert_exit(
         "check strict.json --seeds 1 --set settle=0s",
         0,
-        &["`settle` is 0s", "600s"],
+        &["`settle` from 0s to 600s"],
     );
 }

@@ -22,7 +22,7 @@ const QUICK: &str = r#"{ "version": 1, "duration": "400ms",
 const CHOOSE_FRESH_READS: &str = "choose quick.json --require get.latency.p50<9ms --require stale.reads=0 --budget 12";
 
 /// Part of the note that reports runs reused from earlier results.
-pub const REUSED: &str = "taken from";
+pub const REUSED: &str = "reused";
 
 pub fn quick_folder() -> Folder {
     folder(&[("quick.json", QUICK)])
@@ -114,7 +114,7 @@ fn exit_status_reports_whether_any_setting_meets_bounds() {
     dir.assert_exit(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
         3,
-        &["too few samples: 620 of 10,000; add seeds"],
+        &["too few samples: got 620, need 10,000; add seeds"],
     );
     dir.assert_exit(
         "choose quick.json --require recovery.time<1s --set n=2 -o none --details",
@@ -124,7 +124,7 @@ fn exit_status_reports_whether_any_setting_meets_bounds() {
     dir.assert_exit(
         "choose quick.json --require regular --budget 5 -o regular",
         0,
-        &["N=2 R=1 W=2 is the cheapest", "regular: cannot hold"],
+        &["N=2 R=1 W=2 is the cheapest", "regular: cannot be met"],
     );
 }
 
@@ -181,15 +181,15 @@ fn dry_run_reports_min_and_max_run_counts() {
 fn invalid_options_are_rejected_before_running() {
     let dir = quick_folder();
     for (arguments, expected) in [
-        ("choose quick.json --set expect=[]", &["no bounds", "--require"][..]),
+        ("choose quick.json --set expect=[]", &["at least one bound", "--require"][..]),
         ("choose quick.json --require get.latency.p99", &["get.latency.p99\"", "METRIC<VALUE"]),
         ("choose quick.json --require stale.fracton<1%", &["`stale.fraction`"]),
         ("choose quick.json --budget 4", &["budget", "4", "5 seeds"]),
         ("choose quick.json --budget 18446744073709551615", &["budget", "1000000"]),
         ("choose quick.json --by nothing", &["rank", "\"nothing\""]),
-        ("sweep quick.json --by get.latency.p50 --set expect=[]", &["no bound"]),
+        ("sweep quick.json --by get.latency.p50 --set expect=[]", &["at least one bound"]),
         ("sweep quick.json --precision 2", &["--precision", "2%"]),
-        ("sweep quick.json --precision 0", &["precision", "above 0"]),
+        ("sweep quick.json --precision 0", &["precision", "between 0.000001 and 1", "got 0"]),
         ("sweep quick.json --precision 2% --shard 1/2", &["--precision", "--shard"]),
         ("sweep quick.json --budget 20", &["--precision"]),
     ] {
@@ -233,7 +233,7 @@ fn overlapping_quorums_satisfy_any_stale_read_bound() {
     folder_with_scenario("compare/regressions/gate").assert_exit(
         &command,
         0,
-        &["R=2 W=2 is the cheapest", "meets the bound, by a guarantee"],
+        &["R=2 W=2 is the cheapest", "meets the bound (the configuration rules out violations)"],
     );
 }
 

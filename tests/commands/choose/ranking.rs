@@ -32,7 +32,7 @@ fn by_nodes_finds_smallest_cluster_that_meets_bound() {
         answer.settings.iter().map(|setting| (&setting.name[..], setting.fit, setting.seeds)).collect();
     assert_eq!(verdicts, [("nodes=6", Fit::Meets, 6), ("nodes=12", Fit::Undecided, 5), ("nodes=3", Fit::Fails, 5)]);
     assert_eq!(answer.choice().map(|choice| choice.name.as_str()), Some("nodes=6"));
-    assert_has_all(&answer.statement, &["6 nodes", "fewest"]);
+    assert_has_all(&answer.statement, &["6 nodes", "minimum"]);
     assert!(answer.settings[1].is_unconfirmed());
     let error_text = |ranked: Result<Scenario, dynamo_sim::Error>| ranked.expect_err("it is no order").to_string();
     assert!(error_text(scenario.clone().rank_by("node")).contains("did you mean `nodes`"));
@@ -46,5 +46,5 @@ fn by_workers_ranks_unlimited_above_every_number() {
     let command = format!(
         "choose sizes.json --set {axis} --set duration=200ms --by workers --require get.latency.p50<50ms --budget 5"
     );
-    assert_line(&cluster_sizes_fixture().run_expecting(&command, 0), &["✓ 2 workers", "fewest"]);
+    assert_line(&cluster_sizes_fixture().run_expecting(&command, 0), &["✓ 2 workers", "minimum"]);
 }

@@ -50,7 +50,11 @@ fn reports_runs_missing_from_partial_results() {
     folder.assert_exit("sweep b.json --seeds 10 --shard 1/2 -o shard", 0, &[]);
     folder.assert_exit("merge b.json shard --partial -o new/b/sweep --force", 0, &[]);
     for format in ["text", "markdown"] {
-        folder.assert_exit(&format!("compare old new --format {format}"), 0, &["5 of the 10 runs of new: not judged"]);
+        folder.assert_exit(
+            &format!("compare old new --format {format}"),
+            0,
+            &["5 of the 10 runs planned for the new results: not evaluated"],
+        );
     }
 }
 

@@ -22,7 +22,7 @@ fn compare_change(scenario: &str, change: &str, exit: i32) -> String {
 #[ignore = "slow"]
 fn lost_guarantee_is_reported_per_client_group() {
     let output = compare_change("masked.json", "--set clients.orders.r=one --set clients.orders.w=one", 1);
-    assert!(output.contains("reads can be stale for the clients orders"), "{output}");
+    assert!(output.contains("reads can be stale in client group `orders`"), "{output}");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn fewer_acknowledged_replicas_lose_guarantee() {
         r#"--set cluster.replication={"n":1,"r":1,"w":1,"quorum":"strict"}"#,
         "--set clients.app.r=3 --set clients.app.w=1",
     ] {
-        compare_options(BASE_SWEEP, ["", change], 1, &["fewer copies, 1 instead of 2"]);
+        compare_options(BASE_SWEEP, ["", change], 1, &["acknowledge each write, 1 instead of 2"]);
     }
 }
 
@@ -119,7 +119,7 @@ fn reordered_script_does_not_hide_lost_guarantee() {
 fn lost_guarantee_names_clients_and_is_listed_after_observed_harms() {
     let folder = copy_fixtures(&["compare/groups"]);
     let new = "bank.json --set clients.billing.w=local_quorum";
-    compare_files(&folder, ["bank.json", new], 1, &["reads can be stale for the clients audit, since"]);
+    compare_files(&folder, ["bank.json", new], 1, &["reads can be stale in client group `audit`, because"]);
     let new = "bank.json --set cluster.deletes.tombstone.keep=5s";
     let screen = compare_files(&folder, ["bank.json", new], 1, &["✗ Worse"]);
     let (headline, _) = screen.split_once("old → new").expect(&screen);
@@ -134,7 +134,7 @@ fn unreachable_hint_or_tombstone_limit_is_only_noted() {
     let folder = copy_fixtures(&["compare/groups"]);
     for (name, change) in [("bank", "deletes.tombstone.keep=4h"), ("carts", "hints.max_per_node=10000000")] {
         let new = format!("{name}.json --set cluster.{change}");
-        compare_files(&folder, [&format!("{name}.json"), &new], 0, &["not within these runs"]);
+        compare_files(&folder, [&format!("{name}.json"), &new], 0, &["these runs are too short"]);
     }
     compare_files(&folder, ["carts.json", "carts.json --set cluster.hints.max_per_node=1000"], 1, &["can be lost"]);
 }

@@ -32,7 +32,7 @@ fn failures_diluted_by_longer_run_are_not_better() {
 #[ignore = "slow"]
 fn changed_packet_loss_counts_as_different_faults() {
     for loss in ["network.loss=0.05", r#"network.links=[{"between":["clients","n1"],"loss":0.2}]"#] {
-        compare_options(BASE_SWEEP, [&format!("--set {loss}"), ""], 3, &["undecided; other faults"]);
+        compare_options(BASE_SWEEP, [&format!("--set {loss}"), ""], 3, &["undecided; different faults"]);
     }
 }
 

@@ -93,9 +93,10 @@ fn measures_with<'a>(verdict: &str, changes: &'a Json) -> Vec<&'a str> {
 /// Asserts that the report of a suite comparison passes all `count` scenarios as not worse.
 #[track_caller]
 pub fn assert_none_worse(report: &str, count: u32) {
+    let verdict = format!(": {count} with no observed regression.");
     let is_verdict = |line: &str| {
         let numbers: Vec<u32> = line.split_whitespace().filter_map(|word| word.parse().ok()).collect();
-        line.contains(['✓', '✅']) && line.contains("worse") && numbers == [count, count]
+        line.contains(['✓', '✅']) && line.ends_with(&verdict) && numbers == [count, count]
     };
     assert!(report.lines().any(is_verdict), "{report}");
 }
@@ -125,7 +126,7 @@ fn compare_files(folder: &Folder, [old, new]: [&str; 2], status: i32, expected_t
 #[ignore = "slow"]
 fn ten_percent_slower_reads_are_measured_as_such() {
     let changes = compare_override("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 40);
-    assert_eq!((changes.status(), changes.statement()), (Status::Violated, "3 worse".into()));
+    assert_eq!((changes.status(), changes.statement()), (Status::Violated, "3 metrics worse".into()));
     // A get takes the faster of two reads with a mean of 2 ms each, so its latency is exponential with a mean of 1 ms.
     // Its P50 is then ln 2 ms, and its P99 is ln 100 = 4.61 ms.
     for (measure, ms, t) in [("get P50", std::f64::consts::LN_2, 28.9), ("get P99", 4.61, 11.2)] {
@@ -176,8 +177,8 @@ fn rare_retry_storm_is_undecided_until_enough_seeds() {
     let expected_text = [
         "main → pr: 80 seeds; clients.users.retries 0 → 3",
         "6.17% in 10 runs worse; seed 61: 95.8%",
-        "6.17% fail worse; failures reach it",
-        "6.17% fail worse; successes took",
+        "6.17% fail worse; too many failures to measure",
+        "6.17% fail worse; latency of successes rose",
     ];
     let screen = compare(80, 1, &expected_text);
     let replayed = crate::cli::ci_reports::run_shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
@@ -205,11 +206,11 @@ fn settings_are_matched_by_their_values() {
     }
     let added = folder.run_expecting("compare all/a all/b", 0);
     assert_line(&added, &["Identical"]);
-    assert_line(&added, &["k=4", "not judged", "only in new"]);
+    assert_line(&added, &["k=4", "not evaluated", "old results have no matching setting"]);
     assert_line(&folder.run_expecting("compare all/b all/a", 3), &["k=4: runs – – undecided", "missing in new"]);
     folder.assert_refused_with("compare all/a all/c", 2, &["all/a has k=2, k=3", "all/c has k=5, k=6"]);
-    assert_line(&folder.run_expecting("compare all all/c", 3), &["several results", "all/a, all/b"]);
-    folder.assert_refused_with("compare s.json all/c", 2, &["s.json:", "directory of results"]);
+    assert_line(&folder.run_expecting("compare all all/c", 3), &["multiple result directories", "all/a, all/b"]);
+    folder.assert_refused_with("compare s.json all/c", 2, &["s.json:", "results directory"]);
     folder.write("all/a/journal.jsonl", "{}\n");
     folder.assert_refused("compare all/a all/b", 2, "journal.jsonl");
 }
@@ -220,8 +221,9 @@ fn compares_every_release_and_reports_missing_histograms() {
     let stored = |path: &str| Results::open(crate::common::released_path(path)).unwrap();
     let scenario = Scenario::load(crate::common::released_path("46b460d/stored.json")).unwrap();
     let (sweep, run) = (scenario.sweep().unwrap(), scenario.clone().set("sweep", "null").unwrap().run().unwrap());
-    let lacks =
-        |changes: &Changes| changes.notes.iter().any(|note| note.starts_with("old lacks the latency histograms"));
+    let lacks = |changes: &Changes| {
+        changes.notes.iter().any(|note| note.starts_with("the old results have no per-run latency histograms"))
+    };
     for (release, has_journal) in [
         ("be0eea6", false),
         ("1b82a3f", false),

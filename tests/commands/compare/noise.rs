@@ -20,7 +20,7 @@ fn reports_single_failure_and_names_tested_statistic() {
     dir.run_ok("sweep node.json --seeds 80 --set clients.0.count=5 -o more");
     dir.assert_exit("compare old more", 0, &["failed operations", "seed 60"]);
     dir.run_ok("sweep node.json --seeds 80 --set cluster.read_repair=off -o off");
-    dir.assert_exit("compare old off", 1, &["in the mean"]);
+    dir.assert_exit("compare old off", 1, &["in the per-run mean"]);
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn suite_report_keeps_lost_guarantee_note() {
     dir.run_ok("run cassandra.json node.json --seeds 2 -o old");
     dir.run_ok("run cassandra.json node.json --seeds 2 --set cluster.deletes.tombstone.keep=4h -o new");
     for format in ["text", "markdown", "junit", "json"] {
-        dir.assert_exit(&format!("compare old new --format {format}"), 0, &["longer ones lose guarantees"]);
+        dir.assert_exit(&format!("compare old new --format {format}"), 0, &["voids the guarantee against lost writes"]);
     }
 }
 
@@ -40,7 +40,7 @@ fn disabling_last_background_repair_is_worse() {
         dir.run_ok(&format!("sweep cassandra.json --seeds 5 --set cluster.hints={hints} -o {folder}"));
         dir.run_ok(&format!("sweep plain.json --seeds 5 --set cluster.hints={hints} -o merkle-{folder}"));
     }
-    dir.assert_exit("compare on off", 1, &["read or written again"]);
+    dir.assert_exit("compare on off", 1, &["stays stale until the key is read"]);
     dir.run_ok("compare off on");
     dir.run_ok("compare merkle-on merkle-off");
 }
@@ -51,7 +51,7 @@ fn longer_chaos_run_is_not_a_regression() {
     let dir = gate_scenarios();
     dir.run_ok("sweep plain.json --seeds 80 --set chaos=on -o old");
     dir.run_ok("sweep plain.json --seeds 80 --set chaos=on --set duration=8s -o new");
-    dir.assert_exit("compare old new", 3, &["other duration"]);
+    dir.assert_exit("compare old new", 3, &["different duration"]);
 }
 
 #[test]

@@ -40,9 +40,9 @@ fn bimodal_percentile_noise_is_not_a_regression() {
         "sweep edge.json --seeds 20",
         ["", &format!("--set clients={groups}")],
         0,
-        &["20 seeds; clients in another order"],
+        &["20 seeds; clients reordered"],
     );
-    assert!(!output.contains("differ in load") && !output.contains("order,"), "{output}");
+    assert!(!output.contains("differ in load") && !output.contains("reordered,"), "{output}");
     compare_options("sweep edge.json --seeds 20", ["", "--set cluster.nodes=7"], 0, &[]);
 }
 

@@ -20,7 +20,7 @@ fn suite_comparison_has_one_verdict_in_each_format() {
     let folder = suite();
     folder.write("b.json", r#"{ "extends": "base.json", "cluster": { "replication": { "r": 1 } } }"#);
     folder.run_ok("run a.json b.json c.json -o new");
-    let counts = ["3 scenarios", "1 worse", "1 with nothing", "1 only in new"];
+    let counts = ["3 scenarios", "1 worse", "1 with no observed regression", "1 only in new"];
     let screen = folder.run_expecting("compare old new", 1);
     assert_line(&screen, &counts);
     assert_line(&screen, &["b Worse", "stale"]);
@@ -45,7 +45,7 @@ fn missing_scenario_is_inconclusive() {
     folder.assert_exit("compare old alone --format junit", 3, &["<error"]);
     folder.assert_exit("compare alone old", 0, &["b only in new"]);
     folder.run_ok("run c.json -o other");
-    folder.assert_refused_with("compare old other", 2, &["old has a, b", "other has c"]);
+    folder.assert_refused_with("compare old other", 2, &["old contains a, b", "other contains c"]);
 }
 
 #[test]
@@ -68,7 +68,8 @@ fn metric_redefined_between_builds_is_neither_better_nor_identical() {
     let folder = folder(&[]);
     copy(&crate::common::released_path("191f355/deletes"), &folder.join("old"));
     folder.run_ok("run old/scenario.json --seeds 6 -o new");
-    let output = folder.assert_exit("compare old new", 0, &["same events", "count differently"]);
+    let output =
+        folder.assert_exit("compare old new", 0, &["events are identical", "compute some metrics differently"]);
     assert!(!output.to_lowercase().contains("better") && !output.contains("the same values"), "{output}");
 }
 
@@ -111,5 +112,5 @@ fn directory_with_both_scenario_and_suite_results_is_rejected() {
     let folder = suite();
     folder.run_ok("run a.json -o new");
     folder.run_ok("run a.json b.json -o new --set r=1");
-    folder.assert_refused_with("compare old/a new", 2, &["new", "one scenario", "suite"]);
+    folder.assert_refused_with("compare old/a new", 2, &["new", "single scenario", "suite"]);
 }

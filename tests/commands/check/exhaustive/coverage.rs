@@ -57,8 +57,8 @@ fn fail_fast_lists_unfinished_properties_for_any_job_count() {
         Json::from_iter(report["findings"].as_array().unwrap().iter().map(|finding| finding["status"].clone()));
     assert_eq!(statuses, json!(["broken", "inconclusive", "inconclusive", "inconclusive"]));
     assert_eq!(report["interrupted"], false);
-    for format in ["text", "markdown", "junit"] {
-        let output = dir.assert_exit(&format!("{check} 1 --format {format}"), 1, &["unfinished", "lost.writes"]);
+    for (format, phrase) in [("text", "unfinished"), ("markdown", "unfinished"), ("junit", "stopped the search")] {
+        let output = dir.assert_exit(&format!("{check} 1 --format {format}"), 1, &[phrase, "lost.writes"]);
         assert!(!output.contains("budget"), "{output}");
     }
     assert!(!dir.assert_exit(&format!("{check} 3 --faults 0"), 1, &[]).contains("unfinished"));

@@ -132,7 +132,7 @@ fn lost_message_is_one_fault_reported_with_direction() {
     let steps = finding["steps"].to_string();
     assert!(finding["faults"] == 1 && steps.matches(" is lost").count() == 1, "{finding}");
     assert_one_with_terms(steps.split(r#"",""#), &["confirmation", "forwarded", "from", "lost"]);
-    assert!(steps.contains("once more"), "{steps}");
+    assert!(steps.contains("coordinates the write of v1 again"), "{steps}");
 }
 
 #[test]
@@ -150,15 +150,15 @@ fn fallback_on_owner_node_is_reported_as_stand_in() {
     let dir = folder(&[("a.json", &file.to_string())]);
     let mut trace = std::process::Command::new(tested_program());
     let trace = combined_output(&trace.args(["trace", "a.json"]).current_dir(dir.path()).output().unwrap());
-    assert!(trace.contains("a stand-in on n1 answered; a stand-in counted"), "{trace}");
+    assert!(trace.contains("a stand-in on n1 served the read; a stand-in counted"), "{trace}");
     assert!(explanation("riak-r1.json --faults 1").contains("a stand-in counted"));
 }
 
 #[test]
 fn each_expired_hint_is_a_step() {
     let finding = &report("hint-ttl.json")["findings"][0];
-    assert_eq!(finding["steps"].to_string().matches(" expires.").count(), 3, "{finding}");
-    assert_terms(finding["cause"].as_str().expect("a cause"), &["hint", "expired", "delivered"]);
+    assert_eq!(finding["steps"].to_string().matches(" expires on ").count(), 3, "{finding}");
+    assert_terms(finding["cause"].as_str().expect("a cause"), &["hint", "expired", "delivery"]);
 }
 
 fn first_finding(file: &Json) -> Json {
@@ -220,7 +220,7 @@ fn picks_field_selects_read_replicas_and_warns_if_ineffective() {
         let dir =
             folder(&[("a.json", &json!({ "version": 2, "cluster": cluster, "script": script(node) }).to_string())]);
         (1..=4).for_each(|seed| drop(dir.assert_exit(&format!("trace a.json --seed {seed}"), 0, &[result])));
-        dir.assert_exit("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has an effect only"]);
+        dir.assert_exit("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has no effect unless"]);
     }
 }
 

@@ -109,7 +109,7 @@ fn rediscovers_shipped_counterexamples_from_cluster_config() {
         ("ce-3-sloppy-stale-after-ack", "put", "regular", 1, &["stand-in", "counted"]),
         ("ce-4-quorum-member-loses-disk", "put", "regular", 1, &["lost", "disk"]),
         ("ce-5-skewed-clock", "put", lost, 1, &["first", "higher timestamp", "clock"]),
-        ("ce-6-same-coordinator", "update", lost, 0, &["vector clock"]),
+        ("ce-6-same-coordinator", "update", lost, 0, &["vector clocks", "coordinator"]),
         ("ce-7-read-one-write-all", "put", "read_your_writes", 1, &["stand-in", "counted"]),
     ];
     for (example, write, property, faults, cause) in harms {

@@ -146,7 +146,7 @@ impl WriteTracker<'_> {
                 Some(coordinator) if write.suspected.contains(&node) => {
                     format!("{} suspects that it is down", self.node_name(coordinator))
                 }
-                _ if !write.owners.contains(&node) => "it is not an owner of the key at that time".into(),
+                _ if !write.owners.contains(&node) => "it does not own the key at that time".into(),
                 _ => "no message is sent to it".into(),
             };
             return (write.started_at, format!("{name} does not receive the write because {reason}"));

@@ -275,8 +275,7 @@ impl Report<'_> {
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
         if has_passed {
             lines.push(
-                "Several random faults rarely affect the same key at once; --exhaustive tries every combination of up \
-                 to three faults."
+                "Random faults rarely hit the same key at once; --exhaustive tries all combinations of up to three."
                     .into(),
             );
         }

@@ -29,7 +29,7 @@ pub(super) struct ChooseArguments {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = ResultFormat::Text)]
     format: ResultFormat,
-    /// Print all settings, tables and reasons
+    /// Print all settings and tables, and the reason for each verdict
     #[arg(long)]
     details: bool,
     /// Print the settings to try and the estimated cost without running them

@@ -19,7 +19,7 @@ pub(super) struct ReportArguments {
     /// Print the results as the original command did, instead of writing a page
     #[arg(long, conflicts_with_all = ["out", "playback"])]
     text: bool,
-    /// With --text, print all settings, tables and reasons
+    /// With --text, print all settings and tables, and the reason for each verdict
     #[arg(long, requires = "text")]
     details: bool,
     #[command(flatten)]

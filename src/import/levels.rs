@@ -32,7 +32,7 @@ pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
                         names.regions[region as usize],
                         demand.n,
                     );
-                    let source = "--copies to replicate per data centre, or a non-local consistency level".into();
+                    let source = "use --copies to replicate per data centre, or choose a non-local level".into();
                     warnings.push(Finding { subject: subject.into(), text, source });
                     break 'side;
                 }

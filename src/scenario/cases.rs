@@ -57,11 +57,7 @@ pub(crate) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[S
     };
     let has_sibling = |case: &&Skipped| settings.iter().any(|setting| is_same_choice(&setting.values, &case.values));
     if let Some(case) = skipped.iter().find(has_sibling) {
-        let message = format!(
-            "{} is invalid, and values of this axis cannot be skipped: {}",
-            describe(&case.values),
-            case.because
-        );
+        let message = format!("every test case must be valid, but {} is not: {}", describe(&case.values), case.because);
         cx.error_in(tree, &format!("sweep.axes.{}", axis.name), message);
     }
     for (index, expectation) in numbered(tree, &base.expect) {

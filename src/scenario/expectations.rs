@@ -419,7 +419,7 @@ None => "; see docs/reference/properties.md for all properties, such as no_lost_
                     .map(|threat| threat.reason())
                     .collect::<Vec<_>>()
                     .join("; ");
-                checker.cx.add_notice(can_fail_notice(name, &reason));
+                checker.cx.add_notice(not_guaranteed_notice(name, &reason));
             }
             Guarantee::Guaranteed => {}
         }
@@ -535,10 +535,10 @@ fn check_settings(
     }
 }
 
-pub(crate) const CAN_FAIL: &str = "can fail in this configuration";
+pub(crate) const NOT_GUARANTEED: &str = "not guaranteed in this configuration";
 
 /// Builds the notice for a property that is asserted but not guaranteed.
-fn can_fail_notice(property: &str, reasons: &str) -> Notice {
-    Notice::new(NoticeKind::Unguaranteed, format!("property {property} {CAN_FAIL}: {reasons}"))
+fn not_guaranteed_notice(property: &str, reasons: &str) -> Notice {
+    Notice::new(NoticeKind::Unguaranteed, format!("property {property} is {NOT_GUARANTEED}: {reasons}"))
         .with_subject(NoticeSubject::Property { name: property.into(), reasons: reasons.into() })
 }

@@ -350,7 +350,7 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "results::error::",
     "results::command::replay",
     "check::query::REGION",
-    "scenario::expectations::CAN_FAIL",
+    "scenario::expectations::NOT_GUARANTEED",
     "view) ",
     "results::outcomes::",
     "results::overview::",

@@ -61,7 +61,7 @@ fn latency_shared_by_all_settings_stays_in_table() {
     for row in ["✗ last_write_wins", "✓ dotted"] {
         assert!(cell(&screen, row, "during", "get P99").number() > Some(10_000.0), "{screen}");
     }
-    let [violation, reason] = ["✗ no_lost_acknowledged_writes", "can fail"].map(|text| screen.find(text));
+    let [violation, reason] = ["✗ no_lost_acknowledged_writes", "not guaranteed"].map(|text| screen.find(text));
     assert!(violation.is_some() && violation < reason, "{screen}");
     assert!(screen.matches("dynamo-sim ").count() == 2 && screen.contains("--setting 0 --seed 1\nMore: "), "{screen}");
 }

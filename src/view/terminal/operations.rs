@@ -38,7 +38,7 @@ pub(super) fn write_operations(out: &mut String, run: &SingleRunSummary, overvie
         ),
         (
             rows.iter().any(|row| !row.lower_bounds.is_empty()),
-            "≥ a lower bound: some operations had not finished".into(),
+            "\"≥\" marks a lower bound: some operations had not finished".into(),
         ),
     ];
     for (_, note) in notes.iter().filter(|(applies, _)| *applies) {

@@ -8,7 +8,7 @@ use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::expectation_text::ExpectationText;
-use crate::scenario::expectations::CAN_FAIL;
+use crate::scenario::expectations::NOT_GUARANTEED;
 
 /// The metrics that the output already shows.
 pub(super) struct DisplayedMetrics<'a> {
@@ -46,7 +46,7 @@ impl DisplayedMetrics<'_> {
     }
 }
 
-/// Returns `can fail in this configuration: …` if the scenario asserts a property that it does not guarantee.
+/// Returns `not guaranteed in this configuration: …` if the scenario asserts a property that it does not guarantee.
 /// `guarantees` belong to the setting in question.
 pub(super) fn unguaranteed_note(
     property: &str,
@@ -61,5 +61,5 @@ pub(super) fn unguaranteed_note(
     let guarantee = guarantees.iter().find(|guarantee| guarantee.property == property && !guarantee.reasons.is_empty());
     let reasons = guarantee
         .map(|guarantee| guarantee.reasons.iter().map(|reason| &reason.text[..]).collect::<Vec<_>>().join("; "));
-    Some(format!("{CAN_FAIL}: {}", reasons.as_deref().unwrap_or(fallback_reasons)))
+    Some(format!("{NOT_GUARANTEED}: {}", reasons.as_deref().unwrap_or(fallback_reasons)))
 }

@@ -136,7 +136,7 @@ fn large_data_file_is_requested_and_verified() {
     project.write("in/data/my delays.csv", &large);
     let dir = standalone_results(project, "run in/study/a.jsonc");
     let output = dir.assert_exit("replay paper", 2, &["../data/my delays.csv", "8 MiB"]);
-    let wanted = output.split_once("copy it to ").unwrap().1.split_once(". ").unwrap().0;
+    let wanted = output.split_once("copy it to ").unwrap().1.split_once(" (").unwrap().0;
     dir.write(wanted, DELAYS);
     dir.assert_refused_with("replay paper", 2, &[wanted, "differs from the ../data/my delays.csv"]);
     dir.write(wanted, large);
@@ -153,11 +153,9 @@ fn different_digest_from_old_build_fails_replay() {
 #[test]
 fn running_stored_scenario_warns_about_omitted_options() {
     let dir = standalone_results(folder(&[]), "run smallest --seed 7 --set duration=100ms");
-    dir.assert_exit("run paper/scenario.json --set duration=50ms", 0, &["omits --seed 7;", "replay paper"]);
-    dir.assert_exit("sweep paper/scenario.json --seed 7 --dry-run", 0, &["omits --set duration=100ms;"]);
-    assert!(
-        !dir.assert_exit("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("directly omits")
-    );
+    dir.assert_exit("run paper/scenario.json --set duration=50ms", 0, &["also used --seed 7, but", "replay paper"]);
+    dir.assert_exit("sweep paper/scenario.json --seed 7 --dry-run", 0, &["also used --set duration=100ms, but"]);
+    assert!(!dir.assert_exit("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("also used"));
 }
 
 #[test]

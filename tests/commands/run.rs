@@ -276,7 +276,7 @@ const GOLDEN: &str = "\
        count  success  p50 ms  p99 ms  p99.9 ms  max ms
   get      1     100%       –       –         –       4
   put      1     100%       –       –         –       4
-  – too few samples: p50 needs 20, p99 1,000, p99.9 10,000
+  \"–\" means too few samples: p50 needs 20, p99 1,000, p99.9 10,000
 
   failed       0
   lost writes  0

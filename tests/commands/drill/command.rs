@@ -51,7 +51,7 @@ fn every_store_gets_valid_drills() {
 #[test]
 #[ignore = "slow"]
 fn every_example_gets_valid_drills_or_a_reason() {
-    const REASONS: [&str; 3] = ["there are none", "needs `loop`", "--max-memory"];
+    const REASONS: [&str; 3] = ["at least one client group", "set `loop`", "--max-memory"];
     let mut valid_count = 0;
     for file in crate::common::json_files(root().join("scenarios")) {
         let drills = dynamo_sim::Scenario::load(&file).and_then(|scenario| scenario.drills(&[]));

@@ -6,7 +6,7 @@ use crate::common::{assert_has_all, copy, copy_fixtures, first_lines, folder, ro
 fn prints_worst_outage_and_client_consistency_levels() {
     let dir = copy_fixtures(&["headlines"]);
     let output = dir.run_ok("drill worst.json region-down region-cut");
-    assert_has_all(&first_lines(2, &output), &["outage: region-down", "100%", "a region", "60 s"]);
+    assert_has_all(&first_lines(3, &output), &["outage: region-down", "100%", "a region", "60 s"]);
     dir.assert_exit("drill worst.json none=1s --set clients.app.r=quorum", 0, &["R=quorum W=1"]);
 }
 

@@ -7,15 +7,15 @@ use crate::common::assert_line;
 
 const CHOOSE: &str = "choose --details --budget 5 --set cluster.replication.n=3 --set cluster.replication.r=2 \
     --set cluster.replication.w=2";
-const ROUGH: &str = "rough number";
-const NONE_SEEN: &str = "none seen";
+const ROUGH: &str = "rough estimate";
+const NONE_SEEN: &str = "can miss rare violations";
 const NO_LATENCY: &str = "not measure latency";
 const P99: &str = "--require get.latency.p99<50ms --force";
 
 /// Reads need all three replicas, and the failed node owns half of the keys.
 #[test]
 fn failed_reads_in_sampled_drill_violate_p99_bound() {
-    let expected = ["long-outage", "of gets failed", "it allows 1%"];
+    let expected = ["long-outage", "of gets failed", "tolerates only 1%"];
     fixture_at_rate("sampled-p99", 40).assert_exit(&format!("drill x.json long-outage=2min {P99}"), 1, &expected);
 }
 
@@ -25,7 +25,7 @@ fn latency_bound_is_evaluated_only_at_full_load() {
     let drill =
         "drill x.json none=1s long-outage=10s --set cluster.replication.r=one --require get.latency.p50<50ms --force";
     folder.assert_exit(drill, 3, &["long-outage", NO_LATENCY]);
-    folder.assert_exit(&format!("{drill} node-slow=1s"), 0, &["not judged in long-outage"]);
+    folder.assert_exit(&format!("{drill} node-slow=1s"), 0, &["not evaluated in long-outage"]);
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn sampled_zero_lost_writes_pass_only_if_guaranteed() {
 #[test]
 fn auto_sampled_drill_passes_zero_count_with_caveat() {
     let drill = "drill x.json none=1s long-outage=10s --require hints.dropped<=0";
-    assert_line(&fixture_at_rate("sampled-p99", 20).run_expecting(drill, 0), &[NONE_SEEN, "in a sample"]);
+    assert_line(&fixture_at_rate("sampled-p99", 20).run_expecting(drill, 0), &["passed", NONE_SEEN]);
 }
 
 /// Half of the operations go to three hot keys. The sample gives those keys only a tenth of their writes, so it
@@ -165,6 +165,6 @@ fn sampled_run_is_inconclusive_if_full_load_may_overload() {
     ] {
         let run = format!(r#"run x.json --force --set {limit} --set expect=[{{"metric":{bound}}}]"#);
         folder.assert_exit(&run, 1, &[]);
-        folder.assert_exit(&format!("{run} --set sample=20"), 3, &["full load", "too much"]);
+        folder.assert_exit(&format!("{run} --set sample=20"), 3, &["full load", "overloads"]);
     }
 }

@@ -57,7 +57,7 @@ fn sampled_run_scales_counts_and_omits_latency() {
     folder.assert_exit(
         "run x.json --set sample=100 --set clients.app.arrival={\"closed\":{}}",
         2,
-        &["cannot be sampled"],
+        &["clients.app.arrival: cannot be used with `sample`"],
     );
 }
 
@@ -166,7 +166,7 @@ fn metrics_scaled_from_few_events_are_marked_imprecise() {
     folder.assert_exit(
         "run x.json --set sample=5000 -o out",
         0,
-        &["a rough measure of", "hints, recovery time, differing keys"],
+        &["too little of the load", "hints, recovery time, differing keys"],
     );
 }
 

@@ -67,7 +67,7 @@ fn report_lists_drills_without_timeline() {
     let mut scenario = cluster(&["east"], 100, 100_000);
     scenario["cluster"]["data"] = "10GB".into();
     let folder = scenario_folder(&scenario);
-    folder.assert_exit("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill simulates a sample"]);
+    folder.assert_exit("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill simulates only a sample"]);
     folder.run_ok("report out -o out.html");
     let page = folder.read("out.html");
     assert!(page.contains("to draw: add-node.") && !page.contains("data-setting=\"1\""));
@@ -82,5 +82,5 @@ fn short_transfer_does_not_hide_longer_recovery() {
         "cluster": { "nodes": 4, "spares": 1, "detector": "perfect", "hints": { "scan_every": "never" } },
         "clients": [{ "rate": "20/s", "keys": 10, "mix": { "put": 1 } }],
         "sweep": { "seeds": 1, "axes": [{ "name": "drill", "cases": true, "points": [{ "label": "both", "set": { "script": script } }] }] } });
-    scenario_folder(&scenario).assert_exit("sweep x.json -o out", 0, &["hints 10 s more"]);
+    scenario_folder(&scenario).assert_exit("sweep x.json -o out", 0, &["+10 s for hints"]);
 }

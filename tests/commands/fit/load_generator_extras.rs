@@ -112,7 +112,7 @@ fn k6_hey_and_vegeta_tables_use_whole_request_latency() {
         column("k6.csv", "http_req_wait", 2, "get_ms")
     );
     assert_eq!(labelled_points("get,unit:s", &read_report("hey.csv")), column("hey.csv", "0", 0, "get_s"));
-    assert_rejected("get,unit:ms", &read_report("hey.csv"), "in units of 1s");
+    assert_rejected("get,unit:ms", &read_report("hey.csv"), "latencies in seconds");
     let rows = "vus,1,9,,,\nhttp_req_duration,1,4,true,GET,404\nhttp_req_duration,1,0,false,GET,0\nhttp_req_duration,1,7,true,POST,201";
     assert_parses(
         "",

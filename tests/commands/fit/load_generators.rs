@@ -64,7 +64,7 @@ fn reads_levels_from_ycsb_command_line() {
     assert_eq!(summarize_series(&mixed, "--measured m"), "get at one 1.14, put at all 0.946");
     let reads_only = measurement_folder(&report.replace("writeconsistencylevel", "other"));
     assert_eq!(summarize_series(&reads_only, "--measured m"), "get at one 1.14, put 0.946");
-    mixed.assert_refused_with("fit s.json --measured write-level:one=m", 2, &["m:", "writes", "at all", " one"]);
+    mixed.assert_refused_with("fit s.json --measured write-level:one=m", 2, &["m:", "writes", "level all", " one"]);
 }
 
 #[test]

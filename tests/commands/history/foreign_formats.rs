@@ -24,7 +24,7 @@ fn each_register_may_have_its_own_initial_value() {
         folder.assert_exit("history f --initial any", status, &[]);
     }
     folder.write("f", rows(&[("read", 0), ("write", 0)]));
-    folder.assert_exit("history f", 1, &["initial value was 0", "`--initial any`"]);
+    folder.assert_exit("history f", 1, &["started at 0", "`--initial any`"]);
     folder.write("f", "0 :invoke :read [a nil]\n0 :ok :read [a 5]\n0 :invoke :read [b nil]\n0 :ok :read [b nil]\n");
     folder.assert_exit("history f", 3, &["`--initial any`"]);
 }

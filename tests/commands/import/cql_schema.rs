@@ -10,7 +10,10 @@ fn replication_follows_cassandra_cql_semantics() {
     let (factor, twice) = (fixture("default-factor.cql"), fixture("if-not-exists.cql"));
     let status = STATUS.replace("west", "analytics");
     assert_eq!(copies(&[&factor, &status]), json!({ "per_region": { "analytics": 1, "East": 3 } }));
-    assert!(finding_text(import(&[&factor]).not_simulated(), "replication_factor").starts_with("3 in each unlisted"));
+    assert!(
+        finding_text(import(&[&factor]).not_simulated(), "replication_factor")
+            .starts_with("3 in each data centre that the keyspace does not name")
+    );
     assert_eq!([copies(&[&twice]), copies(&[&twice.replacen(";\n", ";\nDROP KEYSPACE shop;\n", 1)])], [3, 1]);
     assert!(finding_text(import(&[&fixture("everywhere-first.cql")]).assumed(), "keyspace").starts_with("shop,"));
 }

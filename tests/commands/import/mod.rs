@@ -334,7 +334,9 @@ fn old_config_gets_no_native_transport_timeout() {
     let old = "cross_node_timeout: false\nread_request_timeout_in_ms: 5000\n";
     let limit = |yaml: &str| cluster(&[yaml, STATUS])["coordination"]["admission"]["timeout"].take();
     assert_eq!(limit(old), "never");
-    assert!(finding_text(import(&[old, STATUS]).assumed(), "timeout from arrival").starts_with("none, as before"));
+    let imported = import(&[old, STATUS]);
+    let timeout = finding_text(imported.assumed(), "timeout from arrival");
+    assert!(timeout.starts_with("none") && timeout.contains("before 4.1.6"), "{timeout}");
     assert_eq!(limit(&format!("{old}native_transport_timeout: 8s\n")), "8s");
     assert_eq!(limit("read_request_timeout: 5000ms\n"), Json::Null);
 }
@@ -354,7 +356,7 @@ fn read_and_write_workers_are_imported_separately() {
 #[test]
 fn replication_factor_of_empty_cluster_is_marked_assumed() {
     let folder = folder(&[("f", include_str!("../../data/input/status-of-an-empty-cluster.txt"))]);
-    folder.assert_exit("import f -o empty.json", 0, &["nearly empty nodes"]);
+    folder.assert_exit("import f -o empty.json", 0, &["nodes are nearly empty"]);
     assert_eq!(folder.json("empty.json")["origins"]["cluster.replication.n"], "assumed");
     folder.write("f", folder.read("f").replace("KiB", "GiB"));
     assert_line(&folder.run_expecting("import f -o full.json", 0), &["copies", "sum", "ownership"]);

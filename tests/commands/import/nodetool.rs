@@ -17,7 +17,7 @@ fn each_row_is_imported_or_reported() {
     let error = try_import(&[&fixture("status-stopped.txt").replace("DS ", "down ")], |_| ()).unwrap_err();
     assert!(error.starts_with("f:8: invalid row"), "{error}");
     let error = try_import(&[&fixture("status-stopped.txt").replace("Rack", "Rack production")], |_| ()).unwrap_err();
-    assert!(error.starts_with("f:6:") && error.contains("more columns"), "{error}");
+    assert!(error.starts_with("f:6:") && error.contains("unknown column after `Rack`"), "{error}");
 }
 
 #[test]
@@ -98,8 +98,8 @@ fn local_levels_warn_if_replication_ignores_data_centres() {
     let dir = crate::common::folder(&[("status.txt", super::STATUS), ("schema.cql", schema)]);
     let command = "import status.txt schema.cql --force";
     // West has two members, which may hold two of the three replicas.
-    dir.assert_exit(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of 3"]);
-    dir.assert_exit(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of 3"]);
+    dir.assert_exit(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of its 3"]);
+    dir.assert_exit(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of its 3"]);
 
     for options in ["--level quorum", "--level local_quorum --copies 2"] {
         assert!(!dir.assert_exit(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");

@@ -47,7 +47,7 @@ fn shipped_configurations_have_the_known_defaults() {
     ];
     let new =
         import("cassandra-4.1.yaml", &[&both[..], &[("tokens", "16 per node"), ("snitch badness", "1")]].concat());
-    assert!(finding_text(new.taken(), "token allocation").contains("for 3 copies"));
+    assert!(finding_text(new.taken(), "token allocation").contains("for replication factor 3"));
     assert!(finding_text(new.not_simulated(), "SimpleSnitch").contains("ring order"));
     assert_eq!(
         scenario_tree(&new)["cluster"].as_object().unwrap().keys().collect::<Vec<_>>(),

@@ -36,7 +36,7 @@ fn larger_budget_gives_enough_episodes() {
 fn nines_stores_risks_of_scenario_without_duration() {
     let idle = format!("{DISKS} clients=null duration=null");
     invoke("validate x.json", &idle).assert_prints("`dynamo-sim nines` computes");
-    invoke("run x.json", &idle).assert_prints("`dynamo-sim nines` saves");
+    invoke("run x.json", &idle).assert_prints("result files, use `dynamo-sim nines`");
     let nines = invoke("nines x.json -o out", &idle);
     assert!(nines.assert_success().assert_does_not_print("`duration`").folder.join("out/nines.json").exists());
 }

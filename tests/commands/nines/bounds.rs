@@ -60,6 +60,6 @@ fn loss_bound_needs_disk_failures_and_check_skips_it() {
     dir.assert_exit(
         &format!("check copies.json --seeds 2 --set {expect}"),
         3,
-        &["not evaluated because nines are computed"],
+        &["loss.chance below 1e-6: not evaluated", "computed from failure rates"],
     );
 }

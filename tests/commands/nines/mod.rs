@@ -256,9 +256,12 @@ fn output_is_independent_of_jobs_and_loss_scenario_reproduces() {
     let dir = folder(&[("ring.json", RING)]);
     let axis = r#"--set sweep.axes=[{"name":"nodes","path":"cluster.nodes","values":[3,5]}] --budget 200"#;
     let text = dir.run_ok(&format!("nines ring.json {axis} -j 1 -o one"));
-    assert_eq!(text.replace("in one", "in three"), dir.run_ok(&format!("nines ring.json {axis} -j 3 -o three")));
+    assert_eq!(
+        text.replace("written to one", "written to three"),
+        dir.run_ok(&format!("nines ring.json {axis} -j 3 -o three"))
+    );
     assert_same_files(&dir.files("one"), &dir.files("three"));
-    assert!(dir.read("one/nines-against-nodes.svg").contains("Nines against nodes"));
+    assert!(dir.read("one/nines-against-nodes.svg").contains("Nines vs. nodes"));
     assert_eq!(dir.json("one/nines.json")["settings"][1]["likeliest_loss"], "loss-1.json");
     dir.assert_exit("run one/loss-1.json -o lost", 1, &[]);
     assert_eq!(dir.json("lost/summary.json")["metrics"]["lost.writes"], 1);
@@ -284,7 +287,10 @@ fn unreliable_estimate_is_inconclusive_and_omitted() {
             assert!(setting.get(metric).unwrap().is_null(), "{options}: {setting}");
         }
     }
-    assert_line(&dir.run_expecting("nines ring.json -o out --force --budget 30", 3), &["effective sample size", "50"]);
+    assert_line(
+        &dir.run_expecting("nines ring.json -o out --force --budget 30", 3),
+        &["inconclusive", "50 independent samples"],
+    );
     let setting = &dir.json("out/nines.json")["settings"][0];
     assert!(setting["loss.chance"].is_object() && setting["check"]["loss.chance"]["episodes"].is_null(), "{setting}");
 }

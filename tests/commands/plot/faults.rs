@@ -145,7 +145,7 @@ fn five_seed_mean_has_confidence_interval_and_unit() {
     let mark = &plotted_points(&folder, "--y anti_entropy.bytes", 0)[0];
     assert!(((number(mark, "y_high") - mean) / half_width - 1.0).abs() < 0.001, "{mark:?}");
     assert!(mark["y_label"].ends_with("(bytes)"), "{mark:?}");
-    folder.assert_exit("plot out --y anti_entropy.bytes --no-title --format csv", 0, &["against anti_entropy.every"]);
+    folder.assert_exit("plot out --y anti_entropy.bytes --no-title --format csv", 0, &["vs. anti_entropy.every"]);
 }
 
 #[test]

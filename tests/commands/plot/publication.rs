@@ -65,7 +65,7 @@ fn rename_replaces_whole_or_partial_labels_once() {
     for label in ["W=2", "&lt;both&gt;", "W=3", "RF=3: raising R", "P(stale)"] {
         assert_eq!(svg.matches(&format!(">{label}</text>")).count(), 1, "{label}: {}", text(&output.stderr));
     }
-    assert!(svg.contains(">Stale reads against"), "words within a sentence stay");
+    assert!(svg.contains(">Stale reads vs."), "words within a sentence stay");
     folder.assert_exit("plot s --figure quorums --format pdf --rename R=読", 0, &["no glyph for '読'"]);
 }
 

@@ -47,7 +47,7 @@ fn reference_file_accepts_units_and_table_dialects() {
         ("x (kB),y\n1,0.5\n", "paper.csv:2: x"),
         ("x,y\n1,0.5\n2,3ms\n", "paper.csv:3: y"),
         ("x,y\n5m,0.5\n", "5min"),
-        ("w,x,y\n7,1,0.5\n", "no row matches"),
+        ("w,x,y\n7,1,0.5\n", "no row of the file matches"),
         ("1,2,0.5\n2,3,0.4\n", "series,x,y"),
     ] {
         folder.write("paper.csv", table);

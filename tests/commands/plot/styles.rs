@@ -135,6 +135,6 @@ fn styles_apply_consistently_to_figures_and_reports() {
     let mut figures = results.figures().expect("they are drawn").into_iter();
     assert!(figures.any(|figure| figure.svg(&Layout::default()).expect("it is drawn").contains("\"12 8\"")));
     folder.assert_exit("plot out --format csv", 0, &["show.style: no line is named \"nobody\""]);
-    folder.assert_refused("plot out --style random=teal", 2, "the colours blue, red");
+    folder.assert_refused("plot out --style random=teal", 2, "a colour (blue, red");
     folder.assert_refused("plot out --style randon=red", 2, "\"random\"");
 }

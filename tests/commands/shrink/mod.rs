@@ -292,7 +292,11 @@ fn failing_run_shrinks_to_small_reproducer() {
     assert_eq!(text, std::fs::read_to_string(path.join("three.json")).expect("it is there"));
     assert_eq!(stderr(&serial).replace("one.", "x."), stderr(&parallel).replace("three.", "x."));
     let diagram = std::fs::read_to_string(path.join("one.svg")).expect("its diagram is there");
-    assert!(diagram.starts_with("<svg") && stderr(&serial).contains("its diagram is one.svg"), "{}", stderr(&serial));
+    assert!(
+        diagram.starts_with("<svg") && stderr(&serial).contains("diagram written to one.svg"),
+        "{}",
+        stderr(&serial)
+    );
     // An existing file is not overwritten.
     let again = shrink("1", "one.json");
     assert_eq!(status(&again), 4, "{}", stderr(&again));
@@ -507,7 +511,7 @@ fn failing_step_mentions_other_build_if_digest_differs() {
     assert!(!blames_the_build(&tree, &[]), "it is the same run");
     tree["digest"] = json!("12");
     let refused = run(&["validate", "x.json"], folder("x.json", &tree).path());
-    assert!(status(&refused) == 2 && stderr(&refused).contains("not a digest"), "{}", stderr(&refused));
+    assert!(status(&refused) == 2 && stderr(&refused).contains("invalid digest"), "{}", stderr(&refused));
 }
 
 #[test]
@@ -515,7 +519,7 @@ fn file_shrunk_by_old_release_is_not_reported_fixed() {
     let mut tree: Json = serde_json::from_str(include_str!("../../data/compat/old-shrunk.json")).expect("it is JSON");
     let has_caveat = |tree: &Json| {
         let (status, printed) = run_scenario("x.json", &[], folder("x.json", tree).path());
-        assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
+        assert!(status == 1 && printed.contains("but the property held"), "{printed}");
         assert_eq!(printed.contains(OTHER_BUILD), printed.contains(NO_DIGEST), "{printed}");
         printed.contains(OTHER_BUILD)
     };
@@ -539,12 +543,12 @@ fn invalid_shrink_usage_is_rejected() {
         assert!(stderr(&output).contains(message), "{arguments:?}: {}", stderr(&output));
         assert!(output.stdout.is_empty());
     };
-    refused(&["shrink", "held.json"], "nothing is violated");
-    refused(&["shrink", "held.json", "--property", "lists_are_distinct"], "lists_are_distinct is not violated");
+    refused(&["shrink", "held.json"], "violates no property");
+    refused(&["shrink", "held.json", "--property", "lists_are_distinct"], "`lists_are_distinct` is not violated");
     refused(&["shrink", "held.json", "--property", "convergense"], "did you mean `convergence`?");
-    refused(&["shrink", "held.json", "--setting", "1"], "no setting 1");
+    refused(&["shrink", "held.json", "--setting", "1"], "unknown setting 1");
     refused(&["shrink", "missing.json"], "missing.json");
-    refused(&["shrink", "held.json", "--set", "cluster.nodes=0"], "no nodes");
+    refused(&["shrink", "held.json", "--set", "cluster.nodes=0"], "at least 1 node, got 0");
     let left = std::fs::read_dir(directory.path()).expect("it can be read").count();
     assert_eq!(left, 1, "nothing was written");
 }
@@ -576,7 +580,7 @@ fn shrunk_final_state_violation_keeps_settle_time() {
 #[test]
 fn shrink_suggests_chaos_for_passing_seed() {
     let folder = copy_fixtures(&["verdicts"]);
-    folder.assert_exit("shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
-    let output = folder.assert_exit("shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
+    folder.assert_exit("shrink ci/scenarios/steady.json --seed 10", 2, &["violates no property", "add --chaos"]);
+    let output = folder.assert_exit("shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["violates no property"]);
     assert!(!output.contains("add --chaos"), "{output}");
 }

@@ -46,7 +46,7 @@ const ROLES: &str = r#"{ "version": 2, "roles": { "key": "K", "places": { "n1": 
 fn role_resolves_by_preference_list_position_on_every_ring() {
     let dir = gate_scenarios();
     dir.write("x.json", ROLES);
-    dir.assert_exit("run x.json --seeds 10", 0, &["stands for"]);
+    dir.assert_exit("run x.json --seeds 10", 0, &["roles: with seed 1", "n1 becomes n8"]);
     dir.assert_exit("run x.json --seeds 10 --force --set roles.places.n1=4", 1, &["in 10 of 10 runs"]);
 }
 
@@ -54,19 +54,22 @@ fn role_resolves_by_preference_list_position_on_every_ring() {
 fn unresolvable_roles_are_rejected() {
     let dir = gate_scenarios();
     dir.write("x.json", ROLES);
-    for (set, message) in
-        [("n1=10", "from 1 to 9"), ("n1=0", "from 1 to 9"), ("n1=3", "two names"), ("n77=1", "no node")]
-    {
+    for (set, message) in [
+        ("n1=10", "between 1 and 9"),
+        ("n1=0", "between 1 and 9"),
+        ("n1=3", "two nodes have position 3"),
+        ("n77=1", "unknown node n77"),
+    ] {
         dir.assert_refused(&format!("run x.json --set roles.places.{set}"), 2, message);
     }
-    dir.assert_refused("run x.json --set roles.key=L", 2, "no step");
+    dir.assert_refused("run x.json --set roles.key=L", 2, "no script step uses the key");
 }
 
 #[test]
 fn role_of_removed_node_suggests_new_name() {
     let dir = gate_scenarios();
     dir.write("x.json", ROLES.replace("n2", "n9"));
-    dir.assert_refused("run x.json --set cluster.nodes=4", 2, "write `n2` in its place");
+    dir.assert_refused("run x.json --set cluster.nodes=4", 2, "such as `n2`");
     dir.write("x.json", ROLES);
     dir.run_ok("run x.json --set cluster.nodes=4");
 }
@@ -81,7 +84,7 @@ fn generated_test_still_fails_with_multi_region_replicas() {
     });
     dir.write("x.json", base.to_string());
     let output = dir.assert_exit("check x.json --exhaustive --test -o t", 1, &["sloppy"]);
-    assert!(!output.contains("own quorums"), "{output}");
+    assert!(!output.contains("per-client quorums"), "{output}");
     base["cluster"]["regions"] = json!(["us", "eu"]);
     base["network"] = json!({ "between_regions": "80ms" });
     dir.write("x.json", base.to_string());

@@ -59,7 +59,7 @@ fn exhaustive_check_uses_clients_and_faults_of_base() {
     folder.assert_exit(
         "check test.json --exhaustive --faults 1",
         0,
-        &["late messages, crashes, power failures Not tried", "`chaos` of its base"],
+        &["late messages, crashes, power failures Not tried", "`chaos` of the file it `extends`"],
     );
 }
 
@@ -69,7 +69,7 @@ fn shrunk_test_keeps_and_reports_setting_and_overrides() {
     let folder = copy_fixtures(&["verdicts"]);
     let sweep_fields = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
     folder.write("lww.json", folder.read("lww.json").replace(r#""version": 2"#, sweep_fields));
-    let notice = "the test sets cluster.nodes, cluster.replication.r itself";
+    let notice = "the test overrides cluster.nodes, cluster.replication.r,";
     folder.assert_exit("shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[notice]);
     let test = folder.json("test.json");
     assert_eq!(json!([test["version"], test["cluster"]]), json!([1, { "nodes": 4, "replication": { "r": 1 } }]));
@@ -95,7 +95,7 @@ fn shrunk_test_never_overwrites_its_base() {
     let folder = copy_fixtures(&["verdicts"]);
     folder.write("own.json", r#"{ "extends": "lww.json" }"#);
     for file in ["own.json", "./lww.json"] {
-        folder.assert_exit(&format!("shrink own.json --test --force -o {file}"), 2, &["the test extends this file"]);
+        folder.assert_exit(&format!("shrink own.json --test --force -o {file}"), 2, &["the test extends it"]);
     }
 }
 

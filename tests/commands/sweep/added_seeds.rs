@@ -26,7 +26,7 @@ fn precision_adds_seeds_until_reached_or_budget_exhausted() {
     }
     let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
     let output = dir.run_expecting(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
-    assert_line(&output, &["budget ended", "2%"]);
+    assert_line(&output, &["budget ran out", "2%"]);
     dir.assert_exit(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
     assert_same_files(&dir.files("two"), &dir.files("out"));
     dir.assert_refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
@@ -42,7 +42,7 @@ fn extending_finished_sweep_reuses_existing_runs() {
     dir.assert_exit(
         &format!("{sweep} --seeds 1..9 -o out --dry-run"),
         0,
-        &["runs 8 (2 settings, seeds 1 to 9); 10 more are done"],
+        &["runs 8 (2 settings, seeds 1 to 9); 10 more already done"],
     );
     assert_line(&dir.run_expecting(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
     assert_same_files(&dir.files("whole"), &dir.files("out"));
@@ -50,7 +50,7 @@ fn extending_finished_sweep_reuses_existing_runs() {
         dir.assert_refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
     assert!(!dir.assert_exit(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
-    dir.assert_exit(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
+    dir.assert_exit(&format!("{sweep} --precision 50% -o out"), 0, &["reused 18 runs", "2 settings × 40 seeds"]);
     dir.write("whole/journal.jsonl", dir.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
     dir.assert_refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
 }

@@ -159,18 +159,18 @@ fn output_is_independent_of_jobs_and_shards() {
     dir.run_ok("sweep small.jsonc --shard 2/3 -j 2 -o second -q");
     assert_same_files(&dir.files(&shards[2]), &dir.files("second"));
 
-    dir.assert_refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "shards are missing: 2/3");
+    dir.assert_refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "missing shards: 2/3");
     dir.assert_refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
-    dir.assert_refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
+    dir.assert_refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: contains no sweep shard");
     dir.write("other.jsonc", SMALL.replace("500ms", "501ms"));
-    dir.assert_refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "another scenario");
+    dir.assert_refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "different scenario");
     dir.assert_refused(
         &format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")),
         2,
-        "other --set",
+        "different --set",
     );
     dir.run_ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
-    dir.assert_refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has the seeds");
+    dir.assert_refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has seeds 1..2, expected 1..12");
     // Results of another version of the program are not mixed in.
     let journal = dir.join(&shards[1]).join("runs.jsonl");
     let intact = std::fs::read_to_string(&journal).expect("it is there");
@@ -178,7 +178,7 @@ fn output_is_independent_of_jobs_and_shards() {
     dir.assert_refused(
         &format!("merge small.jsonc {} -o no", shards.join(" ")),
         2,
-        "runs.jsonl: it was written by dynamo-sim 9.",
+        "runs.jsonl: was written by dynamo-sim 9.",
     );
     let cut: String = intact.lines().take(3).map(|line| format!("{line}\n")).collect();
     std::fs::write(&journal, cut).expect("it can be written");
@@ -187,7 +187,7 @@ fn output_is_independent_of_jobs_and_shards() {
     dir.assert_refused(
         &format!("merge small.jsonc {} -o no", shards.join(" ")),
         2,
-        "runs.jsonl:2: the line is damaged",
+        "runs.jsonl:2: the line is corrupt",
     );
     assert!(!dir.join("no").exists(), "nothing is written");
 }
@@ -231,7 +231,7 @@ fn changed_digit_in_shard_is_detected() {
     // The journal is intact, but the manifest is that of the same shard of a different sweep.
     dir.run_ok("sweep small.jsonc --seeds 2 --shard 2/2 -q -o again --set cluster.nodes=6");
     std::fs::copy(dir.join("again/manifest.json"), dir.join("shard-2/manifest.json")).expect("it can be copied");
-    dir.assert_refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: was damaged or edited");
+    dir.assert_refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: is corrupt or was edited");
     std::fs::remove_file(dir.join("shard-2/manifest.json")).expect("it is there");
     dir.assert_refused("merge small.jsonc shard-1 shard-2 -o no", 2, "shard-2/manifest.json: ");
     assert!(!dir.join("no").exists(), "nothing is written");
@@ -367,8 +367,8 @@ fn interrupted_sweep_resumes_where_it_stopped() {
         assert!(numbers["level"].is_number(), "{numbers}");
 
         dir.assert_refused("sweep small.jsonc -o out", 4, "--resume");
-        dir.assert_refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
-        dir.assert_refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
+        dir.assert_refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has seeds 1..12, expected 1..3");
+        dir.assert_refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "different --set");
         dir.assert_refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");
         assert_same_files(&left, &dir.files("out"));
         dir.run_ok("sweep small.jsonc -o out --resume -q -j 2");
@@ -404,11 +404,11 @@ fn killed_sweep_can_be_resumed() {
     // A line in the middle is damaged, or another program wrote the journal.
     let damaged = text(&lines).replacen("\"seed\":", "\"sead\":", 1);
     std::fs::write(&journal, damaged).expect("it can be written");
-    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is damaged");
+    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is corrupt");
     std::fs::write(&journal, text(&lines).replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "it was written by dynamo-sim 9.");
+    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "was written by dynamo-sim 9.");
     std::fs::write(&journal, "no journal\n").expect("it can be written");
-    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not the journal");
+    dir.assert_refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not a sweep journal");
     // Killed while writing the result files: the journal and some of the files exist, but the manifest does not.
     std::fs::write(&journal, &lines).expect("it can be written");
     std::fs::remove_file(dir.join("out/manifest.json")).expect("it is there");
@@ -523,10 +523,10 @@ fn summary_lists_pareto_frontier_settings() {
     assert!(setting.as_object_mut().and_then(|keys| keys.remove("runs_with_other_harms")).is_some());
     assert!(setting.as_object_mut().and_then(|keys| keys.remove("keys_in_repair")).is_some());
     let notices = setting.as_object_mut().and_then(|keys| keys.remove("notices")).expect("R + W is not above N");
-    assert!(notices[0].as_str().is_some_and(|notice| notice.contains("partial quorum (r 1 + w 2")), "{notices}");
+    assert!(notices[0].as_str().is_some_and(|notice| notice.contains("partial quorum (R + W = 1 + 2")), "{notices}");
     assert_eq!(setting, json(br#"{ "setting": 2, "values": { "n": "3", "w": "2", "r": "1" }, "n": 3, "r": 1, "w": 2, "quorum": "strict", "nodes": 5, "name": "N=3 R=1 W=2", "runs": 12 }"#));
     assert_eq!(summary["axes"][1], json(br#"{ "name": "w", "values": ["1", "2"] }"#));
-    let skipped = json(br#"{ "values": { "n": "1", "w": "2", "r": "1" }, "because": "cluster.replication.w: 2 exceeds cluster.replication.n 1" }"#);
+    let skipped = json(br#"{ "values": { "n": "1", "w": "2", "r": "1" }, "because": "cluster.replication.w: must be at most cluster.replication.n (1), got 2" }"#);
     assert_eq!(summary["skipped"], serde_json::Value::Array(vec![skipped]));
     assert_eq!((&summary["status"], summary["expect"].as_array().map(Vec::len)), (&"held".into(), Some(3)));
     // N=3 W=1 is the fastest, but dominates neither other setting: N=1 has overlapping quorums, and W=2 has more copies
@@ -548,9 +548,9 @@ fn dry_run_prints_plan_and_writes_nothing() {
     for text in [
         "runs        36 (3 settings, seeds 1 to 12)",
         "operations  about 7,200",
-        "skipped n=1, w=2, r=1: cluster.replication.w: 2 exceeds",
-        "an estimate",
-        "with 2 at a time",
+        "skipped n=1, w=2, r=1: cluster.replication.w: must be at most cluster.replication.n (1), got 2",
+        "extrapolated",
+        "2 at a time",
         "results     results/small/sweep",
     ] {
         assert!(plan.contains(text), "{plan}");
@@ -567,7 +567,7 @@ fn invalid_input_is_rejected_before_running() {
     for shard in ["0/3", "4/3", "x", "1/0", "1", "-1/3", "1/3/5"] {
         dir.assert_refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
     }
-    dir.assert_refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "1 to 3"]);
+    dir.assert_refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "between 1 and 3"]);
     dir.assert_refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
     dir.write(
         "typo.json",
@@ -578,9 +578,9 @@ fn invalid_input_is_rejected_before_running() {
     dir.assert_refused("sweep typo.json", 2, "typo.json:");
     dir.assert_refused("sweep typo.json --dry-run", 2, "`cluster.replication.w`");
     dir.write("file", "");
-    dir.assert_refused("sweep small.jsonc -o file", 4, "is a file");
-    dir.assert_refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");
-    dir.assert_refused("sweep small.jsonc --seeds 1000000", 2, "more than");
+    dir.assert_refused("sweep small.jsonc -o file", 4, "found a file");
+    dir.assert_refused("merge small.jsonc nowhere", 2, "nowhere: contains no sweep shard");
+    dir.assert_refused("sweep small.jsonc --seeds 1000000", 2, "at most 1000000, got 3000000");
     assert!(!dir.join("results").exists());
     if Path::new("/proc/version").exists() {
         dir.assert_refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");

@@ -53,7 +53,7 @@ fn writes_lost_in_minority_of_runs_affect_frontier() {
     assert_eq!((three.total, three.runs), (0, 100));
     assert_has_all(&three.text(), &["0 in 100", "3.62%"]);
     assert_eq!(frontier(&sweep).best, [0, 1]);
-    assert_shows(&sweep, &["#0 copies=N1W1 25,687 42 of 100", "others: 0 in 100", "3.62%"]);
+    assert_shows(&sweep, &["#0 copies=N1W1 25,687 42 of 100", "other settings: 0 in 100", "3.62%"]);
     let row = &dir.table("out/summary.csv")[0];
     assert_eq!([&row["harms.lost_writes.total"], &row["harms.lost_writes.runs_with"]], ["25687", "42"]);
     assert_eq!((row["harms.lost_writes.high"].parse(), &row["harms.stale_reads.total"][..]), (Ok(one.high), ""));
@@ -66,7 +66,7 @@ fn rare_stale_reads_keep_overlapping_quorums_on_the_frontier() {
     let stale = harm(&sweep, 0, HarmKind::StaleReads);
     assert!(stale.total > 0 && stale.is_rough() && stale.fraction < 1e-4, "{stale:?}");
     assert_eq!(frontier(&sweep).dominated, []);
-    assert_shows(&sweep, &["~ rough", "10 runs"]);
+    assert_shows(&sweep, &["~ approximate", "10 runs"]);
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn higher_w_stays_on_frontier_without_observed_loss() {
         let trade_off = &found.trade_offs[0];
         assert_eq!((trade_off.setting, trade_off.by), (1, 0));
         assert!(trade_off.text.starts_with(faster), "{}", trade_off.text);
-        assert_has_all(&trade_off.text, &[safer, "faster", "fewer copies"]);
+        assert_has_all(&trade_off.text, &[safer, "faster", "fewer write acknowledgements"]);
         assert_shows(&sweep, &[trade_off.text.as_str(), "0 in 8", "36.9%"]);
     }
 }
@@ -107,7 +107,7 @@ fn latency_is_compared_in_a_window_that_has_operations() {
     assert_eq!((found.window, &found.of[0][..], &found.best[..]), ("all", "get.latency.p99_ms", &[0][..]));
     let dominated = &found.dominated[0];
     assert_eq!((dominated.setting, &dominated.by[..]), (1, &[0][..]));
-    assert_has_all(&dominated.text, &["N=4 R=3 W=3", "dominated by N=4 R=2 W=3", "get P99", "with failures"]);
+    assert_has_all(&dominated.text, &["N=4 R=3 W=3", "dominated by N=4 R=2 W=3", "get P99", "including failures"]);
     assert_has_all(&found.notes[0], &["whole run"]);
     assert_shows(&sweep, &[dominated.text.as_str(), found.notes[0].as_str()]);
 }

@@ -145,7 +145,10 @@ fn operation_named_by_violation_is_labelled_on_its_arrow() {
 fn violation_follows_its_operation_despite_time_rounding() {
     let late = ["--set", "script.g1.at=1860.0000005s", "--set", "script.split.for=1h", "--set", "script.g2=null"];
     let diagram = trace_file("ce-3-sloppy-stale-after-ack", "mermaid", &[&late[..], &["--op", "g1"]].concat());
-    assert_in_order(&diagram, &["STALE", "VIOLATED regular: bob read K and missed 1 acknowledged write, 31 min old"]);
+    assert_in_order(
+        &diagram,
+        &["STALE", "VIOLATED regular: bob read K and missed 1 acknowledged write that was 31 min old"],
+    );
 }
 
 #[test]
@@ -168,6 +171,7 @@ fn coordinating_client_is_drawn_with_replica_requests() {
 #[test]
 fn merkle_exchange_is_drawn_from_roots_to_key() {
     let filter = ["--setting", "0", "--from", "600ms", "--to", "700ms", "--kind", "background"];
-    let sequence = ["roots of", "p1-->>p0", "level 0", "p0->>p1", "level 1", "hash of K", "K {A: 1, B: 1}", "done"];
+    let sequence =
+        ["root hashes of", "p1-->>p0", "level 0", "p0->>p1", "level 1", "hash of K", "K {A: 1, B: 1}", "done"];
     assert_in_order(&trace_file("hint-exercise", "mermaid", &filter), &sequence);
 }

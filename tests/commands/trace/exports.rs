@@ -29,9 +29,11 @@ fn stale_read_is_found_with_missed_write() {
     assert!(stderr.ends_with(": 1 stale read: g1\n"), "{stderr}");
     let line_count = |op: &str| out.lines().filter(|line| line.contains(&format!("  {op}  "))).count();
     assert!(line_count("g1") == 6 && line_count("p1") > 5 && line_count("g2") == 0, "{out}");
-    for (option, found) in
-        [("--conflicts", "conflicting write"), ("--lost", "no such operation"), ("--failed", "no such")]
-    {
+    for (option, found) in [
+        ("--conflicts", "conflicting write"),
+        ("--lost", "no matching operations"),
+        ("--failed", "no matching operations"),
+    ] {
         let (status, _, stderr) = run_in_root(&[&["trace"], CART, &[option]].concat());
         assert!(status == 0 && stderr.contains(found), "{option}: {stderr}");
     }

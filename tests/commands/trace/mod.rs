@@ -101,7 +101,7 @@ fn op_filter_selects_operation_of_group_session() {
     assert!(event_lines(&followed).len() >= 4, "{followed}");
     assert!(event_lines(&followed).iter().all(|line| line.contains("shoppers/2#3")), "{followed}");
     let split = trace_stdout(&[QUICKSTART, &["--kind", "messages"]].concat());
-    for expected in ["LOST: cut", "LOST, cut in flight", "forwards: put"] {
+    for expected in ["LOST: cut", "LOST, blocked in flight", "forwards: put"] {
         assert!(split.contains(expected), "nobody says {expected:?}");
     }
 }
@@ -116,14 +116,14 @@ fn unknown_names_are_rejected_with_suggestions() {
     assert_rejected(&["trace", CE3, "--from", "5s", "--to", "1s"], &["--from", "is after --to"]);
     assert_rejected(&["trace", CE3, "--kind", "message"], &["`messages`"]);
     assert_rejected(&["trace", CE3, "--from", "5"], &["needs a unit"]);
-    assert_rejected(&[&["trace"], QUICKSTART, &["--op", "shoppers/61#0"]].concat(), &["no such session", "1 to 60"]);
+    assert_rejected(&[&["trace"], QUICKSTART, &["--op", "shoppers/61#0"]].concat(), &["unknown session", "1 to 60"]);
     assert_rejected(&["replay", CE3, "--expect-digest", "12"], &["hexadecimal"]);
 }
 
 #[test]
 fn tracing_a_sweep_requires_selecting_one_setting() {
     assert_rejected(&["trace", CE1], &["2 settings", "--setting 1", "w=three"]);
-    assert_rejected(&["trace", CE1, "--setting", "2"], &["no setting 2", "0 to 1"]);
+    assert_rejected(&["trace", CE1, "--setting", "2"], &["unknown setting 2", "0 to 1"]);
     assert_rejected(&["replay", CE1, "--where", "v=three"], &["unknown axis", "`w`"]);
     assert_rejected(&["replay", CE1, "--where", "w=tree"], &["`three`"]);
     let by_number = trace_stdout(&[CE1, "--setting", "1"]);
@@ -137,10 +137,10 @@ fn empty_trace_explains_why() {
     let (status, out, stderr) =
         run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0", "--set", "script.write=null"]);
     assert_eq!((status, out.as_str()), (0, ""));
-    assert!(stderr.contains("nothing to animate"), "{stderr}");
+    assert!(stderr.contains("nothing to trace"), "{stderr}");
     let (status, out, stderr) = run_in_root(&["trace", CE3, "--kind", "repair"]);
     assert_eq!((status, out.as_str()), (0, ""));
-    assert!(stderr.contains("nothing of that kind"), "{stderr}");
+    assert!(stderr.contains("no matching events"), "{stderr}");
 }
 
 #[test]
@@ -206,8 +206,8 @@ fn trace_shows_messages_held_by_pause_and_lost_in_crash() {
     let paused = trace_with_pause("");
     let position =
         |expected: &str| paused.find(expected).unwrap_or_else(|| panic!("nobody says {expected:?}:\n{paused}"));
-    let waits = position("3.000 ms  A -> B  w    write request K = v {A: 1}  (waits, B is paused)");
-    assert!(waits < position("20.000 ms  A -> B  w    write request K = v {A: 1}  (received, B resumes)"));
+    let waits = position("3.000 ms  A -> B  w    write request K = v {A: 1}  (queued, B is paused)");
+    assert!(waits < position("20.000 ms  A -> B  w    write request K = v {A: 1}  (received after B resumed)"));
     let crashed = trace_with_pause(r#"{ "name": "dies", "at": "10ms", "crash": { "nodes": "B" } },"#);
     assert!(crashed.contains("10.000 ms  A -> B  w     write request K = v {A: 1}  (LOST, B is down)"), "{crashed}");
 }
@@ -288,15 +288,19 @@ fn late_hedged_read_is_still_traced_as_read() {
         "network": { "within_region": { "exponential": { "mean": "5ms" } } },
         "clients": [ { "count": 5, "rate": "500/s", "keys": 20, "mix": { "get": 1 }, "hedge": "8ms" } ] }"#;
     let lines = dynamo_sim::Scenario::from_text(only_gets).unwrap().trace().unwrap().background(true).lines().unwrap();
-    assert!(lines.iter().any(|line| line.contains("answers itself")));
-    assert_eq!(lines.iter().find(|line| line.contains("counts its own copy")), None);
+    assert!(lines.iter().any(|line| line.contains("reads locally")));
+    assert_eq!(lines.iter().find(|line| line.contains("counts its local replica")), None);
 }
 
 #[test]
 fn search_in_time_range_reports_only_that_range() {
     let folder = crate::common::folder(&[]);
     folder.assert_exit("trace ce-3-sloppy-stale-after-ack --stale", 0, &["STALE"]);
-    folder.assert_exit("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &["no such operation", "chosen"]);
+    folder.assert_exit(
+        "trace ce-3-sloppy-stale-after-ack --stale --to 1ms",
+        0,
+        &["no matching operations", "selected keys and time range"],
+    );
 }
 
 #[test]

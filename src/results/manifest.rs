@@ -15,8 +15,9 @@ use crate::scenario::policies::HASH_PREFIX;
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
 pub(super) const FORMAT: u64 = 15;
 
-/// The revision of the messages that this program stores. Increment it when notices are reworded but the version stays
-/// the same, because `compare` matches notices by their text within one revision.
+/// The revision of the messages that this program stores. Increment it when messages are reworded but the version
+/// stays the same. Within one revision, `compare` matches notices by their text, and `replay` checks the numbers in
+/// messages.
 pub(super) const MESSAGE_REVISION: u64 = 1;
 
 /// All fields of format 1.

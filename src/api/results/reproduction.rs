@@ -30,7 +30,8 @@ impl Results {
         let differing_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
         let is_same_build = self.manifest.provenance().build() == Build::current();
         let had_other_bounds = self.manifest.recorded.iter().any(|name| name == REEVALUATED_MARKER);
-        let mut differences = FileDiff::new(is_same_build && !had_other_bounds);
+        let has_same_messages = self.manifest.has_same_messages(&repeated.manifest);
+        let mut differences = FileDiff::new(is_same_build && !had_other_bounds, has_same_messages);
         let mut skipped_files = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
             // Skip the journal if it records different metrics from the rerun. This happens if the stored sweep reused

@@ -31,14 +31,17 @@ pub(crate) struct FileDiff {
     /// Whether both sides come from the same build, so that everything except the wording of messages must be equal.
     /// Otherwise only numbers present in both are compared.
     is_exact: bool,
+    /// Whether both sides have the same message revision, so that the numbers inside messages must be equal. Their
+    /// words may still differ, because merged or resumed results can contain runs from an earlier revision.
+    has_same_messages: bool,
     /// The count of numbers compared.
     pub numbers_compared: u64,
     pub differences: Vec<ValueMismatch>,
 }
 
 impl FileDiff {
-    pub fn new(is_exact: bool) -> FileDiff {
-        FileDiff { is_exact, numbers_compared: 0, differences: Vec::new() }
+    pub fn new(is_exact: bool, has_same_messages: bool) -> FileDiff {
+        FileDiff { is_exact, has_same_messages, numbers_compared: 0, differences: Vec::new() }
     }
 
     pub fn compare(&mut self, name: &str, stored: &[u8], replayed: &[u8]) -> Result<(), StoredError> {
@@ -78,12 +81,11 @@ impl FileDiff {
         self.compare_counts(name, "rows", [stored.rows().count(), replayed.rows().count()]);
         let columns: Vec<_> = stored.header().iter().filter(|column| self.is_exact || replayed.has(column)).collect();
         for (index, (stored, replayed)) in stored.rows().zip(replayed.rows()).enumerate() {
-            for column in columns.iter().filter(|column| !is_message_pair(stored.text(column), replayed.text(column))) {
-                self.compare_values(
-                    || format!("{name}, row {}, {column}", index + 1),
-                    stored.text(column),
-                    replayed.text(column),
-                );
+            for column in &columns {
+                let [stored, replayed] = [stored.text(column), replayed.text(column)];
+                if !self.is_equivalent_message(stored, replayed) {
+                    self.compare_values(|| format!("{name}, row {}, {column}", index + 1), stored, replayed);
+                }
             }
         }
         Ok(())
@@ -116,9 +118,16 @@ impl FileDiff {
                 }
                 self.compare_counts(&location[..length], "items", [stored.len(), replayed.len()]);
             }
-            (Json::String(stored), Json::String(replayed)) if is_message_pair(stored, replayed) => {}
+            (Json::String(stored), Json::String(replayed)) if self.is_equivalent_message(stored, replayed) => {}
             _ => self.compare_values(|| location.clone(), &stored.to_string(), &replayed.to_string()),
         }
+    }
+
+    /// Returns whether two values are messages that differ at most in their wording, which can change without a new
+    /// build ID. Digests and enumerated values contain no spaces.
+    fn is_equivalent_message(&self, stored: &str, replayed: &str) -> bool {
+        let is_message = !stored.is_empty() && !replayed.is_empty() && (stored.contains(' ') || replayed.contains(' '));
+        is_message && (!self.has_same_messages || numbers_in(stored).eq(numbers_in(replayed)))
     }
 
     fn compare_counts(&mut self, location: &str, noun: &str, [stored, replayed]: [usize; 2]) {
@@ -145,10 +154,10 @@ impl FileDiff {
     }
 }
 
-/// Returns whether two values are messages, which may be reworded without changing the build ID. Digests, names and
-/// enumerated values contain no spaces.
-fn is_message_pair(stored: &str, replayed: &str) -> bool {
-    !stored.is_empty() && !replayed.is_empty() && (stored.contains(' ') || replayed.contains(' '))
+/// Returns the numbers in a message, as written.
+fn numbers_in(message: &str) -> impl Iterator<Item = &str> {
+    let parts = message.split(|character: char| !character.is_ascii_digit() && character != '.');
+    parts.map(|part| part.trim_matches('.')).filter(|number| !number.is_empty())
 }
 
 /// Returns whether a field describes what happened in the runs. A policy's hash does not, since even editing a comment
@@ -163,7 +172,7 @@ mod tests {
     use super::*;
 
     fn differences(name: &str, stored: &str, replayed: &str) -> Vec<String> {
-        let mut diff = FileDiff::new(true);
+        let mut diff = FileDiff::new(true, true);
         diff.compare(name, stored.as_bytes(), replayed.as_bytes()).unwrap();
         diff.differences.into_iter().map(|difference| difference.location).collect()
     }
@@ -176,5 +185,16 @@ mod tests {
 
         let tables = ["because,status\nit broke,ok\n", "because,status\nwas violated,failed\n"];
         assert_eq!(differences("a.csv", tables[0], tables[1]), ["a.csv, row 1, status"]);
+    }
+
+    #[test]
+    fn numbers_in_messages_must_be_equal_within_a_revision() {
+        let [stored, replayed] = [r#"{"a": "took 2.5 ms.", "b": "R=1 W=2"}"#, r#"{"a": "is 2.5 ms", "b": "R=2 W=1"}"#];
+        assert_eq!(differences("a.json", stored, replayed), ["a.json, b"]);
+        assert_eq!(differences("a.csv", "text\n2.5 ms\n", "text\n25 ms\n"), ["a.csv, row 1, text"]);
+
+        let mut across_revisions = FileDiff::new(true, false);
+        across_revisions.compare("a.json", stored.as_bytes(), replayed.as_bytes()).unwrap();
+        assert!(across_revisions.differences.is_empty());
     }
 }

@@ -56,7 +56,6 @@ const PHRASES: &[(&str, &str)] = &[
     ("time to move data", "time to move data"),
     ("until all know a change", "gossip convergence time"),
     // Axes, legends, qualifiers and remarks.
-    ("after writes", "after the last write"),
     ("always overlap", "quorums always overlap"),
     ("writes always overlap", "writes always overlap"),
     ("beyond it", "beyond this line"),

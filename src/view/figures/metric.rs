@@ -171,7 +171,7 @@ fn add_recovery(settings: &Settings, figure: &mut Figure) {
         return;
     };
     let panel_series = &mut figure.panels[0].series;
-    panel_series[0].name = "after the last write".into();
+    panel_series[0].name = "after writes".into();
     panel_series.push(series("after the fault", 1, SeriesStyle::Dots, recovery.panels[0].series.remove(0).points));
 
     figure.title = "Time until replicas catch up after the fault, and agree after the last write".into();

@@ -12,9 +12,15 @@ pub(super) fn with_suggestion(mut error: clap::Error, program: &clap::Command, a
         && let Some(command) = arguments.iter().find_map(|argument| program.find_subcommand(argument))
         && let Some(option) = suggest_option(flag, command, &arguments)
     {
+        // Setting the seeds would make the scenario differ from that of the shards.
+        let tip = if command.get_name() == "merge" && matches!(flag.as_str(), "--seed" | "--seeds") {
+            format!("omit '{flag}', because the shards record their seeds")
+        } else {
+            format!("use '{option}'")
+        };
         error.remove(ContextKind::SuggestedArg);
         error.remove(ContextKind::Usage);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![format!("use '{option}'").into()]));
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error
 }

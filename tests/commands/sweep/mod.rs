@@ -171,6 +171,7 @@ fn output_is_independent_of_jobs_and_shards() {
     );
     dir.run_ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
     dir.assert_refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has seeds 1..2, expected 1..12");
+    dir.assert_refused("merge small.jsonc half --seeds 2 -o no", 2, "omit '--seeds'");
     // Results of another version of the program are not mixed in.
     let journal = dir.join(&shards[1]).join("runs.jsonl");
     let intact = std::fs::read_to_string(&journal).expect("it is there");

@@ -1,6 +1,6 @@
 //! Tests results that have the current build ID but were stored with differently worded messages.
 
-use crate::common::{Folder, copy, folder, released_path};
+use crate::common::{Folder, copy, folder, released_path, text};
 
 const NEW_NOTICE: &str = "only in new";
 
@@ -12,7 +12,18 @@ fn stored_results() -> Folder {
 
 #[test]
 fn reworded_results_are_reproduced() {
-    stored_results().assert_exit("replay sweep", 0, &["4 runs"]);
+    stored_results().assert_exit("replay sweep", 0, &["4 runs", "Messages were not compared"]);
+}
+
+#[test]
+fn rename_rule_for_reworded_note_is_skipped_but_unknown_label_is_an_error() {
+    let folder = stored_results();
+    let plot = |rule: &str| {
+        let output = folder.command("plot sweep --y get.count -o a.svg").args(["--rename", rule]).output().unwrap();
+        (output.status.code(), text(&output.stderr).contains("An earlier note"))
+    };
+    assert_eq!(plot("An earlier note.=New."), (Some(0), true));
+    assert_eq!(plot("An earlier note=New."), (Some(2), true));
 }
 
 #[test]

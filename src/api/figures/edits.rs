@@ -54,7 +54,7 @@ impl FigureEdits {
         for file in &self.references {
             notices.extend(add_reference(&mut figures, file)?.iter().map(|notice| format!("{}: {notice}", file.name)));
         }
-        self.apply_renames(&mut figures)?;
+        self.apply_renames(&mut figures, &mut notices)?;
         self.apply_title(&mut figures)?;
         // A rule may also refer to a line by its new name.
         restyle_all(&mut figures, &mut styles);
@@ -108,7 +108,7 @@ impl FigureEdits {
         }
     }
 
-    fn apply_renames(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
+    fn apply_renames(&self, figures: &mut [&mut Figure], notices: &mut Vec<String>) -> Result<(), Error> {
         if self.rename.is_empty() {
             return Ok(());
         }
@@ -117,7 +117,15 @@ impl FigureEdits {
         for rule in &self.rename {
             let parsed = parse_rename_rule(rule, &labels)
                 .or_else(|| parse_rename_rule(&with_step_label(rule, figures)?, &labels));
-            rules.push(parsed.ok_or_else(|| unknown_label_error(rule, &labels))?);
+            match (parsed, rule.split_once(".=")) {
+                (Some(parsed), _) => rules.push(parsed),
+                // Only notes end in a full stop. Their wording changes between releases, which must not break a script.
+                (None, Some((note, _))) => notices.push(format!(
+                    "--rename: skipped the rule for \"{note}.\", because no figure has this note; it may have been \
+                     reworded"
+                )),
+                (None, None) => return Err(unknown_label_error(rule, &labels)),
+            }
         }
         for figure in figures {
             rename(&mut figure.drawing, &rules);

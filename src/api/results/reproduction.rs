@@ -31,6 +31,9 @@ impl Results {
         let is_same_build = self.manifest.provenance().build() == Build::current();
         let had_other_bounds = self.manifest.recorded.iter().any(|name| name == REEVALUATED_MARKER);
         let has_same_messages = self.manifest.has_same_messages(&repeated.manifest);
+        if is_same_build && !has_same_messages {
+            caveats.push("Messages were not compared, because the stored results use different wording.".into());
+        }
         let mut differences = FileDiff::new(is_same_build && !had_other_bounds, has_same_messages);
         let mut skipped_files = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {

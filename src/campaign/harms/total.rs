@@ -78,13 +78,13 @@ impl Harm {
     }
 
     /// Like [`Self::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
-    /// gives `0 in 20 runs each; 95 % upper bound: …`.
+    /// gives `0 in 20 runs each; up to …`.
     pub(crate) fn qualified_text(&self, qualifier: &str) -> String {
         let runs = pluralize(self.runs, "run");
         match self.total {
             // A single run gives no useful upper bound.
             0 if self.runs == 1 => format!("0 in {runs}"),
-            0 => format!("0 in {runs}{qualifier}; 95 % upper bound: {} of runs affected", precise_percent(self.high)),
+            0 => format!("0 in {runs}{qualifier}; up to {} of runs may be affected", precise_percent(self.high)),
             total => {
                 let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };
                 format!("{} in {} of {runs}{rough}", self.kind.format_count(total), with_commas(self.runs_with as u64))

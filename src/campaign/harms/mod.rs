@@ -165,7 +165,7 @@ harms! {
         metric: Metric::MaskedWrites, related: None, denominator: Denominator::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost until a later write masks the loss",
         is_permanent: true, needs_settle: false, is_special_case: true,
-        sentence: ("acknowledged write", "lost (later writes masked the loss)"),
+        sentence: ("masked write", "occurred (lost, then overwritten by a later write)"),
     }
 }
 

@@ -135,9 +135,9 @@ impl Builder<'_> {
         let longest = round_trips.filter(|rtt| rtt.0 < LONGEST).max();
         if let Some((rtt, ..)) = longest.filter(|rtt| rtt.0 >= MIN_REMOTE_RTT_NS && self.forwards_writes_needlessly()) {
             notices.push(format!(
-                "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to a replica in another \
-                 region (round trip up to {}) even though W can be met locally; with \"contacted\", the node that \
-                 receives the write coordinates it, but more reads may be stale",
+                "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (round \
+                 trip up to {}) even though W can be met locally; \"contacted\" never forwards writes, but more reads \
+                 may be stale",
                 format_ns(rtt)
             ));
         }

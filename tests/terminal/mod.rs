@@ -168,7 +168,7 @@ fn drill_output_begins_with_worst_drill() {
     let screen = assert_concise_output(
         &inputs(),
         "drill busy.json node-pause=2s rack-down=20s none=5s",
-        "Worst: rack-down.",
+        "Worst observed: rack-down,",
         30,
     );
     assert!(one_line(&screen).contains("read P99 rises from"), "{screen}");

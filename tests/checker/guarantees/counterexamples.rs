@@ -95,7 +95,11 @@ fn violated_guarantee_is_withdrawn_from_every_view() {
         { "name": "reader", "rate": "2000/s", "keys": 1, "mix": { "get": 1 } }],
       "script": [{ "at": "1030ms", "wipe": "all" }], "sweep": { "seeds": 5, "axes": { "r": [2, 3], "w": [2, 3] } } }"#;
     let folder = folder(&[("s.json", file)]);
-    let run = |command: &str| one_line(&combined_output(&folder.run(&format!("{command} --mutant P02"))));
+    let run = |command: &str| {
+        let output = combined_output(&folder.run(&format!("{command} --mutant P02")));
+        // The description of the seeded bug mentions guarantees too.
+        one_line(&output.lines().filter(|line| !line.contains("seeded bug")).collect::<Vec<_>>().join("\n"))
+    };
     let outputs = [
         run("sweep s.json -o out --details"),
         run("run s.json --set sweep=null -o one --details"),

@@ -128,7 +128,7 @@ fn inapplicable_option_is_rejected_before_writing() {
         ("s --rename never", "OLD=NEW"),
         ("s --x-axis square", "such as log,0.01%..100%"),
         ("s --x-axis 5..1", "greater than the lower limit"),
-        ("s --y-axis log,0..1", "cannot include 0"),
+        ("s --y-axis log,0..1", "limit of 0"),
         ("s --figure quorums --y-axis log", "none of the selected figures"),
         ("s --reference word.csv", "word.csv:3: y"),
         ("s --reference other.csv", "series,x,y"),

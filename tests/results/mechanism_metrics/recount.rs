@@ -179,7 +179,7 @@ impl Trace {
     }
 
     fn merkle(&self) -> Vec<String> {
-        let exchanges = self.sent_messages("anti-entropy: roots").count();
+        let exchanges = self.sent_messages("anti-entropy: root hashes").count();
         let hashes: u64 = self.events("hashes_compared").map(|level| level["hashes"].as_u64().unwrap()).sum();
         let sent: usize = self.sent_messages("anti-entropy: sends").map(|batch| keys(batch).len()).sum();
         let applied = self.events("applied").filter(|copy| copy["by"] == "anti_entropy");
@@ -252,14 +252,18 @@ impl Trace {
     }
 }
 
-/// Extracts the numbers in `text`, each with its time unit. Skips numbers followed by "ownership" or "B" (bytes),
+/// Extracts the numbers in `text`, each with its time unit. Skips the predicted imbalance and numbers of bytes,
 /// because they cannot be recounted from a trace.
 fn extract_numbers(text: &str) -> Vec<String> {
     let mut numbers: Vec<String> = Vec::new();
+    let mut previous = "";
     for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
+        if std::mem::replace(&mut previous, word) == "predicts" {
+            continue;
+        }
         if word.starts_with(|first: char| first.is_ascii_digit()) {
             numbers.push(word.into());
-        } else if ["ownership", "B"].contains(&word) {
+        } else if word == "B" {
             numbers.pop();
         } else if ["ms", "s"].contains(&word) {
             *numbers.last_mut().unwrap() += &format!(" {word}");

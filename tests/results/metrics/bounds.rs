@@ -33,7 +33,7 @@ fn maximum_is_checked_in_every_run() {
 #[ignore = "slow"]
 fn percentiles_of_any_distribution_are_pooled() {
     let command = "choose queue.json --set n=1 --set r=1 --set w=1 --budget 60 --require 'queue.wait.p99<100ms'";
-    assert_output(&inputs(), command, 3, &["queue.wait.p99 117 ms"]);
+    assert_output(&inputs(), command, 3, &["queue.wait.p99 is 117 ms"]);
 }
 
 #[test]

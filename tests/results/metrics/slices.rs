@@ -83,7 +83,7 @@ fn unrecorded_metric_error_suggests_command_to_record_it() {
     follow_advice(&folder, "plot out --y get.rate --x time");
     assert_output(&folder, "plot out --y 'ops.success in cat'", 2, &["did you mean `cut`?"]);
     assert_output(&folder, "report out --text --show 'get.count of ap'", 2, &["of region:ap"]);
-    assert_output(&folder, "report out --text --show 'lost.writes in cut'", 2, &["whole run"]);
+    assert_output(&folder, "report out --text --show 'lost.writes in cut'", 2, &["not measured per window"]);
 }
 
 #[test]

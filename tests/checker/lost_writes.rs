@@ -164,7 +164,7 @@ fn masked_write_is_reported_despite_warmup_or_later_wipe() {
     let wiped = format!(r#""script": [{SHADOWING}, {{ "at": "4s", "wipe": {{ "nodes": "all" }} }}]"#);
     for (fields, shadowed) in [(in_warm_up, 0), (wiped, 1)] {
         let folder = with_client_clocks(&fields);
-        let output = folder.assert_exit("run s.json -o out", 0, &["1 acknowledged write lost (later writes masked"]);
+        let output = folder.assert_exit("run s.json -o out", 0, &["1 masked write"]);
         assert!(!output.contains(LOST_WRITES), "{output}");
         assert_eq!(folder.json("out/summary.json")["metrics"]["shadowed.writes"], shadowed);
     }

@@ -69,7 +69,7 @@ fn schema_gives_replication_grace_and_speculative_retry() {
     ];
     let schema = import("schema-two-dcs.cql", &taken);
     assert!(scenario_tree(&schema)["cluster"]["reads"].is_null());
-    assert!(finding_text(schema.not_simulated(), "dclocal_read_repair_chance").starts_with("0.1 "));
+    assert!(finding_text(schema.not_simulated(), "dclocal_read_repair_chance").ends_with(" 0.1"));
     let counters =
         try_import(&[&read(path("schema-two-dcs.cql"))], |options| options.table = Some("test_count".into()));
     assert!(finding_text(counters.unwrap().not_simulated(), "counter").contains("last-write-wins"));
@@ -124,7 +124,7 @@ fn tablehistograms_give_storage_times_in_any_column_order() {
         ),
     ] {
         let import = import(name, &[]);
-        assert!(finding_text(import.not_simulated(), "partition size").starts_with(size));
+        assert!(finding_text(import.not_simulated(), "partition size").contains(&format!(" {size};")));
         let storage = &scenario_tree(&import)["cluster"]["storage"];
         let measured = |access: &str| {
             [0, 1, 2, 3, 4, 5, 9]

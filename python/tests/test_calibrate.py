@@ -13,7 +13,7 @@ def test_paths_and_pasted_texts_make_a_scenario_that_runs():
     imported = ds.import_files(FILES / "cassandra.yaml", (FILES / "ring.txt").read_text(), level="one", rate=200)
     assert imported.scenario["cluster"]["hints"]["window"] == "90min"
     assert imported.scenario["cluster"]["ring"]["tokens"]["n1"] == [-(2**63), 0]
-    assert ds.Finding("load", "200/s in all", "--rate") in imported.taken
+    assert ds.Finding("load", "200/s in total", "--rate") in imported.taken
     assert "--round-trip" in [finding.source for finding in imported.assumed]
     assert imported.unknown_delays == ["network", "storage"]
     assert ds.run(imported.scenario).metrics["ops.success"] == 1
@@ -30,7 +30,7 @@ def test_a_fit_gives_a_scenario_a_table_and_a_figure():
     scenario = ds.import_files(FILES / "tablehistograms.txt", overrides={"warmup": "0s"}).scenario
     measured = {"get": "50%,4ms\n95%,7ms\n"}
     before = ds.fit(scenario, measured, samples=4000)
-    assert "misses get" in before.warnings[0]
+    assert "deviates from the measurements" in before.warnings[0] and "for `get`" in before.warnings[0]
     after = ds.fit(scenario, measured, free="network", samples=4000)
     assert after.table["measured_ms"] == [4, 7]
     assert max(map(abs, after.table["error"])) < 0.1

@@ -18,7 +18,8 @@ def example(name: str) -> str | None:
     examples = _native.examples()
     if name in examples:
         if os.path.isfile(f"{name}.json"):
-            logging.getLogger("dynamo_sim").warning("using the built-in example %s; to use your file, specify %s.json", name, name)
+            message = "using the built-in example %s; to use your file, specify %s.json"
+            logging.getLogger("dynamo_sim").warning(message, name, name)
         return examples[name]
     stem = os.path.basename(name).removesuffix(".json")
     if not os.path.exists(name) and (similar := difflib.get_close_matches(stem, examples, n=1, cutoff=0.8)):

@@ -38,7 +38,10 @@ def _why_not(path: Path) -> str:
     if not path.is_dir():
         return "no such directory"
     if (path / "journal.partial").exists():
-        return "the sweep is not finished; resume it, or use `dynamo-sim merge --partial` to write results for its finished runs"
+        return (
+            "the sweep is not finished; resume it, or use `dynamo-sim merge --partial` to write results for its "
+            "finished runs"
+        )
     if (path / "nines.json").exists():
         return "contains `nines` estimates, not runs; read nines.json or nines.csv directly"
     below = sorted(str(found.parent) for found in path.glob(f"*/{MANIFEST}") if not found.match("shard-*/*"))

@@ -187,7 +187,7 @@ fn differences(experiments: [&Experiment; 2]) -> Option<Vec<String>> {
     // A trace that replaces a mix has the same operations at different times, so `compare` may note a different load. A
     // note about different faults is still wrong.
     let is_wrong = |note: &&String| {
-        note.starts_with(CONDITIONS_DIFFER) && (experiments[1].traces.is_empty() || note.contains("faults"))
+        note.contains(CONDITIONS_DIFFER) && (experiments[1].traces.is_empty() || note.contains("faults"))
     };
     let lost = changes.rows.iter().filter_map(|row| row.lost_guarantee.clone());
     Some(guarantee_changes.chain(changes.notes.iter().filter(is_wrong).cloned()).chain(lost).collect())
@@ -222,7 +222,7 @@ fn equivalent_scenarios_have_same_guarantees_and_faults() {
     let mut crashing = healthy.clone();
     crashing.file["script"] = json!([{ "at": "100ms", "for": "100ms", "crash": "n1" }]);
     let found = differences([&healthy, &crashing]).expect("both scenarios are valid");
-    assert!(found.iter().any(|difference| difference.starts_with(CONDITIONS_DIFFER)), "{found:?}");
+    assert!(found.iter().any(|difference| difference.contains(CONDITIONS_DIFFER)), "{found:?}");
 
     search(1..=search_size(21, 120));
 }

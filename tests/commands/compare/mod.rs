@@ -237,6 +237,7 @@ fn compares_every_release_and_reports_missing_histograms() {
         ("e9d9a48", true),
         ("a74fb5d", true),
         ("7936451", true),
+        ("2f8d470", true),
     ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();

@@ -13,7 +13,7 @@ use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
 
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
-pub(super) const FORMAT: u64 = 15;
+pub(super) const FORMAT: u64 = 16;
 
 /// The revision of the messages that this program stores. Increment it when messages are reworded but the version
 /// stays the same. Within one revision, `compare` matches notices by their text, and `replay` checks the numbers in
@@ -50,6 +50,8 @@ record! {
         pub set: Named<String> [Sparse],
         /// All overrides in order, if a path was set twice, which `set` cannot represent. Since format 8.
         pub set_in_order: Vec<(String, String)> [Sparse],
+        /// Whether the runs had `--chaos`. Since format 16.
+        pub(crate) chaos: bool [Sparse],
         /// The 1-based shard number and the shard count.
         pub shard: Option<(u32, u32)> [Sparse],
         /// The seeds that ran in at least one setting.
@@ -215,6 +217,7 @@ impl ManifestFile {
             aliases: Vec::new(),
             recorded: self.recorded.clone(),
             options: self.request.clone().unwrap_or_default(),
+            has_chaos_flag: self.chaos,
         }
     }
 
@@ -240,6 +243,7 @@ impl ManifestFile {
             Some(_) if data.is_empty() => None,
             Some(_) => Some(Some(data)),
         };
+        self.chaos = runs.has_chaos_flag;
         self.recorded.clone_from(&runs.recorded);
         self.request = Some(runs.options.clone()).filter(|options| *options != SummaryOptions::default());
         self.partial = runs.partial.map(|(runs, of)| PartialRuns { runs, of });

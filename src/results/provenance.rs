@@ -55,6 +55,11 @@ impl Build {
         self.version()[..] < [0, 14][..]
     }
 
+    /// Returns whether `--chaos` adds no `fault_search` in this build, as before version 0.15.
+    pub(crate) fn has_only_independent_faults(&self) -> bool {
+        self.version()[..] < [0, 15][..]
+    }
+
     /// Returns a source for scenario text that this build stored, without its data files.
     pub(super) fn scenario_source(&self, text: &str) -> Box<dyn Source> {
         let source = Memory::new("scenario.jsonc", text);
@@ -144,6 +149,8 @@ pub struct Provenance {
     pub(super) recorded: Vec<String>,
     /// The summary options. Runs that differ only in these are the same runs.
     pub(super) options: SummaryOptions,
+    /// Whether the runs had `--chaos`. Journals do not store this, because the scenario hash already differs.
+    pub(super) has_chaos_flag: bool,
 }
 
 impl Provenance {
@@ -161,6 +168,7 @@ impl Provenance {
             data: Some(data.collect()),
             recorded: campaign.loaded.show_config.recorded_names(),
             options: campaign.options.clone(),
+            has_chaos_flag: campaign.loaded.has_chaos_flag,
             aliases,
             sampling: campaign.sampling,
             ..Provenance::from(header)
@@ -235,6 +243,7 @@ impl From<Header> for Provenance {
             aliases: Vec::new(),
             recorded: Vec::new(),
             options: SummaryOptions::default(),
+            has_chaos_flag: false,
         }
     }
 }

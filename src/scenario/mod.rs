@@ -86,6 +86,8 @@ pub struct Loaded {
     /// Whether requests queue for one storage worker per node without the scenario asking for that: storage takes time,
     /// and `workers` is left at its default.
     pub(crate) assumes_one_worker: bool,
+    /// Whether the scenario has the additions of `check` for one seed, as with `--chaos`.
+    pub(crate) has_chaos_flag: bool,
     pub(crate) show_config: show::ShowConfig,
     overrides: Overrides,
     /// The kinds of the notices of the scenario and of all its settings.
@@ -417,6 +419,7 @@ impl<'a> Draft<'a> {
             dropped_points,
             text,
             assumes_one_worker,
+            has_chaos_flag: false,
             show_config: shown,
             overrides,
             notice_kinds: Default::default(),

@@ -78,11 +78,14 @@ impl Results {
         let mut scenario = restore(&source);
         let loaded = load(&scenario)?;
         let mut caveats = self.code_change_caveats(&loaded);
-        // The manifest does not record `--chaos`, but the stored hash includes the random faults. So on a mismatch, try
-        // adding them: first alone, then with the random configuration of the built-in profile as well.
-        if !loaded.has_hash(hash) {
+        // Formats before 16 do not record `--chaos`, but the stored hash includes the random faults. It also tells
+        // whether they came with the random configuration of the built-in profile.
+        if self.manifest.chaos || !loaded.has_hash(hash) {
+            let has_legacy_faults = provenance.build().has_only_independent_faults();
             let profile = source.clone().with_name(swarm::BUILT_IN);
-            let mut with_chaos = [source, profile].into_iter().map(|source| restore(&source).chaos(true));
+            let mut with_chaos = [source, profile]
+                .into_iter()
+                .map(|source| Scenario { has_legacy_faults, ..restore(&source).chaos(true) });
             match with_chaos.find(|scenario| load(scenario).is_ok_and(|loaded| loaded.has_hash(hash))) {
                 Some(found) => scenario = found,
                 None => caveats.push(

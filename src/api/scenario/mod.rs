@@ -65,6 +65,8 @@ pub struct Scenario {
     pub(super) set: Vec<(String, String)>,
     pub(super) seeds: Option<Seeds>,
     pub(super) chaos: bool,
+    /// Whether `chaos` samples the faults that the releases before 0.15 did, to repeat one of their runs.
+    pub(super) has_legacy_faults: bool,
     pub(super) history: bool,
     pub(super) setting: Option<u32>,
     /// The (axis, value) pairs that select a setting.
@@ -149,6 +151,7 @@ impl Scenario {
             set: Vec::new(),
             seeds: None,
             chaos: false,
+            has_legacy_faults: false,
             history: false,
             setting: None,
             axis_filters: Vec::new(),
@@ -379,7 +382,11 @@ impl Scenario {
                 }
                 None => None,
             };
-            let (loaded, seed) = swarm::load(self.sharing_source(), &self.set, seed)?;
+            let mut swarm = swarm::Swarm::read(self.sharing_source(), &self.set, swarm::Additions::Chaos)?;
+            if self.has_legacy_faults {
+                swarm = swarm.without_search();
+            }
+            let (loaded, seed) = swarm.load_seed(seed)?;
             (loaded, Some((seed, seed)))
         } else {
             let loaded = scenario::load(self.sharing_source(), &self.set)?;

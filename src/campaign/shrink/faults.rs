@@ -21,6 +21,7 @@ use crate::scenario::spec::{
 /// begin and end together.
 pub fn without_chaos(spec: &Spec, built: &Built) -> Spec {
     let mut spec = spec.clone();
+    spec.fault_search = None;
     if let Some(chaos) = spec.chaos.take() {
         let chaos_steps = &built.config.steps[built.script_steps as usize..];
         spec.script.extend(chaos_steps.iter().flat_map(|step| to_script_steps(&built.config, step, &chaos)));

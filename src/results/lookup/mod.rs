@@ -136,9 +136,12 @@ impl<'a> MetricReader<'a> {
             has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|figure| figure.reference.is_some());
             written_series = spec.series;
         }
-        // The manifest does not record `--chaos`, but its hash covers the generated values.
+        // Formats before 16 do not record `--chaos`, but their hash covers the generated values.
         let hash = u128::from_str_radix(&manifest.scenario_hash, 16).unwrap_or_default();
-        let has_chaos = matches!(files, ResultFiles::Run(_)) && draft.is_ok_and(|draft| !draft.has_hash(hash));
+        let has_chaos = manifest.chaos
+            || manifest.format() < 16
+                && matches!(files, ResultFiles::Run(_))
+                && draft.is_ok_and(|draft| !draft.has_hash(hash));
         parts.has_disruptions |= has_chaos;
         let is_self_contained =
             manifest.data.is_none() && !has_references && serde_json::from_str::<serde_json::Value>(text).is_ok();

@@ -1,7 +1,9 @@
 //! Generates random faults from the `chaos` section and the seed. Their steps follow those of the script.
 
+use std::collections::BTreeMap;
+
 use super::Builder;
-use crate::cluster::chaos::{self as to, Candidates, Occurrence};
+use crate::cluster::chaos::{self as to, Candidates, Class, Domains, Occurrence};
 use crate::cluster::config::{Action, Fault, Step};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, NodeId};
@@ -11,7 +13,7 @@ use crate::network::Degrade;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::files::Files;
-use crate::scenario::spec::{self as from, DistSpec};
+use crate::scenario::spec::{self as from, CrashScope, DistSpec, FaultSearch};
 use crate::scenario::values::names::{Select, Selector};
 
 /// The random stream that picks the clients whose clocks are skewed. Fault classes use the streams from 1 upwards.
@@ -39,7 +41,43 @@ impl Builder<'_> {
             (0..self.name_table.nodes.len() as u32).map(NodeId).filter(|node| !members.contains(node)).collect();
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         let nodes = Candidates { members, spares, seeds: self.seed_nodes(), n };
-        to::draw_with_skip_count(config, self.seed, &nodes)
+        let search = self.spec.fault_search.as_ref().map(|search| self.build_search(search));
+        to::draw_with_search(config, self.seed, &nodes, search.as_ref())
+    }
+
+    fn build_search(&self, spec: &FaultSearch) -> to::Search {
+        let mut search = to::Search::default();
+        search.has_fixed_presence = spec.fixes(FaultSearch::PRESENT);
+        search.has_fixed_disks = spec.fixes(FaultSearch::DISKS);
+        search.has_fixed_shapes = spec.fixes(FaultSearch::SHAPES);
+        search.fixed_rates =
+            Class::ALL.into_iter().filter(|class| spec.fixes(&FaultSearch::rate_field(*class))).collect();
+        search.domains = vec![self.domains(CrashScope::Rack), self.domains(CrashScope::Region)];
+        search.domains.retain(|domains| domains.len() > 1);
+        search.domains.dedup();
+        search
+    }
+
+    /// Divides all nodes, including spares, into the domains of `scope`.
+    fn domains(&self, scope: CrashScope) -> Domains {
+        let mut domains: BTreeMap<(&str, &str), Vec<NodeId>> = BTreeMap::new();
+        for (index, node) in self.name_table.nodes.iter().enumerate() {
+            let key = match scope {
+                CrashScope::Node => (node.name.as_str(), ""),
+                CrashScope::Rack => (node.region.as_str(), node.rack.as_str()),
+                CrashScope::Region => (node.region.as_str(), ""),
+                CrashScope::Cluster => ("", ""),
+            };
+            domains.entry(key).or_default().push(NodeId(index as u32));
+        }
+        domains.into_values().collect()
+    }
+
+    fn build_scope(&self, scope: CrashScope) -> to::Scope {
+        match scope {
+            CrashScope::Node => to::Scope::Node,
+            CrashScope::Rack | CrashScope::Region | CrashScope::Cluster => to::Scope::Domain(self.domains(scope)),
+        }
     }
 
     /// Builds the chaos steps for this seed.
@@ -106,6 +144,7 @@ impl Builder<'_> {
             crash: chaos.crash.as_on().map(|crash| to::Crash {
                 occurs: self.build_occurrence("crash", &crash.every, Some(&crash.for_), &crash.among),
                 announced: crash.announced.0,
+                scopes: crash.scope.as_slice().iter().map(|scope| self.build_scope(*scope)).collect(),
                 disk: vec![
                     (DiskFate::Kept, crash.disk.kept),
                     (DiskFate::TailLost, crash.disk.tail_lost),

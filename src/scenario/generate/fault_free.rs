@@ -9,7 +9,7 @@ fn is_lossy(link: &&Link) -> bool {
 impl Spec {
     /// Returns the scenario without faults and without the script's membership commands.
     pub(crate) fn without_faults(&self) -> Spec {
-        let mut healthy = Spec { chaos: None, failures: None, ..self.clone() };
+        let mut healthy = Spec { chaos: None, fault_search: None, failures: None, ..self.clone() };
         healthy.script.retain(|step| !step.action.disturbs());
         healthy.network.loss.0 = 0.0;
         healthy.network.duplicate.0 = 0.0;
@@ -25,7 +25,8 @@ impl Spec {
         let network = &self.network;
         let links = network.links.iter().filter(is_lossy);
         let links = links.map(|link| Link { delay: None, bandwidth: None, fifo: None, ..link.clone() });
-        let random_faults = (self.chaos.clone(), self.failures.clone(), network.loss, network.duplicate);
+        let chaos = (self.chaos.clone(), self.fault_search.clone());
+        let random_faults = (chaos, self.failures.clone(), network.loss, network.duplicate);
         (Vec::from_iter(links), random_faults)
     }
 }

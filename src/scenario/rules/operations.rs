@@ -218,6 +218,9 @@ fn check_chaos(rules: &mut RuleChecker<'_>, chaos: &Chaos) {
         if weights.iter().all(|weight| *weight <= 0.0) {
             rules.fail("chaos.crash.disk", "at least one weight must be greater than 0");
         }
+        if crash.scope.as_slice().is_empty() {
+            rules.fail("chaos.crash.scope", r#"must list at least one of "node", "rack", "region" and "cluster""#);
+        }
     }
     if let Some(cut) = chaos.cut.as_on() {
         let ShapeWeights { halves, isolate, one_way, bridge, majorities_ring } = cut.shapes;

@@ -1,10 +1,12 @@
 //! The `chaos` section: random faults generated from the seed (see `docs/reference/chaos.md`).
 
-use super::super::decode::object;
+use super::super::decode::{object, words};
 use super::distribution::DistSpec;
+use crate::cluster::chaos::Class;
 use crate::kernel::time::Span;
+use crate::scenario::errors::Errors;
 use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::values::containers::Mechanism;
+use crate::scenario::values::containers::{Mechanism, OneOrMany};
 use crate::scenario::values::names::Selector;
 use crate::scenario::values::numbers::Fraction;
 
@@ -133,6 +135,23 @@ object! {
         disk: DiskWeights = {"kept": 1},
         /// The fraction of crashes that are clean shutdowns, which the process announces.
         announced: Fraction = 0,
+        /// What one crash takes down, or a list of equally likely choices. A rack, region or cluster may exceed
+        /// `down_at_once`.
+        scope: OneOrMany<CrashScope> = "node",
+    }
+}
+
+words! {
+    /// What one random crash takes down.
+    pub enum CrashScope {
+        /// One node.
+        Node = "node",
+        /// All nodes of a rack.
+        Rack = "rack",
+        /// All nodes of a region.
+        Region = "region",
+        /// All nodes.
+        Cluster = "cluster",
     }
 }
 
@@ -259,5 +278,41 @@ object! {
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
         /// The nodes that may be affected.
         among: Selector = "all",
+    }
+}
+
+object! {
+    /// Lets the faults of `chaos` come in episodes, and follow racks and regions.
+    pub struct FaultSearch {
+        /// The fields of `chaos` that the search must follow exactly, such as `"present"` or `"crash.every"`.
+        fixed: Vec<String> = [],
+    }
+    check check_fixed_fields;
+}
+
+impl FaultSearch {
+    pub(crate) const PRESENT: &str = "present";
+    pub(crate) const DISKS: &str = "crash.disk";
+    pub(crate) const SHAPES: &str = "cut.shapes";
+
+    pub(crate) fn rate_field(class: Class) -> String {
+        format!("{}.every", class.name())
+    }
+
+    /// Returns the fields of `chaos` from which a search departs unless they are fixed.
+    pub(crate) fn fields() -> Vec<String> {
+        let others = [FaultSearch::PRESENT, FaultSearch::DISKS, FaultSearch::SHAPES].map(String::from);
+        others.into_iter().chain(Class::ALL.map(FaultSearch::rate_field)).collect()
+    }
+
+    pub(crate) fn fixes(&self, field: &str) -> bool {
+        self.fixed.iter().any(|fixed| fixed == field)
+    }
+}
+
+fn check_fixed_fields(search: &FaultSearch, node: &Node, cx: &mut Errors) {
+    let fields = FaultSearch::fields();
+    if let Some(unknown) = search.fixed.iter().find(|field| !fields.contains(field)) {
+        cx.error(&node.origin, format!("`fixed` cannot list {unknown:?}; use any of {}", fields.join(", ")));
     }
 }

@@ -105,6 +105,8 @@ object! {
         roles: Option<Roles>,
         /// Random faults.
         chaos: Option<Chaos>,
+        /// Written by `check`: relates the faults of `chaos` to each other, so that they find more weaknesses.
+        fault_search: Option<FaultSearch>,
         /// Failure rates of nodes, racks, regions and bursts. Default: none.
         failures: Option<Failures>,
         /// Named measurement intervals.
@@ -127,7 +129,15 @@ object! {
         origins: Map<ValueOrigin> = {},
     }
     check origins::check_origins, of origins;
-    finish super::analysis::quorums::derive_quorum_counts;
+    finish finish_spec;
+}
+
+fn finish_spec(mut spec: Spec) -> Spec {
+    // An axis or a derived scenario may remove `chaos` after `check` has added the search.
+    if spec.chaos.is_none() {
+        spec.fault_search = None;
+    }
+    super::analysis::quorums::derive_quorum_counts(spec)
 }
 
 /// How a regression test depends on its base.

@@ -4,15 +4,18 @@ use std::collections::BTreeMap;
 
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::ids::NodeId;
-use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::rng::Stream;
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, EndpointSet};
 use crate::protocol::admin::Admin;
+use crate::protocol::disk::DiskFate;
 use crate::workload::mix::cumulative_thresholds;
 
-use super::shapes::cut_specs;
-use super::{Candidates, ChaosConfig, Occurrence, Shape};
+use super::episodes::{PlannedFault, Role};
+use super::search::Plan;
+use super::shapes::{cut_specs, isolate};
+use super::{Candidates, ChaosConfig, Class, Crash, Cut, Scope, Search, Shape};
 use crate::cluster::config::{Action, Fault, Step, When, WipeWhat};
 
 /// Samples the random faults for a seed, as script steps in chronological order. The steps are named `crash-1`,
@@ -26,7 +29,7 @@ use crate::cluster::config::{Action, Fault, Step, When, WipeWhat};
 /// If the interval between faults is always 0, all disk outcome weights are 0, or the last member would leave. Scenario
 /// validation checks the distributions.
 pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<Step>> {
-    draw_with_skip_count(config, seed, nodes).map(|drawn| drawn.steps)
+    draw_with_search(config, seed, nodes, None).map(|drawn| drawn.steps)
 }
 
 /// The random faults sampled for a run.
@@ -34,32 +37,30 @@ pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<S
 pub struct DrawnFaults {
     /// The faults as script steps, in chronological order.
     pub steps: Vec<Step>,
-    /// The number of crashes, pauses and wipes skipped because of [`ChaosConfig::down_at_once`].
+    /// The number of independent crashes, pauses and wipes skipped because of [`ChaosConfig::down_at_once`].
     pub skipped: u32,
 }
 
-/// Samples random faults like [`draw`], and also counts those skipped because of [`ChaosConfig::down_at_once`].
-pub fn draw_with_skip_count(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
-    let down = Vec::new();
-    let membership = Vec::new();
-    let steps = Vec::new();
-    let mut generator = FaultGenerator { config, seed, nodes, down, membership, steps, sample_count: 0, skipped: 0 };
-    generator.sample_outages();
-    generator.sample_other_faults();
-    generator.sample_membership_changes();
-    if generator.sample_count > DRAWS_MAX {
-        return None;
-    }
-    let mut steps = generator.steps;
-    // The sort is stable, so simultaneous faults keep the order in which their classes were sampled.
-    sort::by_key(&mut steps, |&(at, _)| at);
-    Some(DrawnFaults { steps: steps.into_iter().map(|(_, step)| step).collect(), skipped: generator.skipped })
+/// Samples random faults like [`draw`], and also counts those skipped because of [`ChaosConfig::down_at_once`]. With a
+/// `search`, a run has no fault only if the values that the user has fixed allow none.
+pub fn draw_with_search(
+    config: &ChaosConfig,
+    seed: u64,
+    nodes: &Candidates,
+    search: Option<&Search>,
+) -> Option<DrawnFaults> {
+    let generate = |plan: Plan| FaultGenerator::new(config, seed, nodes, search, &plan).generate();
+    let Some(search) = search else { return generate(Plan::configured(config, seed)) };
+    let drawn = generate(search.plan(config, seed, nodes))?;
+    if drawn.steps.is_empty() { generate(search.fallback_plan(config, seed, nodes)) } else { Some(drawn) }
 }
 
 struct FaultGenerator<'a> {
     config: &'a ChaosConfig,
     seed: u64,
     nodes: &'a Candidates,
+    search: Option<&'a Search>,
+    plan: &'a Plan,
     /// The intervals in which a node is crashed, paused or wiped, as (node, start, end).
     down: Vec<(NodeId, SimTime, SimTime)>,
     /// The membership changes sampled so far. The flag is true for a join and false for a leave.
@@ -73,40 +74,86 @@ struct FaultGenerator<'a> {
 /// The maximum number of random faults sampled for one run.
 pub const DRAWS_MAX: u32 = 1 << 17;
 
-/// The timing and target of one random fault.
-struct SampledFault {
-    start: SimTime,
-    duration: Span,
-    node: NodeId,
-}
+/// The fraction of a search's network partitions that isolate a failure domain, if the cluster has several.
+const DOMAIN_CUT_CHANCE: f64 = 0.4;
 
-impl FaultGenerator<'_> {
+impl<'a> FaultGenerator<'a> {
+    fn new(
+        config: &'a ChaosConfig,
+        seed: u64,
+        nodes: &'a Candidates,
+        search: Option<&'a Search>,
+        plan: &'a Plan,
+    ) -> FaultGenerator<'a> {
+        FaultGenerator {
+            config,
+            seed,
+            nodes,
+            search,
+            plan,
+            down: Vec::new(),
+            membership: Vec::new(),
+            steps: Vec::new(),
+            sample_count: 0,
+            skipped: 0,
+        }
+    }
+
+    fn generate(mut self) -> Option<DrawnFaults> {
+        self.sample_outages();
+        self.sample_other_faults();
+        self.sample_membership_changes();
+        if self.sample_count > DRAWS_MAX {
+            return None;
+        }
+        // The sort is stable, so simultaneous faults keep the order in which their classes were sampled.
+        sort::by_key(&mut self.steps, |&(at, _)| at);
+        Some(DrawnFaults { steps: self.steps.into_iter().map(|(_, step)| step).collect(), skipped: self.skipped })
+    }
+
     fn sample_outages(&mut self) {
         let config = self.config;
         if let Some(crash) = &config.crash {
-            let weights: Vec<f64> = crash.disk.iter().map(|&(_, weight)| weight).collect();
-            self.sample_faults((1, "crash"), &crash.occurs, |generator, stream, sampled| {
-                let disk = crash.disk[weighted_index(stream, &weights)].0;
-                let announced = crash.announced > 0.0 && stream.chance(crash.announced);
-                generator.try_record_outage(&sampled).then(|| Fault::Crash {
-                    nodes: vec![sampled.node],
-                    disk,
-                    announced,
-                    silent: false,
-                })
-            });
+            self.sample_faults(Class::Crash, |generator, stream, sampled| generator.crash(crash, stream, &sampled));
         }
-        if let Some(occurrence) = &config.pause {
-            self.sample_faults((2, "pause"), occurrence, |generator, _, sampled| {
+        if config.pause.is_some() {
+            self.sample_faults(Class::Pause, |generator, _, sampled| {
                 generator.try_record_outage(&sampled).then(|| Fault::Pause { nodes: vec![sampled.node] })
             });
         }
         if let Some(wipe) = &config.wipe {
             let scope = || if wipe.fraction >= 1.0 { WipeWhat::All } else { WipeWhat::Fraction(wipe.fraction) };
-            self.sample_faults((3, "wipe"), &wipe.occurs, |generator, _, sampled| {
+            self.sample_faults(Class::Wipe, |generator, _, sampled| {
                 generator.try_record_outage(&sampled).then(|| Fault::Wipe { nodes: vec![sampled.node], what: scope() })
             });
         }
+    }
+
+    fn crash(&mut self, crash: &Crash, stream: &mut Stream, sampled: &PlannedFault) -> Option<Fault> {
+        let weights: Vec<f64> = crash.disk.iter().map(|&(_, weight)| weight).collect();
+        let mut disk = crash.disk[weighted_index(stream, &weights)].0;
+        if sampled.role == Role::Destroys && self.search.is_some_and(|search| !search.has_fixed_disks) {
+            let is_allowed = |fate: &DiskFate| crash.disk.iter().any(|(other, weight)| other == fate && *weight > 0.0);
+            disk = [DiskFate::Lost, DiskFate::TailLost].into_iter().find(is_allowed).unwrap_or(disk);
+        }
+        let announced = crash.announced > 0.0 && stream.chance(crash.announced);
+
+        let scope = match &crash.scopes[..] {
+            [] => &Scope::Node,
+            [only] => only,
+            scopes => &scopes[stream.below(scopes.len() as u64) as usize],
+        };
+        let nodes = match scope {
+            Scope::Node => self.try_record_outage(sampled).then(|| vec![sampled.node])?,
+            Scope::Domain(domains) => {
+                let mut nodes = domains.iter().find(|domain| domain.contains(&sampled.node))?.clone();
+                if let Some(among) = &crash.occurs.among {
+                    nodes.retain(|node| among.contains(node));
+                }
+                self.try_record_domain_outage(&nodes, sampled).then_some(nodes)?
+            }
+        };
+        Some(Fault::Crash { nodes, disk, announced, silent: false })
     }
 
     fn sample_other_faults(&mut self) {
@@ -114,55 +161,37 @@ impl FaultGenerator<'_> {
         if let Some(slow) = &config.slow {
             // Slowdown factors multiply, so slowing an already slow node would practically stop it.
             let mut slow_until: BTreeMap<NodeId, SimTime> = BTreeMap::new();
-            self.sample_faults((4, "slow"), &slow.occurs, |_, _, sampled| {
+            self.sample_faults(Class::Slow, |_, _, sampled| {
                 let slow_until = slow_until.entry(sampled.node).or_insert(SimTime::ZERO);
                 let is_slow = sampled.start < *slow_until;
                 if !is_slow {
-                    *slow_until = sampled.start + sampled.duration;
+                    *slow_until = sampled.end();
                 }
                 let fault = Fault::Slow { nodes: vec![sampled.node], storage: slow.storage, network: slow.network };
                 (!is_slow).then_some(fault)
             });
         }
         if let Some(cut) = &config.cut {
-            let eligible = self.eligible_nodes(&cut.occurs);
-            let shapes: Vec<(Shape, f64)> = cut
-                .shapes
-                .iter()
-                .copied()
-                .filter(|(shape, weight)| shape.fits(eligible.len()) && *weight > 0.0)
-                .collect();
-            let weights: Vec<f64> = shapes.iter().map(|&(_, weight)| weight).collect();
+            let eligible = config.eligible_nodes(Class::Cut, self.nodes);
+            let mut shapes = cut.shapes.clone();
+            shapes.retain(|(shape, weight)| shape.fits(eligible.len()) && *weight > 0.0);
+            if shapes.is_empty() && eligible.len() > 1 && self.search.is_some_and(|search| !search.has_fixed_shapes) {
+                shapes.push((Shape::Halves, 1.0));
+            }
             if !shapes.is_empty() {
-                self.sample_faults((5, "cut"), &cut.occurs, |_, stream, _| {
-                    let mut order = eligible.clone();
-                    stream.shuffle(&mut order);
-                    let mut specs = cut_specs(shapes[weighted_index(stream, &weights)].0, &order);
-                    for &group in &cut.occurs.clients {
-                        let spec = stream.below(specs.len() as u64) as usize;
-                        let side = match &mut specs[spec] {
-                            CutSpec::Between(groups) => {
-                                let side = stream.below(groups.len() as u64) as usize;
-                                &mut groups[side]
-                            }
-                            CutSpec::OneWay { from, to } => {
-                                if stream.chance(0.5) {
-                                    from
-                                } else {
-                                    to
-                                }
-                            }
-                        };
-                        side.groups.push(group);
-                    }
+                self.sample_faults(Class::Cut, |generator, stream, sampled| {
+                    let mut specs = generator
+                        .targeted_cut(cut, &eligible, stream, &sampled)
+                        .unwrap_or_else(|| shaped_cut(&shapes, eligible.clone(), stream, &sampled));
+                    add_clients(&mut specs, cut, stream);
                     Some(Fault::Cut(specs))
                 });
             }
         }
         if let Some(link) = &config.link {
-            let eligible = self.eligible_nodes(&link.occurs);
+            let eligible = config.eligible_nodes(Class::Link, self.nodes);
             if eligible.len() > 1 {
-                self.sample_faults((6, "link"), &link.occurs, |_, _, sampled| {
+                self.sample_faults(Class::Link, |_, _, sampled| {
                     let others = eligible.iter().filter(|&&node| node != sampled.node).map(|node| node.0);
                     let mut others = EndpointSet::of_nodes(others);
                     others.groups.extend(&link.occurs.clients);
@@ -172,7 +201,7 @@ impl FaultGenerator<'_> {
             }
         }
         if let Some(skew) = &config.skew {
-            self.sample_faults((7, "skew"), &skew.occurs, |_, stream, sampled| {
+            self.sample_faults(Class::Skew, |_, stream, sampled| {
                 let offset = sample(&skew.by, stream) as i64;
                 let offset = if stream.chance(0.5) { offset } else { -offset };
                 Some(Fault::Skew { nodes: vec![sampled.node], clients: Vec::new(), by: offset })
@@ -180,18 +209,42 @@ impl FaultGenerator<'_> {
         }
     }
 
+    /// Returns a network partition that isolates an episode's victims or a failure domain. Only a search has those.
+    fn targeted_cut(
+        &self,
+        cut: &Cut,
+        eligible: &[NodeId],
+        stream: &mut Stream,
+        sampled: &PlannedFault,
+    ) -> Option<Vec<CutSpec>> {
+        let search = self.search.filter(|search| !search.has_fixed_shapes)?;
+        // A spare that has joined would otherwise connect the sides.
+        let mut nodes = eligible.to_vec();
+        if cut.occurs.among.is_none() {
+            nodes.extend(&self.nodes.spares);
+        }
+        if let Role::Isolates(victims) = &sampled.role {
+            return isolate(victims, &nodes);
+        }
+        if search.domains.is_empty() || !stream.chance(DOMAIN_CUT_CHANCE) {
+            return None;
+        }
+        let domains = &search.domains[stream.below(search.domains.len() as u64) as usize];
+        isolate(domains.iter().find(|domain| domain.contains(&sampled.node))?, &nodes)
+    }
+
     fn sample_membership_changes(&mut self) {
         let config = self.config;
-        if let Some(occurrence) = &config.join {
+        if config.join.is_some() {
             let mut spares = self.nodes.spares.iter();
-            self.sample_actions((8, "join"), occurrence, |generator, _, sampled| {
+            self.sample_actions(Class::Join, |generator, _, sampled| {
                 let &node = spares.next()?;
                 generator.membership.push((sampled.start, node, true));
                 Some((Action::Admin { command: Admin::Join(node), via: node }, None))
             });
         }
-        if let Some(occurrence) = &config.leave {
-            self.sample_actions((9, "leave"), occurrence, |generator, _, sampled| {
+        if config.leave.is_some() {
+            self.sample_actions(Class::Leave, |generator, _, sampled| {
                 let members = generator.members_at(sampled.start);
                 let has_enough_members = members.len() as u64 > u64::from(generator.nodes.n) + 1;
                 if !has_enough_members || !members.contains(&sampled.node) {
@@ -213,45 +266,42 @@ impl FaultGenerator<'_> {
 
     fn sample_faults(
         &mut self,
-        class: (u64, &str),
-        occurrence: &Occurrence,
-        mut fault: impl FnMut(&mut Self, &mut Stream, SampledFault) -> Option<Fault>,
+        class: Class,
+        mut fault: impl FnMut(&mut Self, &mut Stream, PlannedFault) -> Option<Fault>,
     ) {
-        self.sample_actions(class, occurrence, |generator, stream, sampled| {
+        self.sample_actions(class, |generator, stream, sampled| {
             let duration = sampled.duration;
             fault(generator, stream, sampled).map(|fault| (Action::Fault(fault), Some(Dist::Constant(duration.0))))
         });
     }
 
-    /// Decides whether a fault class occurs in this run, and if so samples its steps. `stream_id` identifies the
-    /// class's random stream, and must never be reused for another class.
+    /// Adds a step for each fault of `class` that `action` accepts, in chronological order.
     fn sample_actions(
         &mut self,
-        (stream_id, name): (u64, &str),
-        occurrence: &Occurrence,
-        mut action: impl FnMut(&mut Self, &mut Stream, SampledFault) -> Option<(Action, Option<Dist>)>,
+        class: Class,
+        mut action: impl FnMut(&mut Self, &mut Stream, PlannedFault) -> Option<(Action, Option<Dist>)>,
     ) {
-        let mut stream = Stream::new(self.seed, Purpose::Chaos, stream_id);
-        let eligible = self.eligible_nodes(occurrence);
-        if !stream.chance(self.config.present) || eligible.is_empty() {
-            return;
-        }
-        assert!(occurrence.every.mean() > 0.0, "mean interval between faults must be positive");
+        let mut stream = class.stream(self.seed);
+        // Skip the sample that decided whether the class is present.
+        stream.chance(self.config.present);
+        let eligible = self.config.eligible_nodes(class, self.nodes);
+        let is_independent = self.plan.independent.contains(&class) && !eligible.is_empty();
+        let mut planned = self.plan.episodes.iter().filter(|fault| fault.class == class);
         let mut start = self.config.from;
         let mut count = 0u32;
         // Stop at the limit, because a run with more faults is rejected anyway.
         while self.sample_count <= DRAWS_MAX {
-            self.sample_count += 1;
-            start = SimTime(start.0.saturating_add(sample(&occurrence.every, &mut stream).max(1)));
-            if start >= self.config.to {
-                return;
-            }
-            // A fault lasts at least 1 ns.
-            let duration = Span(sample(&occurrence.lasts, &mut stream).max(1)).min(self.config.to.since(start));
-            let node = eligible[stream.below(eligible.len() as u64) as usize];
-            if let Some((action, lasts)) = action(self, &mut stream, SampledFault { start, duration, node }) {
+            let next = if is_independent {
+                self.sample_count += 1;
+                self.next_independent(class, start, &eligible, &mut stream)
+            } else {
+                planned.next().cloned()
+            };
+            let Some(sampled) = next else { return };
+            start = sampled.start;
+            if let Some((action, lasts)) = action(self, &mut stream, sampled) {
                 count += 1;
-                let name = Some(format!("{name}-{count}"));
+                let name = Some(format!("{}-{count}", class.name()));
                 let when = When::At(start);
                 self.steps.push((
                     start,
@@ -261,18 +311,31 @@ impl FaultGenerator<'_> {
         }
     }
 
-    fn eligible_nodes(&self, occurrence: &Occurrence) -> Vec<NodeId> {
-        occurrence.among.clone().unwrap_or_else(|| self.nodes.members.clone())
+    /// Samples the fault that follows one which began at `previous`. Returns `None` if it would begin too late.
+    fn next_independent(
+        &self,
+        class: Class,
+        previous: SimTime,
+        eligible: &[NodeId],
+        stream: &mut Stream,
+    ) -> Option<PlannedFault> {
+        let occurrence = self.config.occurrence_of(class);
+        assert!(occurrence.every.mean() > 0.0, "mean interval between faults must be positive");
+        let start = SimTime(previous.0.saturating_add(sample(&occurrence.every, stream).max(1)));
+        if start >= self.config.to {
+            return None;
+        }
+        // A fault lasts at least 1 ns.
+        let duration = Span(sample(&occurrence.lasts, stream).max(1)).min(self.config.to.since(start));
+        let node = eligible[stream.below(eligible.len() as u64) as usize];
+        Some(PlannedFault { class, start, duration, node, role: Role::Independent })
     }
 
     /// Records the target node as down for the duration of the fault. Returns false instead if the node is already
     /// down, or if too many nodes would be down at once.
-    fn try_record_outage(&mut self, sampled: &SampledFault) -> bool {
-        let (from, to) = (sampled.start, sampled.start + sampled.duration);
-        // A node that restarts at the same instant still counts as down.
-
-        let overlapping: Vec<_> =
-            self.down.iter().copied().filter(|&(_, since, until)| since <= to && from <= until).collect();
+    fn try_record_outage(&mut self, sampled: &PlannedFault) -> bool {
+        let (from, to) = (sampled.start, sampled.end());
+        let overlapping: Vec<_> = self.outages_during(sampled).collect();
         if overlapping.iter().any(|&(node, ..)| node == sampled.node) {
             return false;
         }
@@ -282,11 +345,33 @@ impl FaultGenerator<'_> {
         let starts = overlapping.iter().map(|&(_, since, _)| since.max(from)).chain([from]);
         let peak = starts.map(down_count_at).max().unwrap_or(0);
         if peak + 1 > u64::from(self.config.down_at_once) {
-            self.skipped += 1;
+            self.skipped += u32::from(sampled.role == Role::Independent);
             return false;
         }
         self.down.push((sampled.node, from, to));
         true
+    }
+
+    /// Records the nodes of a failure domain as down. A domain alone may exceed the limit on concurrent outages, so this
+    /// returns false only if it would also add to other outages, or if no outage is allowed at all.
+    fn try_record_domain_outage(&mut self, nodes: &[NodeId], sampled: &PlannedFault) -> bool {
+        let others: Vec<NodeId> = self.outages_during(sampled).map(|(node, ..)| node).collect();
+        if others.iter().any(|node| nodes.contains(node)) {
+            return false;
+        }
+        let limit = self.config.down_at_once as usize;
+        if limit == 0 || !others.is_empty() && others.len() + nodes.len() > limit {
+            self.skipped += u32::from(sampled.role == Role::Independent);
+            return false;
+        }
+        self.down.extend(nodes.iter().map(|&node| (node, sampled.start, sampled.end())));
+        true
+    }
+
+    /// Returns the recorded outages that overlap a fault. A node that restarts as it begins still counts as down.
+    fn outages_during(&self, fault: &PlannedFault) -> impl Iterator<Item = (NodeId, SimTime, SimTime)> {
+        let (from, to) = (fault.start, fault.end());
+        self.down.iter().copied().filter(move |&(_, since, until)| since <= to && from <= until)
     }
 
     fn members_at(&self, at: SimTime) -> Vec<NodeId> {
@@ -316,8 +401,47 @@ impl FaultGenerator<'_> {
     }
 }
 
+/// Samples a network partition of `nodes` from the weighted `shapes`.
+fn shaped_cut(
+    shapes: &[(Shape, f64)],
+    mut nodes: Vec<NodeId>,
+    stream: &mut Stream,
+    sampled: &PlannedFault,
+) -> Vec<CutSpec> {
+    stream.shuffle(&mut nodes);
+    // The front of the list becomes the smaller side, which an episode's other faults aim at.
+    match &sampled.role {
+        Role::Independent => {}
+        Role::Isolates(victims) => sort::by_key(&mut nodes, |node| !victims.contains(node)),
+        Role::Related | Role::Destroys => sort::by_key(&mut nodes, |node| *node != sampled.node),
+    }
+    let weights: Vec<f64> = shapes.iter().map(|&(_, weight)| weight).collect();
+    cut_specs(shapes[weighted_index(stream, &weights)].0, &nodes)
+}
+
+/// Puts each client group that partitions may affect on a random side.
+fn add_clients(specs: &mut [CutSpec], cut: &Cut, stream: &mut Stream) {
+    for &group in &cut.occurs.clients {
+        let spec = stream.below(specs.len() as u64) as usize;
+        let side = match &mut specs[spec] {
+            CutSpec::Between(groups) => {
+                let side = stream.below(groups.len() as u64) as usize;
+                &mut groups[side]
+            }
+            CutSpec::OneWay { from, to } => {
+                if stream.chance(0.5) {
+                    from
+                } else {
+                    to
+                }
+            }
+        };
+        side.groups.push(group);
+    }
+}
+
 /// Samples a value through the quantile function. A sampling table is not worth compiling for so few samples.
-fn sample(dist: &Dist, stream: &mut Stream) -> u64 {
+pub(super) fn sample(dist: &Dist, stream: &mut Stream) -> u64 {
     // The cast to `u64` saturates, so a huge value cannot wrap around.
     (dist.quantile(stream.unit()).round() as u64).min(VALUE_MAX)
 }
@@ -331,9 +455,8 @@ fn weighted_index(stream: &mut Stream, weights: &[f64]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::chaos::{Crash, Cut, Link, Skew, Slow, Wipe};
+    use crate::cluster::chaos::{Link, Occurrence, Skew, Slow, Wipe};
     use crate::network::Degrade;
-    use crate::protocol::disk::DiskFate;
 
     fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Vec<Step> {
         super::draw(config, seed, nodes).expect("sample limit exceeded")
@@ -344,7 +467,12 @@ mod tests {
     impl Default for Crash {
         /// By default, every crash keeps the disk.
         fn default() -> Crash {
-            Crash { occurs: Occurrence::default(), disk: vec![(DiskFate::Kept, 1.0)], announced: 0.0 }
+            Crash {
+                occurs: Occurrence::default(),
+                disk: vec![(DiskFate::Kept, 1.0)],
+                announced: 0.0,
+                scopes: Vec::new(),
+            }
         }
     }
 

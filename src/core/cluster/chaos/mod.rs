@@ -2,11 +2,14 @@
 //!
 //! Each class (crashes, partitions, …) has its own random stream, so enabling one does not change the samples of the
 //! others. Times and targets are sampled before the run, so that the faults can be written out as a script and shrunk.
-//! `cluster::faults` applies them.
+//! `cluster::faults` applies them. With a [`Search`], as in `check`, most runs relate their faults in episodes.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+mod class;
 mod draw;
+mod episodes;
+mod search;
 mod shapes;
 
 use crate::kernel::dist::Dist;
@@ -15,7 +18,9 @@ use crate::kernel::time::SimTime;
 use crate::network::Degrade;
 use crate::protocol::disk::DiskFate;
 
-pub use draw::{DRAWS_MAX, DrawnFaults, draw, draw_with_skip_count};
+pub use class::Class;
+pub use draw::{DRAWS_MAX, DrawnFaults, draw, draw_with_search};
+pub use search::Search;
 pub use shapes::Shape;
 
 /// How often the faults of one class, such as crashes, occur, how long they last, and which nodes they affect.
@@ -52,6 +57,20 @@ pub struct Crash {
     pub disk: Vec<(DiskFate, f64)>,
     /// The probability that the process shuts down cleanly and notifies its peers.
     pub announced: f64,
+    /// What a crash may take down, each equally likely. Empty means single nodes.
+    pub scopes: Vec<Scope>,
+}
+
+/// A division of the nodes into failure domains, such as racks.
+pub type Domains = Vec<Vec<NodeId>>;
+
+/// The nodes that one crash takes down.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Scope {
+    Node,
+    /// The sampled node and all others of its domain.
+    Domain(Domains),
 }
 
 /// The settings of random slowdowns of nodes.

@@ -72,6 +72,15 @@ pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
     }
 }
 
+/// Returns the cut that separates `isolated` from the rest of `nodes`, or `None` if either side would be empty.
+pub fn isolate(isolated: &[NodeId], nodes: &[NodeId]) -> Option<Vec<CutSpec>> {
+    let (inside, outside): (Vec<NodeId>, Vec<NodeId>) = nodes.iter().partition(|node| isolated.contains(node));
+    if inside.is_empty() || outside.is_empty() {
+        return None;
+    }
+    Some(vec![CutSpec::Between(vec![endpoints(&inside), endpoints(&outside)])])
+}
+
 fn halves(nodes: &[NodeId]) -> (EndpointSet, EndpointSet) {
     let (left, right) = nodes.split_at(nodes.len() / 2);
     (endpoints(left), endpoints(right))

@@ -4,8 +4,9 @@
 use super::Swarm;
 use super::sampler::FieldSampler;
 use crate::kernel::time::Span;
+use crate::scenario::Draft;
 use crate::scenario::decode::Decode;
-use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, Fraction, Mechanism, ShapeWeights};
+use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, FaultSearch, Fraction, Mechanism, ShapeWeights};
 use crate::scenario::syntax::json::Node;
 
 /// Disk weights that make half of the crashes power failures, which lose unflushed writes. A mere process crash loses
@@ -24,6 +25,23 @@ pub(super) enum ChaosValue {
     Duplicate(Fraction),
     Shapes(ShapeWeights),
     DownAtOnce(u64),
+}
+
+/// Returns the search for a scenario, with the fields of `chaos` fixed that the user has set in any setting.
+pub(super) fn search_for(draft: &Draft<'_>, is_built_in: bool, sweeps_chaos: bool) -> FaultSearch {
+    let mut fields: Vec<(String, bool)> = FaultSearch::fields().into_iter().map(|field| (field, false)).collect();
+    let mut mark_given = |draft: &Draft<'_>| {
+        for (field, is_fixed) in &mut fields {
+            *is_fixed |= draft.says(&format!("chaos.{field}"));
+        }
+    };
+    mark_given(draft);
+    if sweeps_chaos {
+        draft.combinations().for_each(|(_, setting)| mark_given(&setting));
+    }
+    // The built-in profile chooses the classes of each run itself.
+    fields.retain(|(field, is_fixed)| *is_fixed || is_built_in && field == FaultSearch::PRESENT);
+    FaultSearch { fixed: fields.into_iter().map(|(field, _)| field).collect() }
 }
 
 impl Swarm<'_> {
@@ -67,9 +85,7 @@ impl Swarm<'_> {
         values.push(ChaosValue::DownAtOnce(sampler.int_in_range("down_at_once", 1, 2)));
         values.retain(|value| {
             let path = value.path();
-            !sampler.values.iter().any(|(earlier, _)| *earlier == path)
-                && !self.is_overridden(&path)
-                && !self.draft.says(&path)
+            !sampler.values.iter().any(|(earlier, _)| *earlier == path) && !self.is_given(&path)
         });
         values
     }

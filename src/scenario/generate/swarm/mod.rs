@@ -23,7 +23,7 @@ use crate::scenario::errors::Errors;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::shorthand::short_forms::expand_path;
 use crate::scenario::source::{Memory, Source};
-use crate::scenario::spec::{Chaos, Expectation, Spec};
+use crate::scenario::spec::{Chaos, Expectation, FaultSearch, Spec};
 use crate::scenario::syntax::json::Node;
 use crate::scenario::{Draft, Loaded};
 pub(crate) use chaos::CRASH_DISK_WEIGHTS;
@@ -80,6 +80,8 @@ pub struct Swarm<'a> {
     /// the others alone, or it would change the meaning of the swept ones.
     sweeps_disks: bool,
     sweeps_chaos: bool,
+    /// `None` selects the faults of the releases before 0.15, so that their stored runs can be repeated.
+    search: Option<FaultSearch>,
     own_seed: u64,
 }
 
@@ -89,9 +91,7 @@ pub struct Swarm<'a> {
 /// # Errors
 /// Returns all errors in the scenario.
 pub fn load(source: &dyn Source, overrides: &[(String, String)], seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
-    let swarm = Swarm::read(source, overrides, Additions::Chaos)?;
-    let seed = seed.unwrap_or(swarm.own_seed());
-    Ok((swarm.loaded(seed)?, seed))
+    Swarm::read(source, overrides, Additions::Chaos)?.load_seed(seed)
 }
 
 impl<'a> Swarm<'a> {
@@ -140,10 +140,12 @@ impl<'a> Swarm<'a> {
         let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
         let from = chaos.as_ref().and_then(|chaos| chaos.from).unwrap_or(base.warmup);
         let to = chaos.as_ref().and_then(|chaos| chaos.to).or(base.duration).unwrap_or(from);
+        let is_built_in = source.name() == BUILT_IN;
+        let search = Some(chaos::search_for(&draft, is_built_in, sweeps_chaos));
         Ok(Swarm {
             draft,
             additions,
-            is_built_in: source.name() == BUILT_IN,
+            is_built_in,
             overrides: overrides.iter().map(|(path, value)| (expand_path(path), value.clone())).collect(),
             chaos,
             chaos_duration: Span(to.0.saturating_sub(from.0)),
@@ -159,8 +161,22 @@ impl<'a> Swarm<'a> {
             settle_replaced,
             sweeps_disks,
             sweeps_chaos,
+            search,
             own_seed: base.seed.0,
         })
+    }
+
+    /// Samples the faults that the releases before 0.15 did, which are all independent.
+    pub(crate) fn without_search(self) -> Swarm<'a> {
+        Swarm { search: None, ..self }
+    }
+
+    /// Implements [`load`].
+    pub(crate) fn load_seed(&self, seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
+        let seed = seed.unwrap_or(self.own_seed);
+        let mut loaded = self.loaded(seed)?;
+        loaded.has_chaos_flag = true;
+        Ok((loaded, seed))
     }
 
     /// Returns whether `check` added the expectation `all` because the file expects no property.
@@ -227,11 +243,19 @@ impl<'a> Swarm<'a> {
                     None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}
                     None => self.sample_extensions(&mut sampler, is_register),
                 }
+                if self.search.is_some() {
+                    profile::sample_crash_scope(&mut sampler);
+                }
                 sampler.values.retain(|(path, _)| !self.is_overridden(path));
             }
             if let Some(chaos) = &self.chaos {
                 for value in self.sample_chaos(&sampler, chaos) {
                     sampler.values.push((value.path(), value.encode()));
+                }
+                if let Some(search) = &self.search
+                    && !self.draft.says(SEARCH_PATH)
+                {
+                    sampler.set(SEARCH_PATH, search);
                 }
             }
         }
@@ -315,14 +339,20 @@ impl<'a> Swarm<'a> {
 
     /// Returns whether `check` chooses the effect of crashes on disks, because the file leaves it unset.
     fn chooses_disk_weights(&self) -> bool {
-        let path = "chaos.crash.disk";
         self.additions == Additions::Chaos
             && !self.is_built_in
-            && !self.is_overridden(path)
-            && !self.draft.says(path)
+            && !self.is_given("chaos.crash.disk")
             && !self.sweeps_disks
     }
+
+    /// Returns whether the file or the command line sets a field of `chaos`.
+    fn is_given(&self, path: &str) -> bool {
+        // Before 0.15, setting an object on the command line, as in `chaos.crash=on`, also fixed all its defaults.
+        self.draft.says(path) || self.search.is_none() && self.is_overridden(path)
+    }
 }
+
+const SEARCH_PATH: &str = "fault_search";
 
 /// The paths whose values depend on the pace of a run, that is, on its think time and duration. If the command line
 /// sets one of them, the built-in profile keeps its default pace instead of sampling one.
@@ -386,7 +416,12 @@ mod tests {
         let paths: Vec<&str> = left.iter().map(|(path, _)| path.as_str()).collect();
         assert!(paths.contains(&"chaos.crash.for") && paths.contains(&"chaos.wipe.every"), "{paths:?}");
         assert!(!paths.contains(&"chaos.crash.every"), "the file says that");
-        assert!(paths.iter().all(|path| !path.starts_with("chaos.cut") && path.starts_with("chaos.")), "{paths:?}");
+        assert!(
+            paths
+                .iter()
+                .all(|path| !path.starts_with("chaos.cut") && (path.starts_with("chaos.") || *path == SEARCH_PATH)),
+            "{paths:?}"
+        );
         let loaded = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}"));
         assert_eq!(loaded.base.settle, Span::from_secs(9));
         assert!(matches!(loaded.base.chaos.expect("it has chaos").crash, Mechanism::On(_)));

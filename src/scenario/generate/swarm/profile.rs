@@ -257,6 +257,15 @@ pub(super) fn sample_fault_classes(sampler: &mut FieldSampler) {
     }
 }
 
+/// Lets the crashes of some runs take down whole racks, regions or clusters.
+pub(super) fn sample_crash_scope(sampler: &mut FieldSampler) {
+    if is_enabled(sampler, "chaos.crash") && sampler.stream("crash.has_scope").chance(0.15) {
+        let domain =
+            sampler.choose("crash.scope", &[(2, CrashScope::Rack), (1, CrashScope::Region), (1, CrashScope::Cluster)]);
+        sampler.set("chaos.crash.scope", &OneOrMany::Many(vec![CrashScope::Node, domain]));
+    }
+}
+
 /// Lowers the budget of the linearizability search if there are several writers. Linearizability is not asserted in
 /// that case, yet a full search would take a third of the running time of `check`.
 pub(super) fn limit_linearizability_search(sampler: &mut FieldSampler) {

@@ -4,6 +4,7 @@
 //! Versions and operations are numbered in order of first appearance, so that files are readable and identical for
 //! identical runs. Memory grows with the run, because every version's number is kept.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
@@ -18,7 +19,7 @@ use crate::kernel::time::SimTime;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::Outcome;
 use crate::trace::op_kind_name;
-use crate::version::{Dot, Scheme, Version};
+use crate::version::{Scheme, Version, WriteId};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
@@ -28,9 +29,9 @@ pub struct HistoryLog<'a, W> {
     /// The first I/O error; nothing is written after it.
     error: Option<io::Error>,
     config: &'a RunConfig,
-    /// The number of each version in the file. A write's id alone is not a sufficient key: one attempt may be
-    /// coordinated twice, and each coordinator creates a version.
-    versions: Map<(u64, Dot, u64), u64>,
+    /// The number of each write attempt in the file. If two nodes coordinate one attempt, both versions get its number,
+    /// because the client sent one write. Initial values share an id, so the key tells them apart.
+    versions: Map<(KeyId, WriteId), u64>,
     operations: Map<OpId, u64>,
 }
 
@@ -67,13 +68,14 @@ impl<'a, W: Write> HistoryLog<'a, W> {
         self.write_str(&format!("{event}\n"));
     }
 
-    fn version_id(&mut self, version: &Version) -> u64 {
+    fn version_id(&mut self, key: KeyId, version: &Version) -> u64 {
         let next = self.versions.len() as u64 + 1;
-        *self.versions.entry((version.write().0, version.dot(), version.hash())).or_insert(next)
+        *self.versions.entry((key, version.write())).or_insert(next)
     }
 
-    fn versions(&mut self, versions: &[Version]) -> Vec<u64> {
-        versions.iter().map(|version| self.version_id(version)).collect()
+    fn versions(&mut self, key: KeyId, versions: &[Version]) -> Vec<u64> {
+        let mut seen = BTreeSet::new();
+        versions.iter().map(|version| self.version_id(key, version)).filter(|id| seen.insert(*id)).collect()
     }
 
     fn operation_id(&mut self, op: OpId) -> u64 {
@@ -105,8 +107,8 @@ impl<'a, W: Write> HistoryLog<'a, W> {
         let mut event = json!({ "at_ns": finished.ended_at.0, "event": "return", "op": op, "outcome": outcome });
         if finished.outcome == Outcome::Ok {
             match (finished.kind, finished.written) {
-                (OpKind::Get, _) => event["values"] = json!(self.versions(finished.read)),
-                (_, Some(version)) => event["write"] = json!(self.version_id(version)),
+                (OpKind::Get, _) => event["values"] = json!(self.versions(finished.key, finished.read)),
+                (_, Some(version)) => event["write"] = json!(self.version_id(finished.key, version)),
                 (_, None) => {}
             }
         }
@@ -122,7 +124,7 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::FirstValue { key, version } => {
-                let write = self.version_id(version);
+                let write = self.version_id(key, version);
                 self.write_event(
                     &json!({ "at_ns": now.0, "event": "first", "key": self.key_name(key), "write": write }),
                 );
@@ -131,14 +133,13 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
                 let client = TraceFormatter { config: self.config }.session(session);
                 self.on_started(now, op, kind, &client, key);
             }
-            Observation::Node { note: NodeEvent::Coordinated { op, version, context, .. }, .. } => {
+            Observation::Node { note: NodeEvent::Coordinated { op, key, version, context }, .. } => {
                 let op = self.operation_id(*op);
-                let context = self.versions(context);
+                let context = self.versions(*key, context);
                 let known_versions = self.versions.len();
-                let write = self.version_id(version);
+                let write = self.version_id(*key, version);
                 if self.versions.len() == known_versions {
-                    // An identical version has already been logged. The store cannot tell the two apart, so they count
-                    // as one write.
+                    // Another node has already coordinated this attempt.
                     return;
                 }
                 self.write_event(

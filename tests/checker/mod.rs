@@ -5,6 +5,7 @@ mod consistency_metrics;
 mod final_state;
 mod guarantees;
 mod histories;
+mod linearizable_runs;
 mod lost_writes;
 mod observer_independence;
 mod overwrites;

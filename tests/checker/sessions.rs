@@ -46,3 +46,27 @@ fn reading_another_clients_delete_violates_no_session_guarantee() {
     }
     copy_fixtures(&["guarantees"]).run_ok("run others-delete.json");
 }
+
+#[test]
+fn write_that_loses_to_its_predecessor_violates_order() {
+    let inverted = run_file("judge/inverted-timestamps", &[]);
+    assert_eq!(inverted.assert_status(1).metric("session.monotonic_writes.violations"), 1.0);
+    // The clock goes back by less than the 200 ms between the writes.
+    run_file("judge/inverted-timestamps", &["script.1.skew.by=-100ms", "script.3.expect=null"]).assert_status(0);
+
+    // Ann reads the first value instead of writing it.
+    let read = r#"script.3={"at": "1.1s", "client": "ann", "get": {"key": "K"}}"#;
+    let followed =
+        run_file("judge/inverted-timestamps", &["script.0.client=bob", read, r#"expect=["writes_follow_reads"]"#]);
+    assert_eq!(followed.assert_status(1).metric("session.writes_follow_reads.violations"), 1.0);
+}
+
+#[test]
+fn put_after_own_tombstone_expired_keeps_write_order() {
+    let expired = r#"{ "version": 2, "cluster": { "nodes": 3, "deletes": { "tombstone": { "keep": "30ms" } } },
+      "expect": ["monotonic_writes"], "script": [
+        { "at": "0s", "client": "ann", "delete": { "key": "K" } },
+        { "at": "100ms", "client": "ann", "get": { "key": "K" } },
+        { "at": "200ms", "client": "ann", "put": { "key": "K", "value": "new" } }] }"#;
+    crate::common::folder(&[("s.json", expired)]).run_ok("run s.json");
+}

@@ -15,7 +15,7 @@ use dynamo_sim::report::histories::judge::judge;
 use dynamo_sim::report::histories::{Call, History, Object, parse};
 use dynamo_sim::report::history_log::HistoryLog;
 use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::version::{Dot, Version};
+use dynamo_sim::version::Version;
 use dynamo_sim::workload::OpKind;
 
 use crate::common::{build_run_config, config, load_source};
@@ -33,18 +33,19 @@ const LOAD: &str = r#"{
 /// Feeds the operations of a run to the online linearizability checker.
 struct OnlineChecker {
     histories: KeyHistories<MultiValueRegister>,
-    version_ids: BTreeMap<(u64, Dot, u64), u64>,
+    version_ids: BTreeMap<u64, u64>,
 }
 
 impl OnlineChecker {
     fn version_id(&mut self, version: &Version) -> u64 {
         let next = self.version_ids.len() as u64 + 1;
-        *self.version_ids.entry((version.write().0, version.dot(), version.hash())).or_insert(next)
+        *self.version_ids.entry(version.write().0).or_insert(next)
     }
 
     fn version_ids(&mut self, versions: &[Version]) -> Vec<u64> {
         let mut numbers: Vec<u64> = versions.iter().map(|version| self.version_id(version)).collect();
         numbers.sort_unstable();
+        numbers.dedup();
         numbers
     }
 

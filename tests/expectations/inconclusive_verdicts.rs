@@ -25,7 +25,7 @@ const INCONCLUSIVE_CASES: [(&str, &str, &str); 10] = [
         "--seeds 10",
     ),
     (
-        r#"run cassandra.json --set expect=["linearizable"] --set measure.check_budget=1"#,
+        r#"run cassandra.json --set expect=["linearizable"] --set measure.check_budget=1 --set clients.0.keys=1 --set clients.0.rate=200/s"#,
         "check_budget",
         "--set measure={\"check_budget\":100000}",
     ),

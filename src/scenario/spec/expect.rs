@@ -23,7 +23,7 @@ object! {
         load_tolerance: f64 = 0.15,
         /// The fraction of keys whose replicas must agree for `convergence.time`.
         converged_share: f64 as Fraction = 1.0,
-        /// The maximum number of states per key that the linearizability check may visit.
+        /// The maximum number of states per operation that the linearizability check may visit.
         check_budget: u64 = 1000000,
         /// Runs the judge (checker).
         judge: bool = true,

@@ -549,7 +549,7 @@ impl KeyGroundTruth {
         }
         for (kind, versions) in coordinated.session_dependencies.iter().enumerate() {
             for version in *versions {
-                if !self.is_put_in_set(&past, version) {
+                if !self.is_put_in_set(&past, version) || covers(version, coordinated.version, scheme) {
                     self.log.writes[index].extras_mut().session_dependencies[kind].push(version.copy());
                 }
             }

@@ -1,74 +1,103 @@
-//! Feeds each key's operations to the online linearizability checker.
+//! Checks linearizability online, key by key, in memory that depends on how many operations overlap.
+//!
+//! `key_history` puts a key's invocations and returns in order. `register` (last-write-wins) and `siblings` track every
+//! state in which the key may be after each return, and a history is linearizable if some state is always left. Unlike
+//! the general search in [`crate::check::linear`], they rely on every put having a unique ID, which reads return.
 
-use crate::check::linear::models::{MultiValueCall, MultiValueRegister};
-use crate::check::linear::online::{Ended, KeyHistories, Limits};
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Finished;
-use crate::kernel::ids::KeyId;
+mod key_history;
+mod operation;
+mod register;
+mod siblings;
+mod states;
+#[cfg(test)]
+mod tests;
+
+use crate::check::linear::online::KeyVerdict;
+use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::key_map::KeyMap;
 use crate::kernel::map::Map;
-use crate::protocol::operation::Outcome;
-use crate::version::{Scheme, Version};
-use crate::workload::OpKind;
+use crate::kernel::sort;
+use crate::version::{Scheme, Version, WriteId};
+use key_history::KeyHistory;
 
-/// The operation ID of a key's initial value.
-const INITIAL_VALUE_OP: u64 = u64::MAX;
-
-pub(super) type LinearizabilityChecker = KeyHistories<MultiValueRegister>;
-
-/// Recently coordinated write attempts. A client cannot tell that two nodes coordinated one attempt, so its history
-/// records the attempt once.
+/// Recent write attempts that are part of a history. A client cannot tell that two nodes coordinated one attempt, so
+/// its history has the attempt once.
 #[derive(Default)]
-pub(super) struct CoordinatedAttempts([Map<u64, ()>; 2]);
+struct RecordedAttempts([Map<WriteId, ()>; 2]);
 
-impl CoordinatedAttempts {
+impl RecordedAttempts {
     /// Entries per generation; two generations are kept.
     const GENERATION_CAPACITY: usize = 1 << 16;
 
-    pub fn insert(&mut self, version: &Version) -> bool {
-        let [recent, older] = &mut self.0;
-        if recent.len() >= Self::GENERATION_CAPACITY {
-            *older = std::mem::take(recent);
+    fn contains(&self, write: WriteId) -> bool {
+        self.0.iter().any(|generation| generation.contains_key(&write))
+    }
+
+    fn insert(&mut self, write: WriteId) {
+        if self.0[0].len() >= Self::GENERATION_CAPACITY {
+            self.0.swap(0, 1);
+            self.0[0].clear();
         }
-        !older.contains_key(&version.write().0) && recent.insert(version.write().0, ()).is_none()
+        self.0[0].insert(write, ());
     }
 }
 
-fn write_ids(versions: &[Version], with_tombstones: bool) -> Vec<u64> {
-    let included = versions.iter().filter(|version| with_tombstones || !version.is_tombstone());
-    let mut ids: Vec<u64> = included.map(|version| version.write().0).collect();
-    ids.sort_unstable();
-    ids.dedup();
-    ids
+/// The response to a client's operation.
+#[derive(Clone, Copy)]
+pub(super) enum Response<'a> {
+    /// A read returned these versions.
+    Read(&'a [Version]),
+    /// A put or delete was acknowledged with this version.
+    Written(&'a Version),
+    /// The operation failed. Versions that it has created, or will create, may still take effect.
+    Failed,
 }
 
-/// Returns the register call that created `version`.
-pub(super) fn write_call(version: &Version, context: &[Version]) -> MultiValueCall {
-    let id = version.write().0;
-    let deletes = version.is_tombstone();
-    MultiValueCall::Write { id, replaces: write_ids(context, true), deletes }
+/// The linearizability checker for all keys of a run.
+pub(super) struct LinearizabilityChecker {
+    scheme: Scheme,
+    /// The number of states that may be visited per operation.
+    budget: u64,
+    keys: KeyMap<KeyHistory>,
+    recorded: RecordedAttempts,
 }
 
 impl LinearizabilityChecker {
-    pub(super) fn for_run(config: &RunConfig) -> LinearizabilityChecker {
-        let limits = Limits { budget: config.measure.check_budget, ..Limits::default() };
-        let last_write_wins = config.node.versioning.scheme == Scheme::LastWriteWins;
-        KeyHistories::new(MultiValueRegister { last_write_wins }, limits)
+    pub fn new(scheme: Scheme, budget: u64) -> LinearizabilityChecker {
+        LinearizabilityChecker { scheme, budget, keys: KeyMap::default(), recorded: RecordedAttempts::default() }
     }
 
-    pub(super) fn record_initial_value(&mut self, key: KeyId, version: &Version) {
-        self.began(key, INITIAL_VALUE_OP);
-        self.ended(key, INITIAL_VALUE_OP, Ended::Ok(write_call(version, &[])));
+    /// Starts a key's history. Must precede the key's first operation.
+    pub fn add_key(&mut self, key: KeyId, initial: Option<&Version>) {
+        self.keys.set(key, KeyHistory::new(self.scheme, initial.map(Version::write)));
     }
 
-    pub(super) fn on_finished(&mut self, finished: &Finished<'_>) {
-        let is_read = finished.kind == OpKind::Get;
-        let result = match (finished.outcome, finished.written) {
-            (Outcome::Ok, _) if is_read => Ended::Ok(MultiValueCall::Read(write_ids(finished.read, false))),
-            (Outcome::Ok, Some(version)) => Ended::Ok(write_call(version, finished.context)),
-            _ if is_read => Ended::NeverHappened,
-            // Any versions created for this write are already recorded, and their outcome stays unknown.
-            _ => Ended::Unknown,
-        };
-        self.ended(finished.key, finished.op.0, result);
+    pub fn on_started(&mut self, key: KeyId, op: OpId, is_delete: bool) {
+        if let Some(history) = self.keys.get_mut(key) {
+            history.on_started(op, is_delete);
+        }
+    }
+
+    pub fn on_version_created(&mut self, key: KeyId, op: OpId, version: &Version, context: &[Version]) {
+        if let Some(history) = self.keys.get_mut(key) {
+            history.on_version_created(op, version, context, &mut self.recorded);
+        }
+    }
+
+    pub fn on_finished(&mut self, key: KeyId, op: OpId, response: Response<'_>) {
+        if let Some(history) = self.keys.get_mut(key) {
+            history.on_finished(op, response, &mut self.recorded);
+            history.check_ended_operations(self.budget);
+        }
+    }
+
+    /// Returns the verdict for each key, in the order of keys.
+    pub fn finish(mut self) -> Vec<(KeyId, KeyVerdict)> {
+        for history in self.keys.values_mut() {
+            history.check_remaining_operations(self.budget);
+        }
+        let mut verdicts: Vec<_> = self.keys.iter().map(|(key, history)| (key, history.verdict())).collect();
+        sort::by_key(&mut verdicts, |(key, _)| *key);
+        verdicts
     }
 }

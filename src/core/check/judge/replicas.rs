@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use super::Judge;
-use super::ground_truth::{WriteRecord, WriteStatus, any_covers, covers, is_covered};
+use super::ground_truth::{WriteStatus, any_covers, covers, is_covered};
 use super::past::EventIndex;
 use super::replica_state::{DiskView, Holder, KeyReplicas};
 use super::vulnerable::DurabilityChange;
@@ -14,7 +14,7 @@ use crate::cluster::observation::Observation;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
-use crate::measure::metrics::{LossCause, SessionGuarantee};
+use crate::measure::metrics::LossCause;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::AppliedBy;
 use crate::ring::Placement;
@@ -261,42 +261,6 @@ impl Judge<'_> {
             let key = self.key_name(key);
             self.violated(Property::ReadRepairIsSound, &[node, key], || {
                 format!("{node} repaired {key} with a version that no coordinator had created")
-            });
-        }
-    }
-
-    /// Checks that a replica applying a write has, or has had, the versions its session previously wrote and read.
-    fn check_session_dependencies(&mut self, node: NodeId, key: KeyId, version: &Version, stored: &[Version]) {
-        let scheme = self.scheme;
-        let deletes_are_forgotten = self.deletes_are_forgotten;
-        let truth = self.truth.key_mut(key);
-        let Some(&mut WriteRecord { op, extras: Some(ref mut extras), .. }) = truth.find_mut(version) else { return };
-        let violated = [0, 1].map(|kind| {
-            let is_missing = extras.session_dependencies[kind]
-                .iter()
-                .any(|version| !is_covered(stored, version, scheme, deletes_are_forgotten));
-            is_missing && !std::mem::replace(&mut extras.out_of_order[kind], true)
-        });
-        for (violated, property, guarantee, description) in [
-            (violated[0], Property::MonotonicWrites, SessionGuarantee::MonotonicWrites, "the session's previous write"),
-            (
-                violated[1],
-                Property::WritesFollowReads,
-                SessionGuarantee::WritesFollowReads,
-                "a version that the session had read",
-            ),
-        ] {
-            if !violated {
-                continue;
-            }
-            if let Some(scope) = self.stats_scope(op) {
-                self.metrics.each_open(scope, |tally| tally.guarantees[guarantee as usize][1] += 1);
-            }
-            let node = self.node_name(node);
-            let key = self.key_name(key);
-            let session = self.session_name(op.session());
-            self.violated(property, &[node, key, self.write_name(op)], || {
-                format!("{node} stores a write by {session} to {key}, but is missing {description}")
             });
         }
     }

@@ -1,5 +1,4 @@
-//! Tracks each write from request to completion, and checks its versions: monotonic writes and writes-follow-reads
-//! (Terry et al. 1994), unique dots, and refused writes.
+//! Tracks each write from request to completion, and checks its versions: unique dots, clocks, and refused writes.
 
 use super::Judge;
 use super::backlog::CompletedOp;
@@ -171,6 +170,7 @@ impl Judge<'_> {
             self.check_shadowed(completed.op, key, (completed.windows, completed.group), version);
         }
         let Some(version) = version else { return };
+        self.check_session_order(completed, version);
         self.metrics.acked += 1;
         self.fault_state.last_change = self.now;
         let has_timestamps = matches!(self.scheme, Scheme::LastWriteWins);

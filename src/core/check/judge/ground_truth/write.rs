@@ -101,10 +101,10 @@ const _: () = assert!(size_of::<WriteRecord>() <= 112, "each key has several rec
 /// Rarely needed fields, boxed to keep [`WriteRecord`] small.
 #[derive(Default, Debug)]
 pub struct WriteExtras {
-    /// The session's previous acknowledged write and last read of the key, excluding versions this write had seen.
-    /// These are copies, since handles would transitively keep all earlier records alive.
+    /// The session's previous acknowledged write and last read of the key, excluding versions this write had seen
+    /// and supersedes. These are copies, since handles would transitively keep all earlier records alive.
     pub session_dependencies: [Vec<Version>; 2],
-    /// Whether a replica applied the write without each kind of session dependency.
+    /// Whether each kind of session dependency was violated.
     pub out_of_order: [bool; 2],
     /// Nodes that have ever held the version durably as stand-ins.
     pub hint_holders: SmallVec<[NodeId; 4]>,
@@ -132,6 +132,14 @@ pub(super) struct LwwTiming {
 }
 
 impl WriteRecord {
+    /// Returns the kinds of session dependency that were intact so far, and for which some version `is_violated`.
+    pub fn violated_dependencies(&self, is_violated: impl Fn(&Version) -> bool) -> SmallVec<[usize; 2]> {
+        let Some(extras) = &self.extras else { return SmallVec::new() };
+        (0..2)
+            .filter(|&kind| !extras.out_of_order[kind] && extras.session_dependencies[kind].iter().any(&is_violated))
+            .collect()
+    }
+
     /// Creates the record of a put without a version.
     #[inline(always)]
     pub(super) fn new(op: OpId, put: EventIndex) -> WriteRecord {

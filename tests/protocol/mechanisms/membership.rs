@@ -1,7 +1,7 @@
 //! Tests joins, leaves, replacements, key placement and failure detection.
 
 use super::{LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, scripted_scenario, simulate};
-use crate::common::{FileRun, Invocation, folder, run, run_file, run_text, three_owner_scenario};
+use crate::common::{FileRun, Invocation, run_file, run_text, three_owner_scenario};
 
 #[test]
 fn membership_and_transfer_options_take_effect() {
@@ -383,12 +383,10 @@ fn throttled_transfer_replaces_dead_source_after_normal_timeout() {
     assert!((10_000.0..20_000.0).contains(&time), "{time} ms: {}", joined.output);
 }
 
-/// With this seed, a former owner redirects a write to a pending replica (a node that is receiving the range), which
+/// In this run, a former owner redirects a write to a pending replica (a node that is receiving the range), which
 /// the coordinator suspects and has not contacted yet. That replica responds in place of the former owner, so the two
 /// nodes count as one response.
 #[test]
 fn redirect_to_pending_replica_is_not_a_violation() {
-    let directory = folder(&[]);
-    let output = run(&["run", "--chaos", "--seed", "301", "--set", "store=cassandra-4.1"], directory.path());
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
+    crate::common::folder_with_scenario("check/rare/redirect-to-pending-replica").run_ok("run s.json");
 }

@@ -342,19 +342,17 @@ impl HandoffAudit {
             return;
         };
         for (key, version) in &hints {
-            let sent =
-                shadow.hints.get_mut(&(owner, *key)).into_iter().flatten().filter(|hint| hint.version == *version);
-            for hint in sent {
+            let copies = shadow.hints.get_mut(&(owner, *key)).into_iter().flatten();
+            let copies: Vec<_> = copies.filter(|hint| hint.version == *version).collect();
+            // A log of hints may hold a version twice, and a batch need not carry both copies.
+            let stored = step.node.hints().iter_key(*key);
+            let is_none_deleted =
+                stored.filter(|(hint_key, stored)| hint_key.owner == owner && stored.version == *version).count()
+                    >= copies.len();
+            for hint in copies {
                 hint.acked_by.push(to);
                 // The sender may have abandoned the batch, or stored the same version again.
-                let is_still_stored = to == owner
-                    && !has_timed_out
-                    && hint.stored_at < sent_at
-                    && step
-                        .node
-                        .hints()
-                        .iter_key(*key)
-                        .any(|(hint_key, stored)| hint_key.owner == owner && stored.version == *version);
+                let is_still_stored = to == owner && !has_timed_out && hint.stored_at < sent_at && is_none_deleted;
                 require!(
                     step,
                     HintsAreHandedOver,

@@ -31,6 +31,8 @@ struct PendingRequest {
     arrived_at: SimTime,
     /// Whether a disk error may have dropped the request.
     may_be_lost: bool,
+    /// Whether an earlier response may have answered this request instead of its twin.
+    is_ambiguous: bool,
 }
 
 /// Returns the worker pool for `stage`. Without stages, one pool serves everything.
@@ -197,7 +199,13 @@ impl ReplicaAudit {
 
     fn on_request(&mut self, step: &AuditedStep<'_>, msg: PeerMessage<'_>) {
         let mut enqueue = |from, message| {
-            self.pending.push_back(PendingRequest { from, message, arrived_at: step.now, may_be_lost: false })
+            self.pending.push_back(PendingRequest {
+                from,
+                message,
+                arrived_at: step.now,
+                may_be_lost: false,
+                is_ambiguous: false,
+            })
         };
         match msg.message {
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } | Message::Hints { .. } => {
@@ -263,9 +271,16 @@ impl ReplicaAudit {
         let is_match = |request: &PendingRequest| request.from == to && is_response_to(response, &request.message);
         // A duplicate read may be served from memory on arrival, while the original waits for the disk.
         let is_from_memory = step.background_timer.is_none() && matches!(response, Message::ReadReply { .. });
-        let mut pending = self.pending.iter();
-        let Some(index) = (if is_from_memory { pending.rposition(is_match) } else { pending.position(is_match) })
-        else {
+        // A node may receive one write or repair twice: as a replica and as a stand-in. Only the former can be
+        // redirected, so it is matched last.
+        let is_hint = |request: &PendingRequest| matches!(request.message, Message::Write { owner: Some(_), .. });
+        let pending = || self.pending.iter();
+        let index = if is_from_memory {
+            pending().rposition(is_match)
+        } else {
+            pending().position(|request| is_hint(request) && is_match(request)).or_else(|| pending().position(is_match))
+        };
+        let Some(index) = index else {
             return require!(
                 step,
                 ReplicasAnswerHonestly,
@@ -274,10 +289,13 @@ impl ReplicaAudit {
                 step.names().node(to)
             );
         };
-        // A node may receive one write or repair twice: as a replica and as a stand-in.
-        let is_unambiguous = self.pending.iter().skip(index + 1).all(|request| !is_match(request));
-        let PendingRequest { message: request, arrived_at, .. } =
+        let PendingRequest { message: request, arrived_at, is_ambiguous, .. } =
             self.pending.remove(index).expect("index was just found");
+        let mut is_unambiguous = !is_ambiguous;
+        for twin in self.pending.iter_mut().filter(|request| is_match(request)) {
+            twin.is_ambiguous = true;
+            is_unambiguous = false;
+        }
         if matches!((&request, step.background_timer), (Message::Read { .. }, Some(BackgroundTimer::Storage(_)))) {
             self.admission.on_read(step, step.now.since(arrived_at));
         }
@@ -339,7 +357,11 @@ fn has_stored_or_hinted(step: &AuditedStep<'_>, key: KeyId, owner: Option<NodeId
     let Some(owner) = owner.filter(|&owner| owner != step.node_id && step.protocol().hints.is_some()) else {
         return step.has_stored(key, version);
     };
-    let is_stored = |node_event: &&NodeEvent| matches!(node_event, NodeEvent::HintStored { version: stored, .. } if stored == version);
+    // Without a transitive order, another version of the same repair may replace the hint that covered `version`.
+    let is_stored = |node_event: &&NodeEvent| {
+        matches!(node_event, NodeEvent::HintStored { version: stored, .. }
+            if stored == version || !step.is_version_order_transitive())
+    };
     let mut hints = step.node.hints().iter_key(key).filter(|(hint_key, _)| hint_key.owner == owner);
     hints.any(|(_, hint)| step.is_covered(version, std::slice::from_ref(&hint.version)))
         || step.node_events.iter().any(is_stored)

@@ -39,9 +39,10 @@ impl KeySetFacts<'_> {
         let cluster = &self.spec.cluster;
         let Some(repair) = cluster.anti_entropy.as_on() else { return false };
         let peers = self.name_table().nodes.len().saturating_sub(1) as u64;
-        let partitions = match &cluster.ring {
-            Ring::Owners(owners) => Some(owners.len() as u32),
-            ring => ring.counts().1,
+        let partitions = match (&cluster.ring, &cluster.placement.replicas) {
+            (_, ReplicaSource::Sets(sets)) => Some(sets.len() as u32),
+            (Ring::Owners(owners), _) => Some(owners.len() as u32),
+            (ring, _) => ring.counts().1,
         };
         let rounds = match repair.pairs {
             // Three passes over all pairs of owners. A token-based ring has too many ranges to finish them in any run,
@@ -84,6 +85,26 @@ impl KeySetFacts<'_> {
     /// Returns the part of `settle` during which messages are delivered, in nanoseconds.
     fn settling_time_ns(&self) -> u64 {
         self.spec.settle.0.saturating_sub(self.max_stall().0)
+    }
+
+    /// Returns how long after the load the last membership change may begin to stream. Changes take turns, and each
+    /// first waits for `transfer.wait`.
+    pub(super) fn membership_backlog(&self) -> Span {
+        let wait = self.spec.cluster.transfer.wait;
+        let load_end = self.spec.duration.unwrap_or(Span::ZERO);
+        let is_change = |step: &&Step| matches!(step.action, Action::Join(_) | Action::Leave(_) | Action::Replace(_));
+        let mut starts: Vec<Span> =
+            self.spec.script.iter().filter(is_change).map(|step| step.at.unwrap_or(load_end).min(load_end)).collect();
+        if let Some(chaos) = &self.spec.chaos {
+            let nodes = &self.name_table().nodes;
+            let joins = if chaos.join == Mechanism::Off { 0 } else { nodes.iter().filter(|node| !node.member).count() };
+            let remaining =
+                if chaos.leave == Mechanism::Off { nodes.len() } else { self.spec.cluster.replication.n as usize + 1 };
+            starts.extend(std::iter::repeat_n(load_end, joins + nodes.len().saturating_sub(remaining)));
+        }
+        crate::kernel::sort::ascending(&mut starts);
+        let end = starts.into_iter().fold(0, |end, start| start.0.max(end).saturating_add(wait.0));
+        Span(end.saturating_sub(load_end.0))
     }
 
     /// Returns how many hint or gossip rounds with period `every` fit into the settling time.

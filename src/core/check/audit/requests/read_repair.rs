@@ -24,6 +24,8 @@ pub(super) struct ReadRepairAudit {
     unacknowledged: Vec<(NodeId, Version)>,
     /// Whether the read was sampled for repair, once known.
     is_sampled: Option<bool>,
+    /// The number of responses that arrived before the wait for late responses was over.
+    timely_responses: usize,
 }
 
 impl ReadRepairAudit {
@@ -100,6 +102,10 @@ impl InFlightRequest {
     pub(super) fn after_reply(&mut self, step: &AuditedStep<'_>, is_pending: bool, shared: &mut SharedRequestState) {
         let Some((Outcome::Ok, replied_at)) = self.reply else { return };
         let name = step.names().key(self.key);
+        let repair = step.protocol().read_repair;
+        if repair.is_some_and(|repair| step.now <= replied_at + repair.wait) {
+            self.repairs.timely_responses = self.responses.len();
+        }
         if is_pending {
             return require!(
                 step,
@@ -111,8 +117,11 @@ impl InFlightRequest {
         if !self.are_roles_known() {
             return;
         }
-        self.check_repairs(step, self.responses.len());
-        let Some(repair) = step.protocol().read_repair else { return };
+        // A read that was not sampled may stay open for longer than the wait. Counting the stale responses that it then
+        // receives would bias the repair rate.
+        let may_be_unsampled = self.repairs.sent.is_empty() && repair.is_some_and(|repair| repair.chance < 1.0);
+        self.check_repairs(step, if may_be_unsampled { self.repairs.timely_responses } else { self.responses.len() });
+        let Some(repair) = repair else { return };
         shared.stale_reads += u64::from(self.repairs.is_sampled.is_some());
         shared.repairing_reads += u64::from(self.repairs.is_sampled == Some(true));
         if repair.chance >= 1.0 || self.repairs.is_sampled == Some(true) {

@@ -18,6 +18,10 @@ const STOP_REQUESTED: u8 = 2;
 /// How long to wait after a signal before forcing an exit, if Python policies are in use. A policy may never return.
 const GRACE_PERIOD: std::time::Duration = std::time::Duration::from_secs(3);
 
+/// Signals that arrive within this time of the first are the same request. `timeout`, for example, signals the process
+/// and then its process group.
+const REPEAT_WINDOW: std::time::Duration = std::time::Duration::from_millis(250);
+
 static STATE: AtomicU8 = AtomicU8::new(EXIT_ON_SIGNAL);
 
 /// The PID of the child process that does the work, or 0 if there is none.
@@ -45,7 +49,19 @@ pub(super) fn install_handlers() {
     }
 }
 
+/// Records a signal, and returns whether it only repeats the first.
+#[expect(clippy::disallowed_types, reason = "signals reach the whole process, in real time")]
+fn is_repeated_signal() -> bool {
+    static FIRST_SIGNAL_AT: std::sync::OnceLock<std::time::Instant> = std::sync::OnceLock::new();
+    let is_repeated = FIRST_SIGNAL_AT.get().is_some_and(|first| first.elapsed() < REPEAT_WINDOW);
+    FIRST_SIGNAL_AT.get_or_init(std::time::Instant::now);
+    is_repeated
+}
+
 fn on_signal() {
+    if is_repeated_signal() {
+        return;
+    }
     let previous = STATE
         .compare_exchange(DEFER_SIGNAL, STOP_REQUESTED, Ordering::SeqCst, Ordering::SeqCst)
         .unwrap_or_else(|state| state);

@@ -19,7 +19,7 @@ use crate::encoding::Encoded;
 use crate::measure::humanize::pluralize;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Routing, Spec};
+use crate::scenario::spec::{CrashScope, Routing, Spec};
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
@@ -291,6 +291,8 @@ impl Report {
 fn search_notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> {
     let has_fifo_links = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
     let has_client_coordinators = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
+    let crash = spec.chaos.as_ref().and_then(|chaos| chaos.crash.as_on());
+    let has_domain_crashes = crash.is_some_and(|crash| crash.scope.as_slice() != [CrashScope::Node]);
     let candidates = [
         (
             spec.clients.is_empty() && inherits_clients,
@@ -301,6 +303,10 @@ fn search_notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = S
             "the scenario has no `clients`, so the search uses get, put, update and delete operations",
         ),
         (!spec.script.is_empty(), "the exhaustive search replaces the scenario's `script` with generated executions"),
+        (
+            has_domain_crashes,
+            "the exhaustive search ignores `chaos.crash.scope`, and counts each crashed node as a fault",
+        ),
         (has_fifo_links, "the exhaustive search can reorder late messages even on links with `fifo`"),
         (
             has_client_coordinators,

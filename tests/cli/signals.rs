@@ -135,3 +135,23 @@ fn shrink_can_be_retried_after_full_disk() {
     directory.run_ok("shrink a.json --budget 50");
     directory.assert_refused("shrink a.json", 4, "already exists");
 }
+
+/// `timeout` signals the process and then its group, which must not count as a second request to stop.
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "slow"]
+fn interrupted_search_reports_what_it_completed() {
+    let directory = crate::common::copy_fixtures(&["check"]);
+    let search = r#"check blocking.json --exhaustive --set read_repair.mode=blocking --faults 16 --budget 10000000"#;
+    let mut process = Process::start(&mut directory.command(&format!("{search} --format json")));
+    let cpu_ticks = || {
+        let stat = crate::common::read(format!("/proc/{}/stat", process.child.id()));
+        stat.rsplit(')').next().unwrap().split_whitespace().nth(11).unwrap().parse::<u64>().unwrap()
+    };
+    wait_until("the search is under way", || cpu_ticks() > 300);
+    process.signal("INT");
+    process.signal("INT");
+    let output = process.output();
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("it prints a report");
+    assert!(status(&output) == 130 && report["findings"][0]["survives"].is_u64(), "{report}");
+}

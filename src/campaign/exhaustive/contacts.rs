@@ -15,7 +15,7 @@ impl Successors<'_> {
         let stopped = self
             .outages
             .iter()
-            .filter(|outage| outage.kind != OutageKind::Partitioned)
+            .filter(|outage| matches!(outage.kind, OutageKind::Down(_) | OutageKind::Paused))
             .fold(0, |mask, outage| mask | 1 << outage.node);
         let not_joined = match case.joiner {
             Some(node) if !self.has_join() => 1 << node,
@@ -63,15 +63,14 @@ impl Successors<'_> {
         for via in
             self.distinct_nodes(mask_from_indices(&contacts), if only_region_matters { &regions } else { node_hashes })
         {
-            let operation = Some((operation, via));
             // A client leaves its usual node only if that is down.
             match sticky_node.filter(|sticky_node| *sticky_node != via) {
-                None => phases.push(Phase { at, operation, choices: Vec::new() }),
+                None => phases.push(Phase::operation(at, operation, via, Vec::new())),
                 Some(node) if mask_contains(self.unreachable_nodes(), node) => {}
                 Some(node) => {
                     for disk in self.distinct_crashes(case.participants[node].faults, &self.report.nodes[node]) {
                         let down = Choice::Unreachable { node, kind: OutageKind::Down(disk), onset: Onset::Sudden };
-                        phases.push(Phase { at, operation, choices: vec![down] });
+                        phases.push(Phase::operation(at, operation, via, vec![down]));
                     }
                 }
             }
@@ -103,7 +102,7 @@ impl Successors<'_> {
                 _ => return Vec::new(),
             }
         }
-        let phase = |via| Phase { at, operation: Some((operation, via)), choices: choices.clone() };
+        let phase = |via| Phase::operation(at, operation, via, choices.clone());
         self.distinct_nodes(far, node_hashes).into_iter().map(phase).collect()
     }
 }

@@ -2,11 +2,13 @@
 //!
 //! Nodes are identified by their index among the participants of the execution's case.
 
-use super::schedules::Operation;
+use super::schedules::{NextStart, Operation, Session};
+use crate::check::probe::NodeMask;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::generate::swarm::FaultKind;
+use crate::workload::OpKind;
 
 /// The reason why a node is unreachable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -15,9 +17,11 @@ pub(crate) enum OutageKind {
     /// The node is on the far side of a partition, with all nodes that are partitioned in the same phase.
     Partitioned,
     Paused,
+    /// The node's links lose all messages.
+    Disconnected,
 }
 
-/// How long before its operation an outage begins.
+/// When an outage begins, relative to its operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Onset {
     Sudden,
@@ -25,6 +29,8 @@ pub(crate) enum Onset {
     Detected,
     /// Early enough that hints are no longer stored for the affected nodes.
     PastHintWindow,
+    /// Between the get and the put of an update.
+    AfterRead,
 }
 
 /// A deviation from a fault-free, timely run, or one outcome of a random decision.
@@ -55,8 +61,11 @@ pub(crate) enum Choice {
     },
     /// An outage continues through a gap and the next operation, and still counts as one fault.
     StaysUnreachable(usize),
-    /// The node crashes and restarts within a gap.
+    /// An outage ends between the get and the put of an update.
+    ReachableAfterRead(usize),
+    /// The node crashes and restarts within a gap, or between the get and the put of an update.
     Crash(usize, DiskFate),
+    /// The node loses its disk at such a time, but keeps running.
     Wipe(usize),
     Join(usize),
     /// Time passes. With `None`, it is long enough for late messages to arrive, a join to complete, and tombstones and
@@ -71,17 +80,20 @@ impl OutageKind {
             OutageKind::Down(disk) => 3 + disk as u64,
             OutageKind::Partitioned => 1,
             OutageKind::Paused => 2,
+            OutageKind::Disconnected => 6,
         }
     }
 }
 
 impl Choice {
-    /// Returns the kind of fault, or `None` if the choice is not a fault.
+    /// Returns the kind of fault, or `None` if the choice makes nothing fail.
     pub const fn fault_kind(self) -> Option<FaultKind> {
         use Choice::*;
         Some(match self {
-            ReadFrom(_) | ForwardTo(_) | NoRepair | Late(..) | StaysUnreachable(_) | Wait(_) => return None,
+            ReadFrom(_) | ForwardTo(_) | NoRepair | Late(..) | Wait(_) => return None,
+            StaysUnreachable(_) | ReachableAfterRead(_) => return None,
             Lost(..) | ConfirmationLost(_) => FaultKind::Link,
+            Unreachable { kind: OutageKind::Disconnected, .. } => FaultKind::Link,
             Unreachable { kind: OutageKind::Partitioned, .. } => FaultKind::Cut,
             Unreachable { kind: OutageKind::Paused, .. } => FaultKind::Pause,
             Unreachable { kind: OutageKind::Down(disk), .. } | Crash(_, disk) => match disk {
@@ -109,6 +121,7 @@ impl Choice {
         match self {
             ReadFrom(node) | ForwardTo(node) | Late(_, node) | Lost(_, node) | Unreachable { node, .. } => Some(node),
             StaysUnreachable(node) | Crash(node, _) | Wipe(node) | Join(node) | ConfirmationLost(node) => Some(node),
+            ReachableAfterRead(node) => Some(node),
             Skew { node, .. } => node,
             NoRepair | Wait(_) => None,
         }
@@ -119,8 +132,7 @@ impl Choice {
         let (kind, detail) = match self {
             Choice::Late(leg, _) => (1, leg as u64),
             Choice::Lost(leg, _) => (2, leg as u64),
-            Choice::Unreachable { kind: outage, onset: Onset::PastHintWindow, .. } => (14, outage.code()),
-            Choice::Unreachable { kind: outage, onset, .. } => (3, 2 * outage.code() + onset as u64),
+            Choice::Unreachable { kind: outage, onset, .. } => (3, outage.code() << 8 | onset as u64),
             Choice::Skew { is_ahead, .. } => (4, is_ahead as u64),
             Choice::StaysUnreachable(_) => (5, 0),
             Choice::Crash(_, disk) => (6, disk as u64),
@@ -132,6 +144,7 @@ impl Choice {
             Choice::ForwardTo(_) => (11, 0),
             Choice::NoRepair => (12, 0),
             Choice::ConfirmationLost(_) => (13, 0),
+            Choice::ReachableAfterRead(_) => (14, 0),
         };
         detail << 8 | kind
     }
@@ -144,11 +157,28 @@ pub(crate) struct Phase {
     /// The operation and the node that its client contacts; `None` for a gap.
     pub operation: Option<(Operation, usize)>,
     pub choices: Vec<Choice>,
+    /// When the get of the phase's update ends, as measured in an earlier run.
+    pub(super) read_ended_at: Option<Span>,
 }
 
 impl Phase {
     pub const fn gap(at: Span) -> Phase {
-        Phase { at, operation: None, choices: Vec::new() }
+        Phase { at, operation: None, choices: Vec::new(), read_ended_at: None }
+    }
+
+    pub(super) const fn operation(at: Span, operation: Operation, via: usize, choices: Vec<Choice>) -> Phase {
+        Phase { at, operation: Some((operation, via)), choices, read_ended_at: None }
+    }
+
+    /// Returns whether one of the phase's choices takes effect between the get and the put of an update.
+    pub fn is_after_read(&self, choice: Choice) -> bool {
+        let Some((operation, _)) = self.operation else { return false };
+        match choice {
+            Choice::Unreachable { onset, .. } => onset == Onset::AfterRead,
+            Choice::ReachableAfterRead(_) | Choice::Crash(..) | Choice::Wipe(_) => true,
+            Choice::ConfirmationLost(_) => operation.kind == OpKind::Update,
+            _ => false,
+        }
     }
 
     /// Returns the choices in the order of their script steps. A partition is a single step, so only the choice for its
@@ -158,11 +188,12 @@ impl Phase {
     pub fn ordered_choices(&self) -> Vec<Choice> {
         let mut ordered = Vec::with_capacity(self.choices.len());
         let mut has_cut = false;
-        for rank in 0..3 {
+        for rank in 0..4 {
             for &choice in &self.choices {
                 let choice_rank = match choice {
                     Choice::Unreachable { onset: Onset::Detected | Onset::PastHintWindow, .. } | Choice::Join(_) => 0,
                     Choice::Wait(_) => 1,
+                    _ if self.is_after_read(choice) => 3,
                     _ => 2,
                 };
                 if choice_rank == rank && !(has_cut && choice.is_partition()) {
@@ -194,8 +225,20 @@ impl Phase {
 pub(super) struct OpenOutage {
     pub node: usize,
     pub kind: OutageKind,
+    pub onset: Onset,
     /// The index of the phase in which the outage began.
     pub phase: usize,
+}
+
+impl OpenOutage {
+    /// Returns the nodes that become reachable when this outage ends. `all` lists the open outages.
+    pub fn nodes(self, all: &[OpenOutage]) -> impl Iterator<Item = usize> {
+        let is_in_partition =
+            move |other: &OpenOutage| other.kind == OutageKind::Partitioned && other.phase == self.phase;
+        all.iter()
+            .filter(move |other| other.node == self.node || is_in_partition(&self) && is_in_partition(other))
+            .map(|other| other.node)
+    }
 }
 
 /// A sequence of phases on one case.
@@ -206,13 +249,11 @@ pub(crate) struct Execution {
     /// Never empty. Executions that extend another share its earlier phases.
     pub phases: Vec<std::sync::Arc<Phase>>,
     pub faults: u32,
-    /// How many of the faults are lost messages.
-    pub(super) lost_messages: u32,
 }
 
 impl Execution {
     pub(super) fn new(case: usize, at: Span) -> Execution {
-        Execution { case, phases: vec![Phase::gap(at).into()], faults: 0, lost_messages: 0 }
+        Execution { case, phases: vec![Phase::gap(at).into()], faults: 0 }
     }
 
     pub fn last_phase(&self) -> &Phase {
@@ -227,16 +268,42 @@ impl Execution {
         self.phases.iter().filter_map(|phase| Some(phase.operation?.0)).collect()
     }
 
+    /// Returns whether more messages were lost than the execution has faults for. `lost` has the ends of each. One
+    /// scripted loss drops the messages of all coordinators to a replica.
+    pub(super) fn has_excess_losses(&self, lost: &[NodeMask]) -> bool {
+        let mut disconnected = 0;
+        let mut single_losses = 0;
+        for choice in self.choices() {
+            match choice {
+                Choice::Unreachable { node, kind: OutageKind::Disconnected, .. } => disconnected |= 1 << node,
+                Choice::Lost(..) | Choice::ConfirmationLost(_) => single_losses += 1,
+                _ => {}
+            }
+        }
+        lost.iter().filter(|ends| *ends & disconnected == 0).count() > single_losses
+    }
+
+    /// Returns the session whose update has its put in the given phase: the phase's own operation, or else an update
+    /// that this operation interrupts.
+    pub fn updater(&self, phase: usize) -> Option<Session> {
+        let (operation, _) = self.phases[phase].operation?;
+        if operation.kind == OpKind::Update {
+            return Some(operation.client);
+        }
+        let (previous, _) = self.phases[phase - 1].operation?;
+        (previous.next == NextStart::DuringUpdate).then_some(previous.client)
+    }
+
     /// Returns a copy with `choices` added to the last phase.
     pub(super) fn with_choices(&self, choices: &[Choice]) -> Execution {
+        let faults = self.faults + self.last_phase().count_added_faults(choices);
+        Execution { faults, ..self.with_last_phase(|phase| phase.choices.extend_from_slice(choices)) }
+    }
+
+    /// Returns a copy whose last phase is changed in a way that keeps the number of faults.
+    pub(super) fn with_last_phase(&self, change: impl FnOnce(&mut Phase)) -> Execution {
         let mut execution = self.clone();
-        let mut last = self.last_phase().clone();
-        execution.faults += last.count_added_faults(choices);
-        execution.lost_messages +=
-            choices.iter().filter(|choice| matches!(choice, Choice::Lost(..) | Choice::ConfirmationLost(_))).count()
-                as u32;
-        last.choices.extend_from_slice(choices);
-        execution.phases[self.phases.len() - 1] = last.into();
+        change(std::sync::Arc::make_mut(&mut execution.phases[self.phases.len() - 1]));
         execution
     }
 
@@ -247,11 +314,13 @@ impl Execution {
         execution
     }
 
-    /// For an outage of `node` that began in `phase`, returns the first gap in which the node is reachable again, or
+    /// For an outage of `node` that began in `phase`, returns the phase in which the node becomes reachable again, or
     /// `None` if the outage never ends.
     pub fn outage_end(&self, phase: usize, node: usize) -> Option<&Phase> {
-        let ends =
-            |phase: &&Phase| phase.operation.is_none() && !phase.choices.contains(&Choice::StaysUnreachable(node));
+        let ends = |phase: &&Phase| match phase.operation {
+            Some(_) => phase.choices.contains(&Choice::ReachableAfterRead(node)),
+            None => !phase.choices.contains(&Choice::StaysUnreachable(node)),
+        };
         self.phases[phase..].iter().map(|phase| &**phase).find(ends)
     }
 
@@ -260,10 +329,10 @@ impl Execution {
         let mut open = Vec::new();
         for phase in 0..if self.faults == 0 { 0 } else { self.phases.len() } {
             for choice in &self.phases[phase].choices {
-                if let Choice::Unreachable { node, kind, .. } = *choice
+                if let Choice::Unreachable { node, kind, onset } = *choice
                     && self.outage_end(phase, node).is_none()
                 {
-                    open.push(OpenOutage { node, kind, phase });
+                    open.push(OpenOutage { node, kind, onset, phase });
                 }
             }
         }

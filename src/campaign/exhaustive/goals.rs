@@ -1,11 +1,11 @@
 //! The goals of a search: the properties that it tries to violate, derived from the scenario's expectations.
 
-use crate::campaign::harms::ruled_out_by;
+use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::plan::Campaign;
 use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::verdicts::checklist::Handling;
-use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Query, Subject};
+use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::scenario::spec::Spec;
 
@@ -55,7 +55,7 @@ pub(crate) struct Goal {
 /// Returns whether an expectation is a numeric limit, rather than a property or a harm that must not occur.
 pub(crate) fn is_sla(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Metric { .. })
-        && (0..expectation.settings.len()).all(|index| Goal::from_metric(expectation, index).is_none())
+        && (0..expectation.settings.len()).all(|index| ForbiddenHarm::of(expectation, index).is_none())
 }
 
 impl Goal {
@@ -83,7 +83,11 @@ impl Goal {
                     *handling = if assertion == Assertion::None { Handling::Missing } else { Handling::Evaluated };
                 }
                 Subject::Metric { .. } => {
-                    let goal = Goal::from_metric(expectation, index);
+                    let goal = ForbiddenHarm::of(expectation, index).map(|harm| Goal {
+                        property: harm.property,
+                        metric: Some(harm.query.clone()),
+                        assertion: Assertion::Named,
+                    });
                     *handling = if goal.is_some() {
                         Handling::Evaluated
                     } else {
@@ -109,32 +113,6 @@ impl Goal {
             }
         }
         (goals, handlings)
-    }
-
-    /// Returns the goal for an expectation that requires a harm, such as stale reads, to be zero. `index` is the
-    /// position of the setting in `expectation.settings`.
-    fn from_metric(expectation: &Expectation, index: usize) -> Option<Goal> {
-        let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
-        // A mean below 1 still allows the harm in some runs.
-        let is_count_per_run = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
-        let means_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
-            (BoundKind::Equals | BoundKind::AtMost, Some(0.0)) => true,
-            (BoundKind::AtMost, Some(limit)) => is_count_per_run && (0.0..1.0).contains(&limit),
-            (BoundKind::Below, Some(limit)) => is_count_per_run && limit > 0.0 && limit <= 1.0,
-            _ => false,
-        };
-        let allows_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
-            (BoundKind::AtLeast, Some(limit)) => limit <= 0.0,
-            (BoundKind::AtMost | BoundKind::Below, Some(limit)) => limit > 0.0,
-            (_, limit) => limit.is_none(),
-        };
-        let forbids =
-            bounds.iter().any(means_zero) && bounds.iter().all(|bound| means_zero(bound) || allows_zero(bound));
-        let property = ruled_out_by(&query.metric)?;
-        if !forbids || query.narrow != Narrow::default() {
-            return None;
-        }
-        Some(Goal { property, metric: Some(query.clone()), assertion: Assertion::Named })
     }
 
     /// Returns the name of the metric, or else of the property.

@@ -8,6 +8,7 @@ use super::goals::Goal;
 use super::scope::Scope;
 use super::script::{Ending, KEY};
 use super::state::State;
+use super::traffic::{Traffic, TrafficObserver};
 use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::simulate_observed;
@@ -45,9 +46,36 @@ pub(crate) struct Job {
 #[derive(Default)]
 pub(crate) struct JobResult {
     pub(super) report: ProbeReport,
+    pub(super) traffic: Traffic,
     pub(super) digest: u128,
     pub(super) opportunities: Opportunities,
     pub(super) violations: Vec<(usize, GoalOutcome)>,
+}
+
+/// A reason why a run is not the execution that was intended.
+pub(super) enum Flaw {
+    /// The faults within an update were scripted for another time than the end of its get, which is given.
+    Mistimed(Span),
+    /// The execution is outside the scope of the search.
+    Unsupported,
+}
+
+impl JobResult {
+    pub(super) fn flaw(&self, execution: &Execution) -> Option<Flaw> {
+        let phase = execution.last_phase();
+        if let Some(inspected_at) = self.report.inspected_at
+            && phase.choices.iter().any(|choice| phase.is_after_read(*choice))
+        {
+            let Some(read) = self.traffic.update_read else { return Some(Flaw::Unsupported) };
+            if phase.read_ended_at != Some(read.ended_at) {
+                return Some(Flaw::Mistimed(read.ended_at));
+            } else if read.ended_at >= inspected_at {
+                return Some(Flaw::Unsupported);
+            }
+        }
+        let is_unsupported = self.report.has_overtaking_write || execution.has_excess_losses(&self.traffic.lost);
+        is_unsupported.then_some(Flaw::Unsupported)
+    }
 }
 
 /// Returns the open goals that a run violates, with their indices.
@@ -70,16 +98,18 @@ impl Job {
         if ended_at.is_none() {
             let config = scope.build_config(&scope.build_spec(execution, Ending::Open))?;
             let key = config.keys.id(KEY).expect("a story has its key");
-            let mut probe = Probe::new(key, &scope.cases[execution.case].nodes);
-            let run = simulate_observed(&config, 0, checks(false), false, vec![&mut probe]);
-            // This run ends without settling, so a violation must be confirmed by the longer run below. For example, a
-            // write may look lost while its coordinator still holds a copy that will become a hint.
-            let is_valid = probe.report.lost_messages <= execution.lost_messages && !probe.report.has_overtaking_write;
-            let is_suspect = is_valid && !violated_goals(tracker, &run).is_empty();
+            let nodes = &scope.cases[execution.case].nodes;
+            let mut probe = Probe::new(key, nodes);
+            let mut observer = TrafficObserver::new(key, nodes, scope.timing.pause);
+            let run = simulate_observed(&config, 0, checks(false), false, vec![&mut probe, &mut observer]);
             result.digest = run.end.digest;
             result.opportunities = run.opportunities();
-            ended_at = if is_suspect { probe.report.inspected_at } else { None };
             result.report = probe.report;
+            result.traffic = observer.traffic;
+            // This run ends without settling, so a violation must be confirmed by the longer run below. For example, a
+            // write may look lost while its coordinator still holds a copy that will become a hint.
+            let is_suspect = result.flaw(execution).is_none() && !violated_goals(tracker, &run).is_empty();
+            ended_at = if is_suspect { result.report.inspected_at } else { None };
         }
         let Some(at) = ended_at.map(|at| scope.timing.round_up(at)) else { return Ok(result) };
         let execution = execution.followed_by(Phase::gap(at));

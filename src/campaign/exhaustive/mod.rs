@@ -12,6 +12,7 @@ mod faults;
 mod goal_tracker;
 mod goals;
 mod job;
+mod links;
 mod nondeterminism;
 mod quorums;
 mod schedules;
@@ -23,6 +24,8 @@ mod successors;
 #[cfg(test)]
 mod tests;
 mod timing;
+mod traffic;
+mod updates;
 
 pub(crate) use execution::{Choice, Execution, Onset, OutageKind, Phase};
 pub(crate) use faults::FaultKindSet;

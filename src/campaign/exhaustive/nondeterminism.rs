@@ -131,8 +131,11 @@ impl Successors<'_> {
             |leg: Leg| self.affected_nodes(|choice| matches!(choice, Choice::Late(chosen, _) if chosen == leg));
         let is_lost =
             |leg: Leg| self.affected_nodes(|choice| matches!(choice, Choice::Lost(chosen, _) if chosen == leg));
-        let on_time_nodes =
-            |leg: Leg| self.report.messages(leg) & !self.unreachable_nodes() & !is_late(leg) & !is_lost(leg);
+        let on_time_nodes = |leg: Leg| match leg {
+            // A scripted delay would override the link fault that drops the message.
+            Leg::WriteRequest | Leg::ReadRepair if self.is_contact_disconnected() => 0,
+            _ => self.report.messages(leg) & !self.unreachable_nodes() & !is_late(leg) & !is_lost(leg),
+        };
         let mut alternatives = Vec::new();
         let repairs = on_time_nodes(Leg::ReadRepair) & !self.report.coordinator.map_or(0, |node| 1 << node);
         let may_skip_repair =

@@ -12,6 +12,7 @@ use super::timing::FALLBACK_WAIT;
 use crate::check::assumptions::Guarantee;
 use crate::check::probe::NodeMask;
 use crate::cluster::config::LegFate;
+use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Detector;
@@ -192,6 +193,11 @@ fn inspect_step(time: Span, after: Option<Name>) -> Step {
 impl ScriptBuilder<'_> {
     fn node_name(&self, node: usize) -> Name {
         Name(self.scope.node_name(self.execution.case, node).into())
+    }
+
+    fn node_names_except(&self, excluded: &[NodeId]) -> Vec<String> {
+        let nodes = self.scope.names.nodes.iter().zip(0..);
+        nodes.filter(|(_, index)| !excluded.contains(&NodeId(*index))).map(|(node, _)| node.name.clone()).collect()
     }
 
     fn selector(&self, nodes: impl IntoIterator<Item = usize>) -> Selector {
@@ -377,9 +383,23 @@ impl ScriptBuilder<'_> {
     fn push_fault(&mut self, mut at: Span, phase_index: usize, choice: Choice) {
         let scope = self.scope;
         let phase = &self.execution.phases[phase_index];
+        let is_after_read = phase.is_after_read(choice);
+        if is_after_read {
+            // Until the end of the get is known, the execution runs without this fault to measure it.
+            let Some(read_end) = phase.read_ended_at else { return };
+            at = scope.timing.after_read(read_end);
+        }
         let nodes = self.selector(choice.node());
         let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
-        let until = move |gap: Option<&Phase>| gap.map(|gap| Span(gap.at.0 - at.0));
+        let until = |end: Option<&Phase>| {
+            let end = end?;
+            let end_time = if end.operation.is_some() { scope.timing.after_read(end.read_ended_at?) } else { end.at };
+            end_time.0.checked_sub(at.0).map(Span)
+        };
+        let lose_all = |between, from, to| {
+            let loss = Some(Fraction(1.0));
+            Action::Link(LinkFault { between, from, to, loss, duplicate: None, slower: None, extra: None })
+        };
         let (action, duration) = match choice {
             Choice::Unreachable { node, kind, .. } => {
                 let action = match kind {
@@ -392,6 +412,10 @@ impl ScriptBuilder<'_> {
                         to: None,
                     }),
                     OutageKind::Paused => Action::Pause(NodesOnly { nodes }),
+                    OutageKind::Disconnected => {
+                        let others = selector_from_names(self.node_names_except(&[self.case.nodes[node]]));
+                        lose_all(Some(vec![nodes, others]), None, None)
+                    }
                 };
                 (action, until(self.execution.outage_end(phase_index, node)))
             }
@@ -408,21 +432,17 @@ impl ScriptBuilder<'_> {
                 )
             }
             Choice::ConfirmationLost(_) => {
-                let (operation, via) = phase.operation.expect("only a write is forwarded");
-                // Use a link fault, because a `legs` rule would drop the confirmations of all coordinators. For an
-                // update, delay the fault by four hops, so that its read finishes first.
-                at = at + scope.timing.hop_delay * if operation.kind == OpKind::Update { 4 } else { 0 };
-                let from = Some(nodes);
-                let to = Some(self.selector([via]));
-                let loss = Some(Fraction(1.0));
-                let link = LinkFault { between: None, from, to, loss, duplicate: None, slower: None, extra: None };
-                (Action::Link(link), Some(scope.timing.pause))
+                let (_, via) = phase.operation.expect("only a write is forwarded");
+                // Use a link fault, because a `legs` rule would drop the confirmations of all coordinators.
+                (lose_all(None, Some(nodes), Some(self.selector([via]))), Some(scope.timing.pause))
             }
+            Choice::Crash(_, disk) if is_after_read => (crash(nodes, disk), Some(scope.timing.instant_restart())),
             Choice::Crash(_, disk) => (crash(nodes, disk), Some(scope.timing.pause)),
             Choice::Wipe(_) => (Action::Wipe(Wipe { nodes, keys: None, fraction: None }), None),
             Choice::Join(node) => (Action::Join(Admin { node: self.node_name(node), via: None }), None),
             Choice::ReadFrom(_) | Choice::ForwardTo(_) | Choice::NoRepair => return,
-            Choice::Late(..) | Choice::Lost(..) | Choice::StaysUnreachable(_) | Choice::Wait(_) => return,
+            Choice::Late(..) | Choice::Lost(..) => return,
+            Choice::StaysUnreachable(_) | Choice::ReachableAfterRead(_) | Choice::Wait(_) => return,
         };
         self.steps.push(Step { for_: duration, ..Step::at(at, action) });
     }

@@ -11,13 +11,13 @@ use super::execution::{Choice, Execution, OpenOutage, Phase};
 use super::faults::FaultKindSet;
 use super::goal_tracker::{GoalTracker, Lookahead};
 use super::goals::Goal;
-use super::job::{GoalOutcome, Job, JobResult};
+use super::job::{Flaw, GoalOutcome, Job, JobResult};
 use super::schedules::NextStart;
 use super::scope::Scope;
 use super::state::{Granularity, State};
 use super::successors::Successors;
 use crate::check::opportunities::Opportunities;
-use crate::check::probe::{ProbeReport, hash_ordered};
+use crate::check::probe::hash_ordered;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
@@ -127,7 +127,7 @@ impl<'a> Search<'a> {
         }
         let outcomes =
             self.tracker.outcomes.into_iter().zip(&self.scope.goals).map(|(outcome, goal)| {
-                let untested = if completed_faults.is_some() && !has_failed_fast {
+                let untested = if completed_faults.is_some() && !has_failed_fast && !is_stopped {
                     self.opportunities.untested_reason(goal.property)
                 } else {
                     None
@@ -203,23 +203,17 @@ impl<'a> Search<'a> {
     }
 
     /// Records the violations of an execution, and queues its successors.
-    fn process_result(&mut self, Job { execution, start_state, .. }: &Job, result: JobResult) {
-        let JobResult { report, opportunities, violations, .. } = result;
-        // One scripted loss drops every message of that type to the node, and each counts as a fault. If the run lost
-        // more messages than planned, queue it again with the true fault count.
-        if let extra_losses @ 1.. = report.lost_messages.saturating_sub(execution.lost_messages) {
-            let faults = execution.faults + extra_losses;
-            let lost_messages = report.lost_messages;
-            return self.push(Execution { faults, lost_messages, ..execution.clone() }, start_state, None);
+    fn process_result(&mut self, Job { execution, start_state, .. }: &Job, mut result: JobResult) {
+        match result.flaw(execution) {
+            Some(Flaw::Mistimed(read_end)) => return self.push_retimed(execution, start_state, read_end),
+            Some(Flaw::Unsupported) => return,
+            None => {}
         }
-        if report.has_overtaking_write {
-            return;
-        }
-        self.opportunities = self.opportunities.union(opportunities);
+        self.opportunities = self.opportunities.union(result.opportunities);
         for choice in &execution.last_phase().choices {
             self.tried = self.tried.union(self.covered_kinds(execution, start_state, *choice));
         }
-        for (goal_index, outcome) in violations {
+        for (goal_index, outcome) in std::mem::take(&mut result.violations) {
             let goal = &self.scope.goals[goal_index];
             if matches!(outcome, GoalOutcome::Violated { .. })
                 && goal.is_asserted()
@@ -230,11 +224,23 @@ impl<'a> Search<'a> {
             }
             self.tracker.record_outcome(goal_index, outcome);
         }
-        match (report.inspected_at, execution.last_phase().operation) {
+        match (result.report.inspected_at, execution.last_phase().operation) {
             (None, _) => {}
-            (Some(ended_at), Some(_)) => self.expand_operation(execution, start_state, &report, ended_at),
-            (Some(ended_at), None) => self.expand_gap(execution, start_state, &report, ended_at),
+            (Some(ended_at), Some(_)) => {
+                let read_end = result.traffic.update_read.map(|read| read.ended_at);
+                let execution = execution.with_last_phase(|phase| phase.read_ended_at = read_end);
+                self.expand_operation(&execution, start_state, &result, ended_at);
+            }
+            (Some(ended_at), None) => self.expand_gap(execution, start_state, &result, ended_at),
         }
+    }
+
+    /// Queues an execution again, because the get of its update ended at another time than its script assumed.
+    fn push_retimed(&mut self, execution: &Execution, start_state: &Arc<State>, read_end: Span) {
+        // Faults that came too early have changed the get, so its end must be measured again without them.
+        let were_early = execution.last_phase().read_ended_at.is_some_and(|assumed| assumed < read_end);
+        let read_end = if were_early { None } else { Some(read_end) };
+        self.push(execution.with_last_phase(|phase| phase.read_ended_at = read_end), start_state, None);
     }
 
     /// Returns the fault kinds that a choice covers. A crash also covers a power failure if the node has nothing
@@ -254,9 +260,9 @@ impl<'a> Search<'a> {
     }
 
     fn successors<'s>(
-        &self,
+        &mut self,
         execution: &'s Execution,
-        report: &'s ProbeReport,
+        result: &'s JobResult,
         outages: &'s [OpenOutage],
         lookahead: &Lookahead,
     ) -> Successors<'s>
@@ -267,11 +273,13 @@ impl<'a> Search<'a> {
         let prunes = self.prunes;
         let is_last = lookahead.next_operations.is_empty();
         let is_last_read = lookahead.ends_with_final_read && execution.last_phase().operation.is_some();
+        let case = &scope.cases[execution.case];
         Successors {
             scope,
-            case: &scope.cases[execution.case],
+            case,
             execution,
-            report,
+            report: &result.report,
+            traffic: &result.traffic,
             outages,
             prunes,
             is_last_read,
@@ -283,7 +291,7 @@ impl<'a> Search<'a> {
         &mut self,
         execution: &Execution,
         start_state: &Arc<State>,
-        report: &ProbeReport,
+        result: &JobResult,
         ended_at: Span,
     ) {
         let scope = self.scope;
@@ -293,7 +301,7 @@ impl<'a> Search<'a> {
         let case = &scope.cases[execution.case];
         let prunes = self.prunes;
         let is_last_read = lookahead.ends_with_final_read;
-        let successors = self.successors(execution, report, &outages, &lookahead);
+        let successors = self.successors(execution, result, &outages, &lookahead);
         if !lookahead.has_open_goal || prunes && successors.waited_for_late_message() {
             return;
         }
@@ -304,26 +312,36 @@ impl<'a> Search<'a> {
                 self.push_with_choices((execution, start_state), &node_hashes, choices);
             }
             if is_new {
-                self.expand_operation(&execution.with_choices(&decided), start_state, report, ended_at);
+                self.expand_operation(&execution.with_choices(&decided), start_state, result, ended_at);
             }
             return;
+        }
+        for variant in successors.postponed_outages() {
+            let phase = variant.last_phase();
+            if self.visited.insert(start_state.phase_hash(phase, &start_state.phase_node_hashes(phase), &[])) {
+                self.push(variant, start_state, None);
+            }
+        }
+        for choices in successors.outage_endings() {
+            self.push_with_choices((execution, start_state), &node_hashes, &choices);
         }
         // Further faults cannot make a failed write succeed, unless they make its coordinator fall back to other nodes.
         let is_futile = prunes
             && lookahead.needs_acknowledgement
             && operation.next == NextStart::AfterCompletion
-            && !report.has_acknowledged_write;
+            && !result.report.has_acknowledged_write;
         if operation.next != NextStart::DuringUpdate && (!is_futile || scope.is_sloppy(case, operation)) {
             let may_add_fault = execution.faults < self.limits.faults;
             let is_irrelevant = |choices: &[Choice]| {
                 prunes && lookahead.needs_acknowledgement && matches!(choices[0], Choice::Lost(Leg::WriteAck, _))
             };
-            let mut alternatives = successors.operation_faults(start_state, &node_hashes, may_add_fault);
-            alternatives.extend(
-                if may_add_fault { successors.clock_skews(lookahead.has_later_write) } else { Vec::new() }
-                    .into_iter()
-                    .map(|skew| vec![skew]),
-            );
+            let mut alternatives = successors.operation_outages(start_state, &node_hashes, may_add_fault);
+            if may_add_fault {
+                alternatives.extend(successors.message_losses(start_state, &node_hashes));
+                alternatives.extend(successors.losses_after_read(start_state, &node_hashes));
+                alternatives
+                    .extend(successors.clock_skews(lookahead.has_later_write).into_iter().map(|skew| vec![skew]));
+            }
             alternatives.extend(if is_futile { Vec::new() } else { successors.delay_choices(&node_hashes) });
             for choices in alternatives.iter().filter(|choices| !is_irrelevant(choices)) {
                 self.push_with_choices((execution, start_state), &node_hashes, choices);
@@ -345,18 +363,18 @@ impl<'a> Search<'a> {
             self.push(gap, &state, Some(at + scope.timing.pause));
         } else if outages.is_empty() && prunes {
             // Nothing happens in a gap in which no outage ends, so it needs no run.
-            self.expand_gap(&gap, &state, report, at + scope.timing.pause);
+            self.expand_gap(&gap, &state, result, at + scope.timing.pause);
         } else {
             self.push(gap, &state, None);
         }
     }
 
-    fn expand_gap(&mut self, execution: &Execution, start_state: &Arc<State>, report: &ProbeReport, ended_at: Span) {
+    fn expand_gap(&mut self, execution: &Execution, start_state: &Arc<State>, result: &JobResult, ended_at: Span) {
         let scope = self.scope;
         let lookahead = self.tracker.lookahead(execution, None);
         let outages = execution.open_outages();
         let node_hashes = start_state.phase_node_hashes(execution.last_phase());
-        let successors = self.successors(execution, report, &outages, &lookahead);
+        let successors = self.successors(execution, result, &outages, &lookahead);
         for shorter in successors.shorter_waits() {
             self.push(shorter, start_state, None);
         }
@@ -422,8 +440,8 @@ impl<'a> Search<'a> {
     /// Computes the state after an execution. Without pruning, all nodes are distinct, and so are all executions that
     /// differ in more than the order of their choices.
     fn compute_state(&self, successors: &Successors<'_>, granularity: Granularity) -> State {
-        let mut state =
-            State::from_report(self.scope, successors.execution, (successors.report, successors.outages), granularity);
+        let Successors { execution, report, outages, .. } = *successors;
+        let mut state = State::from_report(self.scope, execution, (report, outages), granularity);
         if !self.prunes {
             state.node_hashes = (0..state.node_hashes.len() as u64).map(|index| hash_ordered(&[index])).collect();
             let hash_phase = |phase: &Arc<Phase>| state.phase_hash(phase, &state.phase_node_hashes(phase), &[]);

@@ -5,21 +5,19 @@
 //! for another.
 
 use super::cases::SearchCase;
-use super::execution::{Choice, Execution, Onset, OpenOutage, OutageKind, Phase};
+use super::execution::{Choice, Execution, Onset, OpenOutage, OutageKind};
 use super::faults::FaultKindSet;
 use super::quorums::{mask_contains, mask_indices};
 use super::schedules::Operation;
 use super::scope::Scope;
 use super::state::State;
+use super::traffic::Traffic;
 use crate::check::probe::{NodeMask, NodeState, ProbeReport};
-use crate::network::Leg;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::spec::Versioning;
 use crate::workload::OpKind;
-
-const LOSSY_LEGS: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadRequest, Leg::ReadRepair, Leg::Forward];
 
 /// Choices that are made together.
 pub(super) type Choices = Vec<Choice>;
@@ -30,6 +28,7 @@ pub(super) struct Successors<'a> {
     pub case: &'a SearchCase,
     pub execution: &'a Execution,
     pub report: &'a ProbeReport,
+    pub traffic: &'a Traffic,
     pub outages: &'a [OpenOutage],
     /// Whether to skip executions that cannot differ from others. Only tests disable this.
     pub prunes: bool,
@@ -73,61 +72,68 @@ impl Successors<'_> {
         nodes
     }
 
-    /// Returns the faults that may be added to the last operation. Unless `may_add_fault` is set, only those that widen
-    /// its partition are returned.
-    pub fn operation_faults(&self, start_state: &State, node_hashes: &[u64], may_add_fault: bool) -> Vec<Choices> {
+    /// Returns whether the last operation is a final read that fault-free executions already try with every quorum.
+    pub fn is_covered_without_faults(&self, operation: Operation) -> bool {
+        self.prunes && self.is_last_read && self.scope.any_quorum_may_answer(self.case, operation)
+    }
+
+    /// For the final read, a fault at a replica matters only if the replica holds a write that the read could then miss.
+    pub fn is_irrelevant_to_last_read(&self, start_state: &State, node: usize) -> bool {
+        self.prunes && self.is_last_read && !start_state.nodes[node].has_write
+    }
+
+    /// To avoid duplicates, faults are normally not added to an operation that already has late messages.
+    pub fn has_late_messages(&self) -> bool {
+        self.prunes && self.affected_nodes(|choice| matches!(choice, Choice::Late(..))) != 0
+    }
+
+    /// Returns whether a fault already affects `node` in the last phase, so that another would add nothing.
+    pub fn is_faulty(&self, node: usize) -> bool {
+        self.prunes && mask_contains(self.affected_nodes(|choice| choice.fault_kind().is_some()), node)
+    }
+
+    /// Returns whether an outage may be added to the last operation. Outages are ended only after all have been chosen.
+    fn may_add_outages(&self) -> bool {
+        !self.has_late_messages() && self.affected_nodes(|choice| matches!(choice, Choice::ReachableAfterRead(_))) == 0
+    }
+
+    pub fn may_add_outage(&self, node: usize) -> bool {
+        self.may_add_outages() && !self.is_faulty(node)
+    }
+
+    /// Returns the outages that may be added to the last operation. Unless `may_add_fault` is set, only those that
+    /// widen its partition are returned.
+    pub fn operation_outages(&self, start_state: &State, node_hashes: &[u64], may_add_fault: bool) -> Vec<Choices> {
         let Some((operation, via)) = self.execution.last_phase().operation else { return Vec::new() };
-        if self.prunes && self.is_last_read && self.scope.any_quorum_may_answer(self.case, operation) {
+        let partition = self.execution.last_phase().choices.iter().find(|choice| choice.is_partition());
+        if self.is_covered_without_faults(operation) || !self.may_add_outages() || !may_add_fault && partition.is_none()
+        {
             return Vec::new();
         }
-        let partition = self.execution.last_phase().choices.iter().find(|choice| choice.is_partition());
-        // To avoid duplicates, faults are normally not added to an operation that already has late messages. Lost read
-        // repairs are an exception, since late messages decide which replicas are repaired.
-        let has_late = self.prunes && self.affected_nodes(|choice| matches!(choice, Choice::Late(..))) != 0;
-        let faulty = self.affected_nodes(|choice| choice.fault_kind().is_some());
         let mut alternatives = Vec::new();
         let among = if self.prunes { self.report.contacted() | 1 << via } else { self.all_nodes() };
-        for node in self.distinct_nodes(
-            if may_add_fault || partition.is_some() { among & !self.unreachable_nodes() } else { 0 },
-            node_hashes,
-        ) {
-            // For the final read, a fault at a replica matters only if the replica holds a write that the read could
-            // then miss.
-            if self.prunes && self.is_last_read && !start_state.nodes[node].has_write {
+        for node in self.distinct_nodes(among & !self.unreachable_nodes(), node_hashes) {
+            if self.is_irrelevant_to_last_read(start_state, node) || self.is_faulty(node) {
                 continue;
             }
-            let is_untouched = !self.prunes || !mask_contains(faulty, node) && !has_late;
-            let mut choices = if may_add_fault {
-                self.message_losses((operation, via), node, is_untouched, has_late)
-            } else {
-                Vec::new()
-            };
-            match (is_untouched, partition) {
-                (true, Some(&Choice::Unreachable { kind, onset, .. })) if self.may_partition(node, via) => {
-                    choices.push(Choice::Unreachable { node, kind, onset });
-                    choices.extend(
-                        self.node_outages(node, via, &start_state.nodes[node])
-                            .filter(|choice| may_add_fault && !choice.is_partition()),
-                    );
-                }
-                (true, _) if may_add_fault => choices.extend(self.node_outages(node, via, &start_state.nodes[node])),
-                _ => {}
+            let mut choices = Vec::new();
+            if let Some(&Choice::Unreachable { kind, onset, .. }) = partition
+                && self.may_partition(node, via)
+            {
+                choices.push(Choice::Unreachable { node, kind, onset });
             }
-            let may_relay = self.may_relay(operation, node);
+            if may_add_fault {
+                let outages = self.node_outages(node, via, &start_state.nodes[node]);
+                choices.extend(outages.filter(|choice| partition.is_none() || !choice.is_partition()));
+            }
             for choice in choices {
                 alternatives.push(vec![choice]);
-                let also_drops_write = choice == Choice::ConfirmationLost(node)
-                    && mask_contains(self.report.messages(Leg::WriteRequest), via)
-                    && !self.execution.last_phase().choices.contains(&Choice::Late(Leg::WriteRequest, via));
-                if also_drops_write {
-                    alternatives.push(vec![choice, Choice::Late(Leg::WriteRequest, via)]);
-                }
-                if may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)) {
+                if self.may_relay(operation, node) {
                     alternatives.push(vec![choice, Choice::ForwardTo(node)]);
                 }
             }
         }
-        if may_add_fault && !has_late && partition.is_none() {
+        if partition.is_none() {
             alternatives.extend(self.isolating_partitions(via));
         }
         alternatives
@@ -135,7 +141,7 @@ impl Successors<'_> {
 
     /// Returns whether a write to a remote region may be relayed through `node`. A fault at that node would then keep
     /// the write from its whole region.
-    fn may_relay(&self, operation: Operation, node: usize) -> bool {
+    pub fn may_relay(&self, operation: Operation, node: usize) -> bool {
         let region = |index: usize| self.case.participants[index].region;
         let relays = || mask_indices(self.affected_nodes(|choice| matches!(choice, Choice::ForwardTo(_))));
         self.scope.traits.relays_writes
@@ -144,47 +150,11 @@ impl Successors<'_> {
             && relays().into_iter().all(|relay| region(relay) != region(node))
     }
 
-    fn message_losses(
-        &self,
-        (operation, via): (Operation, usize),
-        node: usize,
-        is_untouched: bool,
-        has_late: bool,
-    ) -> Choices {
-        if ![node, via].iter().any(|index| self.case.participants[*index].faults.contains(FaultKind::Link)) {
-            return Choices::new();
-        }
-        let matters = |leg: &Leg| match leg {
-            _ if !mask_contains(self.report.messages(*leg), node) => false,
-            _ if self.execution.last_phase().choices.contains(&Choice::Lost(*leg, node)) => false,
-            _ if !self.prunes => !self.execution.last_phase().choices.contains(&Choice::Late(*leg, node)),
-            Leg::ReadRepair => {
-                let is_late = self.execution.last_phase().choices.contains(&Choice::Late(*leg, node));
-                !self.is_last_read && !is_late && Some(node) != self.report.coordinator
-            }
-            // A second fault at the same node adds nothing, unless the two affect the two requests of an update.
-            _ => is_untouched || operation.kind == OpKind::Update && !has_late,
-        };
-        let mut choices: Choices =
-            LOSSY_LEGS.iter().filter(|leg| matters(leg)).map(|leg| Choice::Lost(*leg, node)).collect();
-
-        let may_confirm = self.report.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
-        // Unlike most faults, a lost confirmation may be added to an operation that has late messages. It is scripted
-        // as a link fault, which also drops the coordinator's on-time messages to the contacted node.
-        let may_lose_confirmation = may_confirm
-            && (is_untouched || !mask_contains(self.affected_nodes(|choice| choice.fault_kind().is_some()), node))
-            && !self.execution.last_phase().choices.contains(&Choice::ConfirmationLost(node));
-        if may_lose_confirmation {
-            choices.push(Choice::ConfirmationLost(node));
-        }
-        choices
-    }
-
     fn may_partition(&self, node: usize, via: usize) -> bool {
         node != via && self.case.participants[node].faults.contains(FaultKind::Cut)
     }
 
-    fn onsets(&self) -> Vec<Onset> {
+    pub fn onsets(&self) -> Vec<Onset> {
         let mut onsets = vec![Onset::Sudden];
         if self.scope.timing.detection_time.is_some() {
             onsets.push(Onset::Detected);
@@ -318,10 +288,7 @@ impl Successors<'_> {
         let touched = self.affected_nodes(|_| true);
         let mut alternatives = Vec::new();
         for outage in open_outages.iter().filter(|outage| !mask_contains(touched, outage.node)) {
-            let is_cut = |other: &OpenOutage| other.kind == OutageKind::Partitioned && other.phase == outage.phase;
-            let together =
-                open_outages.iter().filter(|other| other.node == outage.node || is_cut(outage) && is_cut(other));
-            alternatives.push(together.map(|other| Choice::StaysUnreachable(other.node)).collect());
+            alternatives.push(outage.nodes(open_outages).map(Choice::StaysUnreachable).collect());
         }
         let tombstones_expire = self.scope.timing.tombstone_lifetime.is_some();
         let hints_expire = self.scope.timing.hint_lifetime.is_some();
@@ -348,10 +315,7 @@ impl Successors<'_> {
         let mut waits: Vec<_> = changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)).collect();
         waits.dedup();
         let shortened = |wait| {
-            let mut execution = self.execution.clone();
-            let choices = [others, &[Choice::Wait(Some(wait))]].concat();
-            execution.phases[self.execution.phases.len() - 1] = Phase { choices, ..*phase }.into();
-            execution
+            self.execution.with_last_phase(|phase| phase.choices = [others, &[Choice::Wait(Some(wait))]].concat())
         };
         waits.into_iter().map(shortened).collect()
     }

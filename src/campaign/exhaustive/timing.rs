@@ -48,7 +48,7 @@ impl Timing {
         let coordination = &cluster.coordination;
         let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.write_timeout()];
         let shortest = timeouts.into_iter().chain(client_timeouts).flatten().fold(Span::from_ms(100), Span::min);
-        let hop_delay = Span((shortest.0 / 1_000).max(2));
+        let hop_delay = Span((shortest.0 / 1_000).max(4));
         // If two consecutive writes cannot get the same timestamp in the user's scenario, they must not here either, so
         // a pause lasts at least one clock tick.
         let tick = match &cluster.versioning {
@@ -89,6 +89,16 @@ impl Timing {
     /// Returns the start time of the first phase.
     pub(super) fn start(&self) -> Span {
         self.pause * 10
+    }
+
+    /// Returns a time after the get of an update has ended at `read_end`, and before its put reaches a node.
+    pub(super) fn after_read(&self, read_end: Span) -> Span {
+        read_end + Span(self.hop_delay.0 / 2)
+    }
+
+    /// Returns how long a node is down if it is to restart before that put arrives.
+    pub(super) fn instant_restart(&self) -> Span {
+        Span(self.hop_delay.0 / 4)
     }
 
     /// Rounds `time` up to the next time at which a phase can begin.

@@ -10,7 +10,7 @@ use crate::cluster::observation::{Header, Interest, Observation, Observer, Recep
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::rng::derive;
 use crate::kernel::time::{SimTime, Span};
-use crate::network::{DropReason, Leg, MessageFate};
+use crate::network::{Leg, MessageFate};
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
@@ -90,8 +90,6 @@ pub struct ProbeReport {
     pub has_write_only_in_flight: bool,
     /// Whether a new write was coordinated while `has_write_only_in_flight` was true and a message was in flight.
     pub has_overtaking_write: bool,
-    /// The number of messages that the script made the network drop.
-    pub lost_messages: u32,
     /// The times at which a participant's membership view changed, for example during a join.
     pub view_changes: Vec<Span>,
     /// For each leg, the replicas that sent or were sent a message in the last operation.
@@ -228,8 +226,6 @@ impl<'a> Probe<'a> {
     }
 
     fn on_sent(&mut self, header: Header, fate: MessageFate) {
-        self.report.lost_messages +=
-            u32::from(matches!(fate, MessageFate::Lost(DropReason::Script | DropReason::Chance)));
         let is_on_write_path = matches!(header.leg, Leg::WriteRequest | Leg::ReadRepair | Leg::Forward);
         if is_on_write_path && !matches!(fate, MessageFate::Lost(_)) {
             self.in_flight.push(header);

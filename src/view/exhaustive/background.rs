@@ -41,14 +41,23 @@ pub(super) struct TimedOperation {
     pub ended_at: Option<SimTime>,
 }
 
+/// A message that the script dropped.
+pub(super) struct LostMessage {
+    pub op: OpId,
+    /// The node at each end, if it is one.
+    pub ends: [Option<NodeId>; 2],
+    /// Whether a `link` step dropped the message, rather than the operation's `legs`.
+    pub is_by_link_step: bool,
+    pub description: String,
+}
+
 pub(super) struct BackgroundObserver<'a> {
     names: TraceFormatter<'a>,
     key: Option<KeyId>,
     pub operations: Vec<TimedOperation>,
     /// The start time of each script step.
     pub step_start_times: Vec<SimTime>,
-    /// A description of each message dropped by the script, with its operation.
-    pub losses: Vec<(OpId, String)>,
+    pub losses: Vec<LostMessage>,
     pub events: Vec<BackgroundEvent>,
     /// The writes in the order in which they were first coordinated.
     writes: Vec<OpId>,
@@ -170,7 +179,7 @@ impl<'a> BackgroundObserver<'a> {
         self.record((now, to), prefix, Default::default());
     }
 
-    fn on_lost(&mut self, header: Header, message: &Message) {
+    fn on_lost(&mut self, header: Header, message: &Message, reason: DropReason) {
         let label = match (message, header.leg) {
             (Message::ForwardAck { .. }, _) => "confirmation of the forwarded write",
             (Message::Poll { .. }, _) => "request for a coordinator",
@@ -183,9 +192,14 @@ impl<'a> BackgroundObserver<'a> {
             (_, Leg::ReadRepair) => "read repair",
             _ => "response",
         };
-        let [from, to] =
-            [header.from, header.to].map(|end| end.as_node().map_or(String::new(), |node| self.names.node(node)));
-        self.losses.push((parent_op(header.op), format!("the {label} from {from} to {to} is lost")));
+        let ends = [header.from.as_node(), header.to.as_node()];
+        let [from, to] = ends.map(|end| end.map_or(String::new(), |node| self.names.node(node)));
+        self.losses.push(LostMessage {
+            op: parent_op(header.op),
+            ends,
+            is_by_link_step: reason == DropReason::Chance,
+            description: format!("the {label} from {from} to {to}"),
+        });
     }
 }
 
@@ -213,10 +227,10 @@ impl Observer for BackgroundObserver<'_> {
             Observation::Sent {
                 header,
                 message,
-                fate: MessageFate::Lost(DropReason::Script | DropReason::Chance),
+                fate: MessageFate::Lost(reason @ (DropReason::Script | DropReason::Chance)),
                 ..
             } => {
-                self.on_lost(header, message);
+                self.on_lost(header, message, reason);
                 if let Message::Put { again, .. } = *message {
                     self.on_forward(now, header, again);
                 }

@@ -1,6 +1,7 @@
 //! Narrates a counterexample as a list of sentences.
 
-use super::background::{BackgroundObserver, TimedOperation};
+use super::background::{BackgroundObserver, LostMessage, TimedOperation};
+use crate::kernel::ids::OpId;
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::protocol::config::JoinMode;
@@ -87,13 +88,11 @@ fn describe_steps(
             break;
         };
         now = now.max(began);
-        let lost: Vec<_> =
-            observer.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, text)| text.clone()).collect();
+        let lost = lost_messages(scope, execution, observer, op);
         if !lost.is_empty() {
-            steps.push((
-                now,
-                format!("During the following {}, {}.", op_kind_name(operation.kind), join_with_and(lost)),
-            ));
+            let verb = if lost.len() == 1 { "is" } else { "are" };
+            let kind = op_kind_name(operation.kind);
+            steps.push((now, format!("During the following {kind}, {} {verb} lost.", join_with_and(lost))));
         }
         // Events during an operation are listed before its result.
         now = if operation.next == NextStart::AfterCompletion { ended.unwrap_or(now) } else { now };
@@ -114,6 +113,54 @@ fn describe_steps(
         meanwhile = if operation.next == NextStart::DuringUpdate { "Meanwhile " } else { "" };
     }
     steps
+}
+
+/// Describes the lost messages of an operation, except those that a disconnection already explains.
+fn lost_messages(scope: &Scope, execution: &Execution, observer: &BackgroundObserver<'_>, op: OpId) -> Vec<String> {
+    let mut disconnected = Vec::new();
+    for choice in execution.choices() {
+        if let Choice::Unreachable { node, kind: OutageKind::Disconnected, .. } = choice {
+            disconnected.push(Some(scope.cases[execution.case].nodes[node]));
+        }
+    }
+    let is_explained =
+        |loss: &LostMessage| loss.is_by_link_step && loss.ends.iter().any(|end| disconnected.contains(end));
+    let losses = observer.losses.iter().filter(|loss| loss.op == op && !is_explained(loss));
+    losses.map(|loss| loss.description.clone()).collect()
+}
+
+/// Describes the operations and waits that an outage covers, such as "the following put and get".
+fn outage_period(execution: &Execution, first: usize, node: usize, onset: Onset) -> String {
+    let end = execution.outage_end(first, node);
+    let mut covered = Vec::new();
+    let mut parts = Vec::new();
+    for (index, phase) in execution.phases.iter().enumerate().skip(first) {
+        let is_end = end.is_some_and(|end| std::ptr::eq(end, &**phase));
+        match (phase.operation, execution.updater(index)) {
+            (_, Some(updater)) if index == first && onset == Onset::AfterRead => {
+                parts.push(format!("after the get of {}'s update, during its put", updater.name()));
+            }
+            (_, Some(updater)) if is_end => {
+                parts.extend(following(&mut covered));
+                parts.push(format!("during the get of {}'s update, but not its put", updater.name()));
+            }
+            _ if is_end => {}
+            (Some((operation, _)), _) => covered.push(op_kind_name(operation.kind).to_string()),
+            (None, _) if phase.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))) => {
+                covered.push("waiting time".into());
+            }
+            (None, _) => {}
+        }
+        if is_end {
+            break;
+        }
+    }
+    parts.extend(following(&mut covered));
+    parts.join(", and ")
+}
+
+fn following(labels: &mut Vec<String>) -> Option<String> {
+    (!labels.is_empty()).then(|| format!("during the following {}", join_with_and(std::mem::take(labels))))
 }
 
 fn matching_node_names(
@@ -159,19 +206,15 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
     let name = choice.node().map_or("", |node| scope.node_name(execution.case, node));
     let scripted = execution.phases[phase].operation.map(|(operation, _)| operation);
     let operation = scripted.map_or("", |operation| op_kind_name(operation.kind));
+    let when = execution
+        .updater(phase)
+        .map_or(String::new(), |updater| format!("Between the get and the put of {}'s update, ", updater.name()));
     Some(match choice {
         Choice::ReadFrom(_) | Choice::ForwardTo(_) | Choice::NoRepair => return None,
-        Choice::Late(..) | Choice::Lost(..) | Choice::ConfirmationLost(_) | Choice::StaysUnreachable(_) => return None,
+        Choice::Late(..) | Choice::Lost(..) | Choice::ConfirmationLost(_) => return None,
+        Choice::StaysUnreachable(_) | Choice::ReachableAfterRead(_) => return None,
         Choice::Unreachable { node, kind: how, onset } => {
-            let end = execution.outage_end(phase, node).map(|gap| gap.at);
-            let phase_label = |later: &Arc<Phase>| match later.operation {
-                Some((operation, _)) => Some(op_kind_name(operation.kind).to_string()),
-                None => {
-                    later.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "waiting time".into())
-                }
-            };
-            let during = execution.phases[phase..].iter().filter(|later| end.is_none_or(|end| later.at < end));
-            let during = join_with_and(during.filter_map(phase_label).collect());
+            let during = outage_period(execution, phase, node, onset);
             let (state, after) = match how {
                 OutageKind::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
                 OutageKind::Down(DiskFate::TailLost) => {
@@ -179,6 +222,7 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
                 }
                 OutageKind::Down(DiskFate::Lost) => (format!("{name} crashes, loses its disk, and is down"), ""),
                 OutageKind::Paused => (format!("{name} is paused"), ", and then processes its queued messages"),
+                OutageKind::Disconnected => (format!("The links of {name} lose all messages"), ""),
                 OutageKind::Partitioned => {
                     let [far, near] = scope.partition_sides(execution, phase);
                     let (smaller, larger) = if near.len() < far.len() { (near, far) } else { (far, near) };
@@ -191,11 +235,11 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
                 }
             };
             let detection = match onset {
-                Onset::Sudden => "",
+                Onset::Sudden | Onset::AfterRead => "",
                 Onset::Detected => "; the failure detector has already detected the outage",
                 Onset::PastHintWindow => "; by then the outage has outlasted the hint window",
             };
-            format!("{state} during the following {during}{after}{detection}.")
+            format!("{state} {during}{after}{detection}.")
         }
         Choice::Skew { node, is_ahead } => {
             let owner = node.map_or(scripted?.client.name(), |_| name);
@@ -205,12 +249,12 @@ fn describe_choice(scope: &Scope, execution: &Execution, phase: usize, choice: C
                 if is_ahead { "ahead" } else { "behind" }
             )
         }
-        Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk intact."),
+        Choice::Crash(_, DiskFate::Kept) => format!("{when}{name} crashes, and restarts with its disk intact."),
         Choice::Crash(_, DiskFate::TailLost) => {
-            format!("{name} loses power, and restarts without its unflushed writes.")
+            format!("{when}{name} loses power, and restarts without its unflushed writes.")
         }
-        Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
-        Choice::Wipe(_) => format!("{name} loses its disk."),
+        Choice::Crash(_, DiskFate::Lost) => format!("{when}{name} crashes, and restarts with an empty disk."),
+        Choice::Wipe(_) => format!("{when}{name} loses its disk."),
         Choice::Join(_) if scope.spec.cluster.transfer.joins == JoinMode::Empty => {
             format!("{name} joins the ring without data.")
         }

@@ -27,7 +27,11 @@ fn check_exhaustively(file: &Json, faults: u32) -> ExhaustiveCheck {
 #[ignore = "slow"]
 fn cassandra_loses_write_with_three_faults_and_counterexample_replays() {
     let dir = check_fixture("power.json");
-    assert!(status_and_output(&dir, "check power.json --seeds 3").1.contains("--exhaustive"));
+    assert!(
+        status_and_output(&dir, "check power.json --seeds 3 --set cluster.storage.flush=20ms")
+            .1
+            .contains("--exhaustive")
+    );
     let (code, text) = status_and_output(&dir, "check power.json --exhaustive");
     assert_eq!(code, 1, "{text}");
     assert!(count_with_terms(text.lines(), &["3 faults", "no_lost_acknowledged_writes", "2"]) > 0, "{text}");
@@ -245,4 +249,35 @@ fn counterexample_read_waits_for_slower_write() {
     let dir = folder(&[("story.json", check_exhaustively(&file, 0).findings()[0].story.as_ref().unwrap())]);
     dir.assert_exit("trace story.json", 0, &["get K: v0"]);
     dir.assert_exit("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
+}
+
+/// With R = 3, no update can read during a partition. So the partition must begin between its get and its put.
+#[test]
+fn partition_within_update_and_wipe_lose_single_copy() {
+    let check = check_exhaustively(&read_json("tests/data/check/weak/one-copy-wiped.json"), 2);
+    assert_eq!(check.findings()[0].faults, Some(2), "{}", check.text());
+    let story = Scenario::from_text(check.findings()[0].story.as_ref().unwrap()).unwrap();
+    assert_eq!(story.run().unwrap().status(), Status::Violated);
+}
+
+#[test]
+fn disconnected_node_counts_as_one_fault() {
+    let mut file = read_json("tests/data/check/one-copy.json");
+    file["chaos"] = json!(["wipe", "link"]);
+    assert_eq!(check_exhaustively(&file, 2).findings()[0].faults, Some(2));
+}
+
+#[test]
+fn one_skewed_clock_inverts_order_of_session_writes() {
+    let file = json!({
+        "version": 2, "store": "cassandra-4.1", "duration": "10s", "chaos": ["skew"],
+        "cluster": { "nodes": 3, "replication": { "r": "all", "w": "all" } },
+        "clients": [{ "count": 1, "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+        "expect": ["monotonic_writes", "writes_follow_reads"],
+    });
+    let check = check_exhaustively(&file, 1);
+    for finding in check.findings() {
+        assert_eq!(finding.faults, Some(1), "{}", check.text());
+        assert_terms(finding.cause.as_deref().expect("a cause"), &["first", "higher timestamp"]);
+    }
 }

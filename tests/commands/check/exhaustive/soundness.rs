@@ -10,11 +10,8 @@ use serde_json::Value as Json;
 use super::generator;
 use crate::common::{Folder, combined_output, folder, search_size, status, tested_program};
 
-/// A search that needs more executions than this is skipped as too large.
-const BUDGET: &str = "6000";
-
-/// The fault count used for a search that found no violation with up to one fault.
-const MORE_THAN_ONE: u64 = 2;
+/// A search with one fault that needs more executions than this is skipped as too large.
+const BUDGET: u64 = 6000;
 
 fn run(dir: &Folder, file: &Json, arguments: &[&str]) -> Output {
     dir.write("a.json", file.to_string());
@@ -24,15 +21,18 @@ fn run(dir: &Folder, file: &Json, arguments: &[&str]) -> Output {
     output
 }
 
-/// Returns the minimum fault count (searching up to one) and the untried faults, or the reason there is no result.
-fn min_faults(dir: &Folder, file: &Json) -> Result<(u64, String), &'static str> {
-    let output = run(dir, file, &["check", "--exhaustive", "--faults", "1", "--budget", BUDGET, "--format", "json"]);
+/// Returns the minimum fault count and the untried faults, or the reason there is no result. The count is `limit + 1`
+/// if `limit` faults violate nothing.
+fn min_faults(dir: &Folder, file: &Json, limit: u64) -> Result<(u64, String), &'static str> {
+    let (faults, budget) = (limit.to_string(), (BUDGET * limit * limit).to_string());
+    let output =
+        run(dir, file, &["check", "--exhaustive", "--faults", &faults, "--budget", &budget, "--format", "json"]);
     let report: Json = serde_json::from_slice(&output.stdout).map_err(|_| "invalid")?;
     let finding = &report["findings"][0];
     let fewest = match (finding["faults"].as_u64(), finding["survives"].as_u64()) {
         (Some(faults), _) => faults,
-        (None, Some(1)) => MORE_THAN_ONE,
-        _ if finding["not_tested"].is_string() => MORE_THAN_ONE,
+        (None, Some(survived)) if survived == limit => limit + 1,
+        _ if finding["not_tested"].is_string() => limit + 1,
         _ => return Err("too large"),
     };
     Ok((fewest, report["faults"]["not_tried"].to_string()))
@@ -116,7 +116,7 @@ fn minimum_fault_counts_satisfy_sound_search_relations() {
     let mut count = |what: String| *counts.entry(what).or_default() += 1;
     for number in generator::scenario_numbers(search_size(6, 20)) {
         let file = generator::scenario(number, false);
-        let found = min_faults(&dir, &file);
+        let found = min_faults(&dir, &file, 1);
         count(found.as_ref().map_or_else(|why| format!("scenarios: {why}"), |_| "scenarios: finished".into()));
         let Ok((minimum, not_tried)) = found else { continue };
         let mut breach = |what: String| {
@@ -124,7 +124,7 @@ fn minimum_fault_counts_satisfy_sound_search_relations() {
             breaches.push(number);
         };
         for (name, changed, may_rise) in variants(&file) {
-            let found = min_faults(&dir, &changed);
+            let found = min_faults(&dir, &changed, 1);
             count(format!("{name}: {}", found.as_ref().map_or_else(|why| *why, |_| "compared")));
             match found {
                 Ok((other, _)) if other < minimum || other > minimum && !may_rise => {
@@ -136,7 +136,14 @@ fn minimum_fault_counts_satisfy_sound_search_relations() {
         let Ok(script) = shrink_random_violation(&dir, &file).inspect_err(|why| count(format!("random: {why}"))) else {
             continue;
         };
-        let is_missed = count_faults(&script) < minimum;
+        let faults = count_faults(&script);
+        let is_missed = if faults == 2 && minimum == 2 {
+            let deeper = min_faults(&dir, &file, 2);
+            count(format!("two faults: {}", deeper.as_ref().map_or_else(|why| *why, |_| "compared")));
+            deeper.is_ok_and(|(minimum, _)| minimum > 2)
+        } else {
+            faults < minimum
+        };
         count(format!("random: {}", if is_missed { "named as not tried" } else { "found" }));
         if is_missed && !needs_untried_fault(&script, &not_tried) {
             breach(format!("random faults find {}", Json::from(script)));

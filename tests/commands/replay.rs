@@ -319,3 +319,16 @@ fn unmerged_shards_make_replay_inconclusive() {
     folder.assert_exit("merge a.json new/c/1 new/c/2 --set r=3 -o new/c/all", 0, &[]);
     folder.assert_exit("replay new", 0, &["3 reproduced"]);
 }
+
+#[test]
+fn chaos_run_replays_with_faults_of_its_version() {
+    let dir = folder(&[]);
+    copy(&crate::common::released_path("0.14-chaos"), dir.path());
+    dir.run_ok("run crashes.json --chaos --seed 3 -o new");
+    dir.run_ok("run crashes.json --chaos --seed 3 --axis r=2,3 -o axes");
+    assert!(["new", "axes"].iter().all(|name| dir.json(&format!("{name}/manifest.json"))["chaos"] == true));
+    assert_ne!(dir.json("new/summary.json")["digest"], dir.json("file/summary.json")["digest"]);
+    for results in ["file", "built-in", "new", "axes --setting 1"] {
+        dir.assert_exit(&format!("replay {results}"), 0, &[REPRODUCED]);
+    }
+}

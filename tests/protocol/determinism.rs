@@ -32,6 +32,7 @@ const RUNS: &[RunCase] = &[
     ("scenarios/hint-exercise.json", 1, 1, &[]),
     ("scenarios/seeds-heal-split-ring.json", 1, 2, &[]),
     ("scenarios/chaos.json", 0, 3, &[]),
+    ("scenarios/chaos.json", 0, 4, &[("fault_search", "{}")]),
     ("scenarios/join-under-load.json", 1, 1, &[("clients.users.arrival.open.rate", "50/s"), ("settle", "1s")]),
     (
         "benches/everything.json",

@@ -50,8 +50,8 @@ impl Builder<'_> {
         search.has_fixed_presence = spec.fixes(FaultSearch::PRESENT);
         search.has_fixed_disks = spec.fixes(FaultSearch::DISKS);
         search.has_fixed_shapes = spec.fixes(FaultSearch::SHAPES);
-        search.fixed_rates =
-            Class::ALL.into_iter().filter(|class| spec.fixes(&FaultSearch::rate_field(*class))).collect();
+        [search.fixed_rates, search.fixed_durations] = [FaultSearch::rate_field, FaultSearch::duration_field]
+            .map(|field| Class::ALL.into_iter().filter(|class| spec.fixes(&field(*class))).collect());
         search.domains = vec![self.domains(CrashScope::Rack), self.domains(CrashScope::Region)];
         search.domains.retain(|domains| domains.len() > 1);
         search.domains.dedup();

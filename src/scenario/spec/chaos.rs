@@ -299,10 +299,15 @@ impl FaultSearch {
         format!("{}.every", class.name())
     }
 
+    pub(crate) fn duration_field(class: Class) -> String {
+        format!("{}.for", class.name())
+    }
+
     /// Returns the fields of `chaos` from which a search departs unless they are fixed.
     pub(crate) fn fields() -> Vec<String> {
         let others = [FaultSearch::PRESENT, FaultSearch::DISKS, FaultSearch::SHAPES].map(String::from);
-        others.into_iter().chain(Class::ALL.map(FaultSearch::rate_field)).collect()
+        let durations = Class::ALL.into_iter().filter(|class| class.has_duration()).map(FaultSearch::duration_field);
+        others.into_iter().chain(Class::ALL.map(FaultSearch::rate_field)).chain(durations).collect()
     }
 
     pub(crate) fn fixes(&self, field: &str) -> bool {

@@ -395,9 +395,18 @@ impl<'a> Settings<'a> {
         let worker = super::common::one_worker_note(self.files.values.assumes_one_worker);
         let window: String =
             self.files.window.iter().map(|name| format!(", {}", super::common::describe_window(name))).collect();
-        format!("{scenario}{filters}{window}: {settings}, {}{worker}. {description}", self.format_seeds())
-            .trim_end()
-            .to_string()
+        let seeds = self.format_seeds() + &self.fault_free_note().unwrap_or_default();
+        format!("{scenario}{filters}{window}: {settings}, {seeds}{worker}. {description}").trim_end().to_string()
+    }
+
+    /// Says how many runs had faults, if faults are random and some runs had none.
+    fn fault_free_note(&self) -> Option<String> {
+        self.files.values.setup.as_ref().filter(|setup| !setup.drawn.is_empty())?;
+        let rows = rows_by_setting(&self.files.runs);
+        let runs = self.list.iter().filter_map(|setting| rows.get(&*setting.number.to_string())).flatten();
+        let total = runs.clone().count();
+        let with_faults = runs.filter(|run| run.number("faults.hits").is_some()).count();
+        (with_faults < total).then(|| format!(", faults in {with_faults} of {total} runs"))
     }
 
     /// Formats the seeds as `seed 1`, `seeds 1–5` or a count.

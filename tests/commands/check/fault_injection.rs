@@ -82,7 +82,8 @@ fn reports_untried_rack_failures() {
       "chaos": { "present": 1, "down_at_once": 1, "pause": "off", "cut": "off", "slow": "off", "link": "off" },
       "expect": [ { "metric": "ops.success", "at_least": 0.99 } ] }"#;
     let directory = folder(&[("racks.json", racks)]);
-    directory.assert_exit("check racks.json --seeds 2 -j 1 --details", 0, &["each rack use the rack-down drill"]);
+    directory.assert_exit("check racks.json --seeds 2 -j 1 --details", 0, &["each rack --set chaos.crash.scope=rack"]);
+    directory.run_expecting("check racks.json --seeds 2 --set chaos.crash.scope=rack", 1);
     let down = |rack: &str, at: &str| format!(r#"{{"at":"{at}","for":"1s","crash":{{"nodes":"rack:{rack}"}}}}"#);
     for (steps, is_left_out) in [(down("b", "1s"), true), ([down("a", "1s"), down("b", "2500ms")].join(","), false)] {
         let check =
@@ -94,11 +95,11 @@ fn reports_untried_rack_failures() {
 #[test]
 fn suggests_options_for_client_group_that_faults_missed() {
     // The `import` clients write to all three owners, so they fail while any owner is down. But they run for only 0.5 s
-    // of the 60 s, so random faults usually miss them.
+    // of the 60 s, before the random faults begin.
     let job = r#"{ "version": 1, "duration": "60s", "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "2/s" } }, "mix": { "get": 1 } },
         { "name": "import", "w": "all", "stop": "500ms", "arrival": { "open": { "rate": "100/s" } }, "mix": { "put": 1 } } ],
-      "chaos": { "present": 1, "crash": "off", "pause": "off", "slow": "off", "link": "off" },
+      "chaos": { "faults": ["cut"], "from": "1s" },
       "expect": [ { "metric": "put.success", "equals": 1 } ] }"#;
     let directory = folder(&[("job.json", job)]);
     let check = run_json(&directory, "check job.json --seeds 4");

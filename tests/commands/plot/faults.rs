@@ -176,3 +176,19 @@ fn rename_accepts_the_number_of_an_unnamed_step() {
         assert_eq!([">first<", ">second<"].map(|label| svg.matches(label).count()), [1, 1], "{out}");
     }
 }
+
+#[test]
+fn runs_without_requested_faults_are_warned_about_and_counted() {
+    let dir = crate::common::copy_fixtures(&["figures"]);
+    let short = "crash-rate.json --set duration=10s --set sweep.axes={\"w\":[1,3]} --set chaos.crash.every=2s";
+    for command in ["validate", "sweep -o out"] {
+        dir.assert_exit(&format!("{command} {short}"), 0, &["chaos.present=1"]);
+    }
+    // Only one of the three seeds has crashes.
+    dir.run_ok("plot out --format svg -o some");
+    assert!(dir.read("some/latency-put.svg").contains("faults in 2 of 6 runs"));
+
+    let output = dir.assert_exit(&format!("sweep -o all {short} --set chaos.present=1"), 0, &[]);
+    dir.run_ok("plot all --format svg -o every");
+    assert!(!output.contains("half of the runs") && !dir.read("every/latency-put.svg").contains("faults in"));
+}

@@ -8,10 +8,10 @@ use crate::kernel::rng::{Purpose, Stream};
 const PLAN_STREAM: u64 = 0;
 
 /// The fraction of runs whose faults are independent. They reach cases that no episode foresees.
-const INDEPENDENT_CHANCE: f64 = 0.15;
+const INDEPENDENT_CHANCE: f64 = 0.1;
 
 /// The fraction of runs that leave out some classes, because one fault can hide the damage of another.
-const SUBSET_CHANCE: f64 = 1.0 / 3.0;
+const SUBSET_CHANCE: f64 = 0.2;
 
 /// Lets random faults depart from their [`ChaosConfig`] in order to find weaknesses, except in the values that the user
 /// has fixed.
@@ -22,6 +22,8 @@ pub struct Search {
     pub has_fixed_presence: bool,
     /// The classes whose faults always follow their `every`.
     pub fixed_rates: Vec<Class>,
+    /// The classes whose faults always last as long as their `for` says.
+    pub fixed_durations: Vec<Class>,
     /// Whether every crash samples its effect on the disk by the configured weights.
     pub has_fixed_disks: bool,
     /// Whether every network partition samples its shape by the configured weights.
@@ -79,6 +81,6 @@ impl Search {
     fn plan_episodes(&self, config: &ChaosConfig, nodes: &Candidates, classes: Vec<Class>, stream: Stream) -> Plan {
         let (independent, related): (Vec<_>, Vec<_>) =
             classes.into_iter().partition(|class| self.fixed_rates.contains(class));
-        Plan { independent, episodes: episodes::sample(config, nodes, &related, stream) }
+        Plan { independent, episodes: episodes::sample(config, self, nodes, related, stream) }
     }
 }

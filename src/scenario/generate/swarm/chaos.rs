@@ -52,6 +52,7 @@ impl Swarm<'_> {
         let mean_interval = (chaos_ms / 3.0).min(10_000.0);
         let mean_length = (chaos_ms / 10.0).min(3_000.0);
         let percent = |field, min, max| Fraction(sampler.int_in_range(field, min, max) as f64 / 100.0);
+        let max_loss = if self.search.is_some() { 90 } else { 30 };
         let mut values = Vec::new();
         for (class, is_on) in fault_classes(chaos) {
             if !sampler.get::<Mechanism<Node>>(&format!("chaos.{class}")).map_or(is_on, |value| value != Mechanism::Off)
@@ -75,14 +76,16 @@ impl Swarm<'_> {
                     ChaosValue::SlowNetwork(sampler.int_in_range("slow.network", 2, 30)),
                 ]),
                 "link" => values.extend([
-                    ChaosValue::Loss(percent("link.loss", 1, 30)),
+                    ChaosValue::Loss(percent("link.loss", 1, max_loss)),
                     ChaosValue::Duplicate(percent("link.duplicate", 0, 10)),
                 ]),
                 "cut" => values.push(ChaosValue::Shapes(sample_cut_shapes(sampler))),
                 _ => {}
             }
         }
-        values.push(ChaosValue::DownAtOnce(sampler.int_in_range("down_at_once", 1, 2)));
+        // Episodes choose for themselves whether one node is down or two.
+        let min_down = if self.search.is_some() { 2 } else { 1 };
+        values.push(ChaosValue::DownAtOnce(sampler.int_in_range("down_at_once", min_down, 2)));
         values.retain(|value| {
             let path = value.path();
             !sampler.values.iter().any(|(earlier, _)| *earlier == path) && !self.is_given(&path)

@@ -6,7 +6,7 @@ use crate::cluster::config::Fault;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::decode::Decode;
-use crate::scenario::spec::Chaos;
+use crate::scenario::spec::{Chaos, CrashScope, Select};
 
 /// A kind of fault that a check may try.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -87,7 +87,7 @@ impl FaultKind {
     pub const fn exhaustive_label(self) -> &'static str {
         match self {
             Cut => "partitions",
-            Link => "lost messages",
+            Link => "single lost messages, disconnected nodes",
             MembershipChange => "a join",
             other => other.label(),
         }
@@ -110,6 +110,8 @@ pub(crate) enum Remedy {
     CustomSteps,
     /// Values of `chaos.from` and `chaos.to`.
     ChaosInterval(String, String),
+    /// A value of `chaos.crash.scope`.
+    CrashScope(CrashScope),
     /// The drill of this name exercises the fault.
     Drill(&'static str),
     /// The fault occurred, but could have no effect.
@@ -143,7 +145,7 @@ impl Swarm<'_> {
                 _ if !self.has_clients || self.chaos_duration == Span::ZERO => Remedy::CustomSteps,
                 _ if is_default && self.is_fault_free => Remedy::WithoutAsIs,
                 PowerFailure if !self.chooses_disk_weights() => Remedy::Options(enable_option.into()),
-                _ if is_default => Remedy::Options("--set chaos.present=0.5".into()),
+                _ if is_default => Remedy::Options("--set chaos=on".into()),
                 _ => Remedy::Options(enable_option.into()),
             };
         };
@@ -153,7 +155,7 @@ impl Swarm<'_> {
             options.push("--set chaos.down_at_once=1");
         }
         if chaos.present.0 == 0.0 {
-            options.push("--set chaos.present=0.5");
+            options.push("--set chaos.present=1");
         }
         if !self.is_enabled(chaos, kind) {
             options.push(enable_option);
@@ -161,9 +163,17 @@ impl Swarm<'_> {
         if options.is_empty() { Remedy::MoreSeeds } else { Remedy::Options(options.join(" ")) }
     }
 
-    /// Suggests how to take all nodes down together. Random faults overlap only by chance.
-    pub(crate) fn remedy_for_outage(&self) -> Remedy {
-        self.step_remedy(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
+    /// Suggests how to take down all nodes of a rack, a region or the cluster together.
+    pub(crate) fn remedy_for_outage(&self, scope: CrashScope) -> Remedy {
+        let chaos = self.chaos.as_ref().filter(|chaos| chaos.down_at_once > 0 && chaos.present.0 > 0.0);
+        let crash = chaos.and_then(|chaos| chaos.crash.as_on()).filter(|crash| crash.among.0 == [Select::All]);
+        match (crash.filter(|_| self.chaos_duration > Span::ZERO), scope) {
+            (Some(crash), _) if crash.scope.as_slice().contains(&scope) => Remedy::MoreSeeds,
+            (Some(_), _) => Remedy::CrashScope(scope),
+            (None, CrashScope::Rack) => Remedy::Drill("rack-down"),
+            (None, CrashScope::Region) => Remedy::Drill("region-down"),
+            (None, _) => self.step_remedy(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#),
+        }
     }
 
     /// Suggests how to make network partitions last until the failure detector notices them.

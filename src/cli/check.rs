@@ -59,7 +59,8 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, CliError> {
     if arguments.quiet {
         return Ok(status);
     }
-    for notice in check.notices() {
+    let is_summary = arguments.format == VerdictFormat::Text && !arguments.details;
+    for notice in if is_summary { check.notices_beside_text() } else { check.notices().to_vec() } {
         print_message(&format!("note: {notice}"));
     }
     let seconds = start.elapsed().as_secs_f64();

@@ -21,6 +21,7 @@ use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::humanize::{capitalize, pluralize, precise_percent, with_commas};
 use crate::results::command::assignments;
+use crate::scenario::decode::Decode;
 use crate::scenario::generate::swarm::{FaultKind, Remedy};
 use crate::trace::explain::Explanation;
 
@@ -53,6 +54,8 @@ pub(crate) struct Report<'a> {
     pub harms: &'a [CheckHarm],
     pub experiment_runs: u64,
     pub untried_faults: &'a [UntriedFault],
+    /// The expectations that the configuration does not guarantee, each with the reason.
+    pub unguaranteed: &'a [(String, &'static str)],
     /// Returns the command that reproduces a failing seed.
     pub replay: &'a dyn Fn(u64) -> String,
     /// Returns the command that shrinks a failing seed to a small scenario.
@@ -195,24 +198,26 @@ impl Report<'_> {
     fn absent_harm_lines(&self) -> Vec<String> {
         let Some(survey) = &self.seeds.survey else { return Vec::new() };
         let mut untested = survey.untested_harms();
-        let unsettled = survey.unsettled_runs();
         let is_unseen = |kind: &CheckHarmKind| {
             !untested.contains(kind) && !self.harms.iter().any(|harm| is_subsumed_by(harm.kind, *kind))
         };
         let mut unseen: Vec<CheckHarmKind> = CheckHarmKind::always_reported().filter(is_unseen).collect();
-        let mut lines = Vec::new();
-        if unsettled > 0 {
+        let mut lines = Vec::from_iter(self.unsettled_line());
+        if !lines.is_empty() {
             for kinds in [&mut unseen, &mut untested] {
                 kinds.retain(|kind| *kind != CheckHarmKind::Divergence);
             }
-            let runs = pluralize(unsettled, "run");
-            lines.push(format!("`settle` was too short to check convergence in {runs}; add --set settle=10min"));
         }
         let labels = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
         let heading = if self.has_sample { "Not seen in the simulated sample of the load:" } else { "Not seen:" };
         lines.extend(wrap_list(heading, labels(unseen)));
         lines.extend(wrap_list("Not tested by this scenario:", labels(untested)));
         lines
+    }
+
+    fn unsettled_line(&self) -> Option<String> {
+        let runs = pluralize(self.seeds.survey.as_ref().map(Survey::unsettled_runs).filter(|runs| *runs > 0)?, "run");
+        Some(format!("`settle` was too short to check convergence in {runs}; add --set settle=10min"))
     }
 
     /// Returns the properties named by expectations that are evaluated per seed.
@@ -413,6 +418,7 @@ fn describe_remedy(remedy: &Remedy) -> String {
         Remedy::WithoutAsIs => "omit --as-is".into(),
         Remedy::Options(options) => options.clone(),
         Remedy::ChaosInterval(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
+        Remedy::CrashScope(scope) => format!("--set chaos.crash.scope={}", scope.encode().as_str().unwrap_or_default()),
         Remedy::Drill(name) => format!("use the {name} drill of `dynamo-sim drill`"),
         Remedy::NoEffect(FaultKind::Skew) => "no effect, because no outcome depended on a skewed clock".into(),
         Remedy::NoEffect(_) => "no effect, because no operation or data was affected".into(),

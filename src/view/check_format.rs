@@ -120,7 +120,8 @@ pub(super) fn coverage_line(seeds: &Seeds, outcome: &Outcome) -> Option<String> 
 }
 
 pub(super) fn totals_line(seeds: &Seeds) -> String {
-    format!("{}, {} failing; digest {}", pluralize(seeds.seeds, "seed"), seeds.failing_seeds, seeds.digest())
+    let failing = if seeds.failing_seeds > 0 { format!(", {} failing", seeds.failing_seeds) } else { String::new() };
+    format!("{}{failing}; digest {}", pluralize(seeds.seeds, "seed"), seeds.digest())
 }
 
 /// Returns the result of a check as JSON. `describe_seed` returns the command that reproduces a seed, and the faults

@@ -9,14 +9,14 @@ fn collapse_whitespace(text: &str) -> String {
 
 #[test]
 fn lost_write_explanation_covers_each_replica() {
-    let (code, text) = status_and_output(&check_fixture("power.json"), "check power.json --seeds 166..166 --details");
+    let (code, text) = status_and_output(&check_fixture("power.json"), "check power.json --seeds 1 --details");
     let text = collapse_whitespace(&text);
     assert_eq!(code, 1, "{text}");
     for event in [
-        &["put of k5", "via n4", "acknowledged", "n1 and n4"][..],
-        &["n1", "power", "before flushing"],
-        &["n4", "power", "before flushing"],
-        &["n3", "network partition", "write"],
+        &["users/1's put of k7", "via n4", "acknowledged", "n4 and n3"][..],
+        &["n3 loses power", "before flushing"],
+        &["n4 loses power", "before flushing"],
+        &["n2", "network partition", "write"],
     ] {
         assert_one_with_terms(text.split(". "), event);
     }
@@ -75,7 +75,8 @@ fn shrunk_test_fails_with_sloppy_and_passes_with_strict_quorum() {
 #[test]
 fn lost_update_shrinks_to_two_updates() {
     let dir = check_fixture("lost-update.json");
-    let (code, text) = status_and_output(&dir, "shrink lost-update.json --chaos --seed 1 -o small.json");
+    let (code, text) =
+        status_and_output(&dir, "shrink lost-update.json --chaos --seed 1 --set chaos=[\"pause\"] -o small.json");
     let small = dir.read("small.json");
     assert!(code == 0 && text.contains("diagram written to"), "{text}");
     assert_eq!([r#""update""#, r#""client""#].map(|word| small.matches(word).count()), [2, 2], "{small}");

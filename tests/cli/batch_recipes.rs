@@ -61,8 +61,8 @@ fn shrunk_regression_test_tracks_base_bug_in_workflow() {
         folder.write("cluster.json", base);
         run_workflow_steps(&folder, env, |step| step.contains("dynamo-sim check"))
     };
-    // Neither a single seed nor an exhaustive search without faults finds the bug.
-    let quick = "SEEDS=1 FAULTS=0";
+    // Neither this seed nor an exhaustive search without faults finds the bug.
+    let quick = "SEEDS=2..2 FAULTS=0";
     assert_eq!(checks(&buggy, quick), [0, 0]);
     assert_eq!(checks(&buggy, "SEEDS=10..10 FAULTS=0"), [1, 0]);
     folder.run_ok("shrink scenarios/chaos.json --chaos --seed 10 --test -o scenarios/lost.json");

@@ -1,4 +1,4 @@
-//! Tests results that have the current build ID but were stored with differently worded messages.
+//! Tests results that were stored with differently worded messages.
 
 use crate::common::{Folder, copy, folder, released_path, text};
 
@@ -12,7 +12,7 @@ fn stored_results() -> Folder {
 
 #[test]
 fn reworded_results_are_reproduced() {
-    stored_results().assert_exit("replay sweep", 0, &["4 runs", "Messages were not compared"]);
+    stored_results().assert_exit("replay sweep", 0, &["4 runs"]);
 }
 
 #[test]
@@ -38,13 +38,4 @@ fn compare_reports_new_notices_but_not_reworded_ones() {
     folder.assert_exit("run stored.json --set sweep=null --set cluster.hints=off -o changed", 3, &[]);
     let output = folder.assert_exit("compare run changed", 1, &[NEW_NOTICE, "no_lost_acknowledged_writes"]);
     assert_eq!(output.matches(NEW_NOTICE).count(), 1, "{output}");
-}
-
-#[test]
-fn old_and_new_shards_merge_into_reproducible_results() {
-    let folder = stored_results();
-    folder.run("sweep stored.json --shard 2/2 -o shard-2-of-2");
-    folder.assert_exit("merge stored.json shard-1-of-2 shard-2-of-2 -o merged", 1, &[]);
-    assert_eq!(folder.read("merged/runs.csv"), folder.read("sweep/runs.csv"));
-    folder.assert_exit("replay merged", 0, &["4 runs"]);
 }

@@ -147,7 +147,7 @@ fn keys_behind_storage_backlog_are_not_permanently_divergent() {
     {
         let place = guarantees_fixture("backlog");
         let outputs = [
-            place.assert_exit(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[expected]),
+            place.assert_exit(&format!("check a.json --as-is --seeds 1 --details {repair}"), status, &[expected]),
             combined_output(&place.run(&format!("run a.json --details {repair}"))),
             combined_output(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
             place.assert_exit("compare out out --details", 0, &["keys that differ"]),

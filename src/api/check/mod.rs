@@ -21,6 +21,7 @@ use crate::cluster::config::RunConfig;
 use crate::results::command;
 use crate::results::files::pretty;
 use crate::scenario::generate::swarm::{Additions, Swarm};
+use crate::scenario::input_error::InputError;
 use crate::scenario::syntax::json::Node;
 use crate::trace::explain::Explanation;
 use crate::view::check::Report;
@@ -73,6 +74,7 @@ pub struct Check {
     experiment_runs: u64,
     pub(super) own_expectation_count: usize,
     untried_faults: Vec<UntriedFault>,
+    unguaranteed: Vec<(String, &'static str)>,
     /// The random faults and configuration of each failing seed, as paths and values.
     random_overrides: BTreeMap<u64, Vec<(String, Node)>>,
 }
@@ -168,6 +170,7 @@ impl Scenario {
             experiment_runs,
             own_expectation_count: check.user_expectation_count(),
             untried_faults: check.untried_faults(&seeds),
+            unguaranteed: check.unguaranteed(),
             outcome: check.finish(&seeds),
             random_overrides: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
             scenario: self.clone(),
@@ -194,17 +197,22 @@ impl Scenario {
         let total = last - first + 1;
         host.progress(Progress::Seeds { done: 0, total, failing: 0, lines: None });
         // A panic before or after the simulation also counts as a failure of that seed.
-        let evaluate = |seed: &u64| match host.catch_unless_stopped(|| Ok(check.check_seed(*seed, simulate)?)) {
-            Ok(runs) => runs,
-            Err(abort) => Ok(vec![SeedResult::failed(*seed, 0, String::new(), abort_message(abort))]),
+        let guard = |seed: u64, work: &dyn Fn() -> Result<Vec<SeedResult>, InputError>| {
+            let runs = host.catch_unless_stopped(|| Ok(work()?));
+            runs.unwrap_or_else(|abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), abort_message(abort))]))
         };
+        let evaluate = |seed: &u64| guard(*seed, &|| check.check_seed(*seed, simulate));
 
         let mut seeds = check::Seeds::default();
         let mut out_of_order = BTreeMap::new();
         // `Err(None)` ends the work without an error.
         let on_result = &mut |index: usize, runs: Result<Vec<SeedResult>, String>| {
             out_of_order.insert(index as u64, runs);
-            while let Some(runs) = out_of_order.remove(&seeds.count()) {
+            while let Some(mut runs) = out_of_order.remove(&seeds.count()) {
+                if runs.as_ref().is_ok_and(|runs| seeds.needs_audit(runs)) {
+                    let seed = first + seeds.count();
+                    runs = guard(seed, &|| check.audit_seed(seed, simulate));
+                }
                 if host.is_stopped() {
                     return Err(Some(self.report_interrupted_check(&seeds, last, additions)));
                 }
@@ -253,6 +261,15 @@ impl Check {
     /// Returns caveats about the scenario that affect how far the result can be trusted.
     pub fn notices(&self) -> &[String] {
         &self.notices
+    }
+
+    /// Returns the notices that [`text`](Check::text) does not cover. After a pass, it says what is not guaranteed.
+    #[cfg(feature = "cli")]
+    pub(crate) fn notices_beside_text(&self) -> Vec<String> {
+        let is_covered = |notice: &str| {
+            self.status() == Status::Passed && notice.contains(crate::scenario::expectations::NOT_GUARANTEED)
+        };
+        self.notices.iter().filter(|notice| !is_covered(notice)).cloned().collect()
     }
 
     /// Returns the number of seeds that were checked.
@@ -342,6 +359,7 @@ impl Check {
             explanation: self.explanation.as_ref(),
             experiment_runs: self.experiment_runs,
             untried_faults: &self.untried_faults,
+            unguaranteed: &self.unguaranteed,
             user_expectation_count: self.own_expectation_count,
             shrink: &|failure, violation| self.shrink_command(failure, violation),
             test: &|failure, violation| self.test_command(failure, violation),

@@ -3,7 +3,7 @@
 //! The audit takes half of the run time and says nothing about the user's cluster. It only observes, so skipping it
 //! changes no digest.
 
-use super::SeedResult;
+use super::{SeedResult, Seeds};
 use crate::check::Property;
 use crate::check::audit::Auditor;
 use crate::check::expectation::{Expectation, Subject};
@@ -12,9 +12,19 @@ use crate::check::properties::PropertyGroup;
 const INITIAL_AUDITED_SEEDS: u64 = 20;
 const AUDIT_INTERVAL: u64 = 10;
 
+/// The number of failing seeds that are audited. A weak configuration fails in most seeds, for the same reason.
+const AUDITED_FAILING_SEEDS: u64 = 10;
+
 /// Returns whether the seed at this 1-based position is audited even if it passes.
 pub(super) const fn is_scheduled(position: u64) -> bool {
     position <= INITIAL_AUDITED_SEEDS || position.is_multiple_of(AUDIT_INTERVAL)
+}
+
+impl Seeds {
+    /// Returns whether the next seed, which has these runs, is one of the first to fail and has not been audited.
+    pub(crate) fn needs_audit(&self, runs: &[SeedResult]) -> bool {
+        self.failing_seeds < AUDITED_FAILING_SEEDS && runs.iter().any(|run| !run.broken.is_empty() && !run.is_audited)
+    }
 }
 
 /// Returns whether a property is checked only in audited runs.
@@ -28,10 +38,4 @@ pub(super) fn is_self_test(property: Property) -> bool {
 pub(super) fn is_needed_by(expectation: &Expectation) -> bool {
     matches!(&expectation.subject, Subject::Property { properties, .. }
         if properties.iter().flatten().any(|property| is_self_test(*property)))
-}
-
-/// Returns whether an audited run has a violation that would also appear without the audit.
-pub(super) fn fails_without_audit(run: &SeedResult) -> bool {
-    !run.has_failed
-        && run.broken.iter().any(|violation| !Property::from_name(&violation.what).is_some_and(is_self_test))
 }

@@ -13,7 +13,7 @@ use crate::measure::Measured;
 use crate::measure::humanize::span;
 use crate::scenario::generate::swarm::{FaultKind, Remedy, Swarm};
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::Spec;
+use crate::scenario::spec::{CrashScope, Spec};
 
 /// The faults tried in one or more runs.
 #[derive(Clone, Default, Debug)]
@@ -164,11 +164,14 @@ impl TriedFaults {
             faults.push(untried("long_cut", &description, swarm.remedy_for_long_cut(self.detection_time)));
         }
         let never_down = self.downtime.domains.iter().filter(|(_, was_down)| !**was_down);
-        faults.extend(never_down.map(|(domain, _)| match domain {
-            FailureDomain::Rack(..) => untried("rack", "an outage of each rack", Remedy::Drill("rack-down")),
-            FailureDomain::Region(_) => untried("region", "an outage of each region", Remedy::Drill("region-down")),
-            FailureDomain::Cluster => untried("outage", "a full cluster outage", swarm.remedy_for_outage()),
-        }));
+        for (domain, _) in never_down {
+            let (key, description, scope) = match domain {
+                FailureDomain::Rack(..) => ("rack", "an outage of each rack", CrashScope::Rack),
+                FailureDomain::Region(_) => ("region", "an outage of each region", CrashScope::Region),
+                FailureDomain::Cluster => ("outage", "a full cluster outage", CrashScope::Cluster),
+            };
+            faults.push(untried(key, description, swarm.remedy_for_outage(scope)));
+        }
         faults.dedup();
         faults
     }

@@ -19,13 +19,14 @@ pub(crate) mod wire;
 
 use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 
 pub use super::harms::CheckHarmKind;
+use super::harms::forbidden::ForbiddenHarm;
 use super::plan::Campaign;
 use super::runs::result::{Checks, RunResult};
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
+use crate::check::expectation::Subject;
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
 use crate::scenario::generate::swarm::Swarm;
@@ -35,7 +36,7 @@ pub(crate) use faults::UntriedFault;
 pub use harms::CheckHarm;
 pub(crate) use harms::Fix;
 use result::evaluate_seed;
-pub(crate) use result::is_cross_seed;
+pub(crate) use result::{SIMULATOR_BUG, is_cross_seed};
 pub use result::{SeedResult, Violation};
 pub(crate) use survey::Survey;
 pub(crate) use totals::Failure;
@@ -68,9 +69,6 @@ pub struct Check<'a> {
     /// Caveats to show with the result.
     pub notices: Vec<String>,
     run_checks: RunChecks,
-    /// The number of failing seeds minus the number of passing seeds so far. If it is positive, a seed is run with the
-    /// simulator's self-tests (the audit) right away. This saves time and does not affect the results.
-    failure_balance: AtomicI64,
 }
 
 /// The checks that a campaign's runs evaluate, independent of the seed.
@@ -126,13 +124,7 @@ impl<'a> Check<'a> {
                 "raised `settle` from 0s to {settle}, so that the cluster has time to recover from the added faults"
             ));
         }
-        Ok(Check {
-            swarm,
-            run_checks: RunChecks::new(&campaign),
-            campaign,
-            notices,
-            failure_balance: AtomicI64::new(0),
-        })
+        Ok(Check { swarm, run_checks: RunChecks::new(&campaign), campaign, notices })
     }
 
     /// Simulates and checks the seeds in order. After each seed, `on_seed` receives the totals and whether the seed
@@ -152,7 +144,9 @@ impl<'a> Check<'a> {
         while !remaining.is_empty() {
             let batch: Vec<u64> = remaining.by_ref().take(BATCH_SIZE).collect();
             for runs in run_batch(&batch, &|seed| Ok(self.check_seed(seed, simulate)?)) {
-                let has_violations = seeds.add(runs?);
+                let runs = runs?;
+                let runs = if seeds.needs_audit(&runs) { self.audit_seed(runs[0].seed, simulate)? } else { runs };
+                let has_violations = seeds.add(runs);
                 if !on_seed(&seeds, has_violations) {
                     return Ok(seeds);
                 }
@@ -167,26 +161,12 @@ impl<'a> Check<'a> {
             !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
         let is_audited =
             self.swarm.is_built_in() || is_requested || audit::is_scheduled(seed - self.campaign.seeds.0 + 1);
-        let runs =
-            if is_audited { self.run_seed(seed, simulate, true)? } else { self.audit_if_failing(seed, simulate)? };
-        self.failure_balance.fetch_add(if has_violation(&runs) { 1 } else { -1 }, Ordering::Relaxed);
-        Ok(runs)
+        self.run_seed(seed, simulate, is_audited)
     }
 
-    /// Runs a seed without the simulator's self-tests (the audit), and again with them if it fails, since they show
-    /// whether the failure is a simulator bug. If most seeds so far have failed, the audited runs go first, which
-    /// usually makes the unaudited ones unnecessary.
-    fn audit_if_failing(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
-        let mut audited = None;
-        if self.failure_balance.load(Ordering::Relaxed) > 0 {
-            let runs = self.run_seed(seed, simulate, true)?;
-            if runs.iter().any(audit::fails_without_audit) {
-                return Ok(runs);
-            }
-            audited = Some(runs);
-        }
-        let runs = self.run_seed(seed, simulate, false)?;
-        if has_violation(&runs) { audited.map_or_else(|| self.run_seed(seed, simulate, true), Ok) } else { Ok(runs) }
+    /// Runs a seed with the simulator's self-tests (the audit), which show whether its failure is a simulator bug.
+    pub(crate) fn audit_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
+        self.run_seed(seed, simulate, true)
     }
 
     /// Returns the number of user-written expectations that the check evaluates.
@@ -237,6 +217,32 @@ impl<'a> Check<'a> {
         self.swarm.drawn(seed)
     }
 
+    /// Returns the user's expectations that a setting does not guarantee, by property or metric, with the first reason.
+    pub(crate) fn unguaranteed(&self) -> Vec<(String, &'static str)> {
+        let mut found: Vec<(String, &'static str)> = Vec::new();
+        for expectation in &self.campaign.expectations {
+            for (position, setting) in expectation.settings.iter().enumerate() {
+                let named = match &expectation.subject {
+                    Subject::Property { properties, is_all: false, must_break: false } => {
+                        properties[position].first().map(|property| (property.name().to_string(), *property))
+                    }
+                    Subject::Property { .. } => None,
+                    Subject::Metric { .. } => {
+                        ForbiddenHarm::of(expectation, position).map(|harm| (expectation.text(position), harm.property))
+                    }
+                };
+                let Some((name, property)) = named else { continue };
+                if found.iter().all(|(known, _)| *known != name)
+                    && let Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason) =
+                        self.campaign.loaded.settings[*setting as usize].spec.guarantee(property)
+                {
+                    found.push((name, reason));
+                }
+            }
+        }
+        found
+    }
+
     /// Returns the faults that none of these seeds tried.
     pub(crate) fn untried_faults(&self, seeds: &Seeds) -> Vec<UntriedFault> {
         seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.faults.untried(&self.swarm))
@@ -254,8 +260,4 @@ impl<'a> Check<'a> {
             self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE,
         )
     }
-}
-
-fn has_violation(runs: &[SeedResult]) -> bool {
-    runs.iter().any(|run| !run.broken.is_empty())
 }

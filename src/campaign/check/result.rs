@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::survey::Survey;
+use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::nines::refers_to_nines;
 use crate::campaign::plan::Campaign;
 use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef};
@@ -16,7 +17,7 @@ use crate::campaign::verdicts::sampling_caveats::unconfirmed_properties;
 use crate::campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::opportunities::Opportunities;
-use crate::check::{Finding, Property, Verdict, evaluate};
+use crate::check::{Finding, Judgement, Property, Verdict, evaluate};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::NodeId;
@@ -42,6 +43,18 @@ pub struct Violation {
     pub example: String,
     /// The number of occurrences, if known.
     pub violations: Option<u64>,
+}
+
+impl Violation {
+    fn of_bound(expectation: &Expectation, judgement: &Judgement) -> Violation {
+        let position = expectation.settings.iter().position(|setting| *setting == judgement.setting);
+        let harm = position.and_then(|position| ForbiddenHarm::of(expectation, position)?.counted_kind());
+        let example = match (harm, judgement.value) {
+            (Some(harm), Some(count)) => format!("{}, expected none", harm.format_count(count as u64)),
+            _ => judgement.because.clone(),
+        };
+        Violation { what: judgement.text.clone(), example, violations: None }
+    }
 }
 
 /// The result of checking one run.
@@ -147,11 +160,7 @@ pub(super) fn evaluate_seed(
                 match judgement.verdict {
                     Verdict::Held => {}
                     Verdict::NotJudged => result.inconclusive.push((judgement.text.clone(), judgement.because.clone())),
-                    Verdict::Broken => result.broken.push(Violation {
-                        what: judgement.text.clone(),
-                        example: judgement.because.clone(),
-                        violations: None,
-                    }),
+                    Verdict::Broken => result.broken.push(Violation::of_bound(expectation, judgement)),
                 }
             }
             for step in &run.end.steps {
@@ -169,10 +178,13 @@ pub(super) fn evaluate_seed(
         .collect()
 }
 
+/// The name of the violation that a run gets if the simulator itself fails.
+pub(crate) const SIMULATOR_BUG: &str = "a bug in dynamo-sim";
+
 impl SeedResult {
     /// Creates the result of a run in which the simulator failed with the message `error`.
     pub fn failed(seed: u64, setting_number: u32, setting: String, error: String) -> SeedResult {
-        let what = if plugin::is_policy_failure(&error) { "a policy failure" } else { "a bug in dynamo-sim" };
+        let what = if plugin::is_policy_failure(&error) { "a policy failure" } else { SIMULATOR_BUG };
         SeedResult {
             seed,
             setting,

@@ -3,6 +3,7 @@
 //! Every command reads this table and counts with `CheckHarmKind::events`.
 //! A new entry is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
+pub(crate) mod forbidden;
 pub(crate) mod guarantees;
 mod headline;
 pub(crate) mod refutation;

@@ -455,12 +455,14 @@ impl TraceFormatter<'_> {
                 join_truncated(each, " and ")
             }
             Fault::Link { ends, degrade } => {
+                // Rounding removes the binary error of the product, as in 28.000000000000004.
+                let percent = |fraction: f64| (fraction * 1e12).round() / 1e10;
                 let mut effects = Vec::new();
                 if degrade.loss > 0.0 {
-                    effects.push(format!("loses {}%", degrade.loss * 100.0));
+                    effects.push(format!("loses {}%", percent(degrade.loss)));
                 }
                 if degrade.duplicate > 0.0 {
-                    effects.push(format!("duplicates {}%", degrade.duplicate * 100.0));
+                    effects.push(format!("duplicates {}%", percent(degrade.duplicate)));
                 }
                 if degrade.slower != 1.0 {
                     effects.push(format!("{} times slower", degrade.slower));

@@ -181,8 +181,13 @@ impl WriteTracker<'_> {
         // If a replica that answered the read had stored the write and then lost it, blame that loss. Overlapping
         // quorums would not have helped.
         let has_lost_write = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)).is_some();
+        let is_displaced = |node: &NodeId| {
+            matches!(write.last_event(*node, read.responded_at(*node)), Some((_, ReplicaEvent::Displaced(_))))
+        };
         if read.quorum_replicas.iter().any(has_lost_write) {
             StaleReadCause::LostOutsideOverlap
+        } else if overlap.iter().any(is_displaced) {
+            StaleReadCause::Hidden
         } else {
             StaleReadCause::NoOverlap
         }

@@ -13,6 +13,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
+use crate::version::{Order, order};
 pub(crate) use causes::StaleReadCause;
 pub(crate) use sentences::join_with_and;
 use tracker::TrackedOp;
@@ -64,7 +65,9 @@ impl WriteTracker<'_> {
                 missed.or_else(|| self.reads().find_map(|read| self.explain_reappearance(read)))
             }
             NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => Some(self.explain_loss(write?)),
-            MonotonicWrites | WritesFollowReads => self.explain_order(write?, property, (*site.nodes.first()?, time)),
+            MonotonicWrites | WritesFollowReads => {
+                self.explain_order(write?, property, (site.nodes.first().copied(), time))
+            }
             Convergence | NewestWriteWins => self.explain_divergence(&site.nodes, time),
             NoResurrectedDeletes => self.explain_resurrection(time),
             _ => None,
@@ -115,11 +118,11 @@ impl WriteTracker<'_> {
         let mut events = vec![self.write_event(write)];
         events.extend(self.find_hiding_write(read, write).map(|hiding_write| self.write_event(hiding_write)));
         events.extend(earlier.map(|earlier| {
-            (earlier.ended_at(), format!("{}, and returns the write", self.describe_operation(earlier)))
+            (earlier.served_at(), format!("{}, and returns the write", self.describe_operation(earlier)))
         }));
         let lacking = read.quorum_replicas.iter().filter(|node| !write.is_held_by(**node, read.responded_at(**node)));
         events.extend(lacking.map(|node| self.absence_event(write, *node, read.responded_at(*node))));
-        events.push((read.ended_at(), format!("{}, and misses the write", self.describe_operation(read))));
+        events.push((read.served_at(), format!("{}, and misses the write", self.describe_operation(read))));
         Some(Explanation::new(events, self.describe_cause(read, write)))
     }
 
@@ -143,7 +146,7 @@ impl WriteTracker<'_> {
             successor.started_at,
             format!("{}; it replaces the earlier write, but not its retry", self.write_event(successor).1),
         ));
-        events.push((read.ended_at(), format!("{}, and returns the write again", self.describe_operation(read))));
+        events.push((read.served_at(), format!("{}, and returns the write again", self.describe_operation(read))));
         let cause = "a write was applied a second time after a timeout, which restored the old value";
         Some(Explanation::new(events, cause.into()))
     }
@@ -153,7 +156,7 @@ impl WriteTracker<'_> {
             read.quorum_replicas.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
         let mut events: Vec<_> =
             losses.map(|(time, node)| (time, format!("{} loses its disk", self.node_name(node)))).collect();
-        events.push((read.ended_at(), format!("{}, and misses the initial value", self.describe_operation(read))));
+        events.push((read.served_at(), format!("{}, and misses the initial value", self.describe_operation(read))));
         let cause = "every replica that responded had lost the key's initial value or never stored it";
         read.read.iter().all(|version| !version.is_initial()).then(|| Explanation::new(events, cause.into()))
     }
@@ -182,26 +185,41 @@ impl WriteTracker<'_> {
         Explanation::new(events, self.describe_hiding(last, replacement))
     }
 
-    /// Explains why a node stored a write without an earlier one that the same session had written or read.
+    /// Explains why a node stored a write without an earlier one that the same session had written or read, or preferred
+    /// the earlier one.
     fn explain_order(
         &self,
         later: &TrackedOp,
         property: Property,
-        (node, time): (NodeId, SimTime),
+        (node, time): (Option<NodeId>, SimTime),
     ) -> Option<Explanation> {
         let is_earlier_in_session = |operation: &&TrackedOp| {
             operation.id.session() == later.id.session() && operation.ended_at() <= later.started_at
         };
         let read =
             if property == Property::WritesFollowReads { self.reads().rfind(is_earlier_in_session) } else { None };
+        let wins = |write: &TrackedOp| {
+            let versions = write.version.as_ref().zip(later.version.as_ref());
+            let scheme = self.names.config.node.versioning.scheme;
+            versions
+                .is_some_and(|(earlier, later)| matches!(order(earlier, later, scheme), Order::Equal | Order::After))
+        };
         let earlier = match read {
-            Some(read) => self.writes().rfind(|write| read.returned(write) && !write.is_held_by(node, time))?,
+            Some(read) => self.writes().rfind(|write| {
+                read.returned(write) && (wins(write) || node.is_some_and(|node| !write.is_held_by(node, time)))
+            })?,
             None => self.writes().filter(is_earlier_in_session).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
-        let mut events = vec![self.write_event(earlier), self.absence_event(earlier, node, time)];
+        let mut events = vec![self.write_event(earlier)];
         events.extend(
-            read.map(|read| (read.ended_at(), format!("{}, and returns the write", self.describe_operation(read)))),
+            read.map(|read| (read.served_at(), format!("{}, and returns the write", self.describe_operation(read)))),
         );
+        if wins(earlier) {
+            events.push(self.write_event(later));
+            return Some(Explanation::new(events, self.describe_hiding(later, earlier)));
+        }
+        let node = node?;
+        events.push(self.absence_event(earlier, node, time));
         events.push((time, format!("{} stores {}", self.node_name(node), self.subject(later))));
         Some(Explanation::new(
             events,

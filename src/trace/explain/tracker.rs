@@ -503,6 +503,11 @@ impl TrackedOp {
         response.map_or(self.ended_at(), |(time, ..)| *time)
     }
 
+    /// Returns the time at which the last replica of this read's quorum served it. The client learns the result later.
+    pub fn served_at(&self) -> SimTime {
+        self.quorum_replicas.iter().map(|node| self.responded_at(*node)).max().unwrap_or(self.ended_at())
+    }
+
     /// Returns the owners of the key, followed by any other node involved in this write.
     pub fn involved_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         let mut nodes = Vec::new();

@@ -4,14 +4,16 @@ use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
 use crate::view::omissions;
 use std::collections::BTreeSet;
 
-use super::{Report, fix_line, has_passed, is_subsumed_by, join_paragraphs, wrap_list, wrap_with_label};
+use super::{Report, fix_line, has_passed, is_subsumed_by, join_paragraphs, wrap_with_label};
 use crate::campaign::Status;
-use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
+use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Survey, UntriedFault, Violation};
+use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::harms::uncounted_losses_note;
+use crate::campaign::nines::refers_to_nines;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
-use crate::scenario::generate::swarm::FaultKind;
+use crate::scenario::generate::swarm::{FaultKind, Remedy};
 use crate::view::check_format::{coverage_line, decision_line, inconclusive_line, totals_line, truncate_example};
 
 /// The maximum number of lines in the summary: the height of a terminal, minus the usual notes and the throughput line
@@ -31,31 +33,33 @@ impl Report<'_> {
             self.harm_for_violation(name).filter(|harm| harm.runs_with >= runs.len() as u64)
         };
         let asserted: Vec<_> = shown.filter_map(harm).collect();
-        let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
-        let mut others: Vec<_> = others
-            .map(|harm| {
-                let fault_free_note =
-                    if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
-                let first = format!("  {}{fault_free_note}", describe_frequency(harm));
-                [first].into_iter().chain(cause_lines(harm)).collect::<Vec<_>>()
-            })
-            .collect();
+        let others: Vec<_> = self.worst_harms().filter(|harm| !asserted.contains(harm)).collect();
         let verdicts = self.short_verdict_lines();
-        let limits = self.coverage_limits();
-        let render = |others: &[Vec<String>]| {
-            let heading = "Seen, but not forbidden by any expectation (--details shows what to add to \"expect\"):";
-            let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
-            let seen = others.first().map(|_| heading.to_string()).into_iter().chain(others.concat());
-            let sections = [verdicts.iter().cloned().chain(seen).collect(), limits.clone()];
-            join_paragraphs(sections)
+        if self.user_expectation_count == 0 && !self.is_built_in {
+            return self.survey_summary(&verdicts, &others);
+        }
+        let seen = wrap_row("also seen", others.into_iter().map(describe_harm).collect());
+        join_paragraphs([[verdicts, self.fault_row(), seen, self.closing_lines()].concat()])
+    }
+
+    /// Formats the summary for a scenario without expectations, whose user wants to know what can go wrong, and why.
+    fn survey_summary(&self, verdicts: &[String], harms: &[&CheckHarm]) -> String {
+        let heading = "Seen, but not forbidden by any expectation (--details shows what to add to \"expect\"):";
+        let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
+        let with_cause = |harm: &&CheckHarm| [vec![format!("  {}", describe_harm(harm))], cause_lines(harm)].concat();
+        let mut harms: Vec<_> = harms.iter().map(with_cause).collect();
+        let limits = [Vec::from_iter(self.unsettled_line()), self.fault_row(), self.closing_lines()].concat();
+        let render = |harms: &[Vec<String>]| {
+            let seen = harms.first().map(|_| heading.to_string()).into_iter().chain(harms.concat());
+            join_paragraphs([verdicts.iter().cloned().chain(seen).collect(), limits.clone()])
         };
         // To fit the screen, the causes of the mildest harms, which come last, are dropped first.
-        for index in (0..others.len()).rev() {
-            if render(&others).lines().count() > MAX_LINES {
-                others[index].truncate(1);
+        for index in (0..harms.len()).rev() {
+            if render(&harms).lines().count() > MAX_LINES {
+                harms[index].truncate(1);
             }
         }
-        render(&others)
+        render(&harms)
     }
 
     /// Formats the verdict as one sentence.
@@ -85,7 +89,7 @@ impl Report<'_> {
             Status::Passed => match self.user_expectation_count {
                 _ if self.is_built_in => format!("Passed: the simulator's self-checks found no problems in {runs}."),
                 0 => format!("Passed: the guarantees of this configuration held in {runs}."),
-                1 => format!("Passed: the expectation was met in {runs}."),
+                1 => self.single_pass_sentence(&runs),
                 2 => format!("Passed: both expectations were met in {runs}."),
                 count => format!("Passed: all {count} expectations were met in {runs}."),
             },
@@ -96,7 +100,10 @@ impl Report<'_> {
                     .map(|count| format!("{} of ", with_commas(count)));
                 format!("Inconclusive: an expectation could not be evaluated in {}{runs}.", prefix.unwrap_or_default())
             }
-            Status::Failed => "Failed: a run ended with an internal error.".into(),
+            Status::Failed if self.seeds.violations().iter().any(|(name, _)| *name == SIMULATOR_BUG) => {
+                "Failed: a run ended with an internal error.".into()
+            }
+            Status::Failed => "Failed: a run ended with a policy error.".into(),
             Status::Violated => match self.seeds.violations().first() {
                 Some((name, failures)) => match self.harm_for_violation(name) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => {
@@ -184,6 +191,7 @@ impl Report<'_> {
         let mut lines = wrap_with_label("", &self.verdict_with_symbol());
         let violations = self.seeds.violations();
         lines.extend(self.caveats().iter().flat_map(|text| wrap_with_label("  ! ", text)));
+        lines.extend(self.unguaranteed_lines());
         for (index, (name, runs)) in violations.iter().take(MAX_SHOWN_VIOLATIONS).enumerate() {
             let failure = runs[0].0;
             let harm = self.harm_for_violation(name);
@@ -231,18 +239,17 @@ impl Report<'_> {
 
     fn first_violation_lines(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
-        let example =
-            format!("{}{setting}: {}: {}", failure.seed, violation.what, truncate_example(&violation.example));
-        let harm = self.harm_for_violation(&violation.what);
-        let mut lines = match self.explanation {
-            Some(_) => {
-                let seed = format!("    seed    {}{setting}: {}", failure.seed, violation.what);
-                [vec![seed], self.explanation_lines(), harm.into_iter().flat_map(fix_lines).collect()].concat()
-            }
-            None => {
-                [wrap_with_label("    seed    ", &example), harm.into_iter().flat_map(cause_lines).collect()].concat()
-            }
+        let is_property = Property::from_name(&violation.what).is_some();
+        let heading = match self.explanation {
+            _ if self.forbids_harm(&violation.what) => violation.example.clone(),
+            Some(_) if is_property => format!("{} is violated", violation.what),
+            _ => format!("{}: {}", violation.what, truncate_example(&violation.example)),
         };
+        let mut lines = wrap_with_label("    seed    ", &format!("{}{setting}: {heading}", failure.seed));
+        lines.extend(self.explanation_lines());
+        if let Some(harm) = self.harm_for_violation(&violation.what) {
+            lines.extend(if self.explanation.is_some() { fix_lines(harm) } else { cause_lines(harm) });
+        }
         lines.push(self.replay_line(failure.seed));
         lines.extend(self.shrink_line((failure, violation)));
         lines
@@ -256,32 +263,79 @@ impl Report<'_> {
         format!("    repeat  {}", (self.replay)(seed))
     }
 
-    /// Lists what the check did not try, and the verdict therefore does not cover.
-    fn coverage_limits(&self) -> Vec<String> {
-        let mut lines = self.absent_harm_lines();
-        if let Some(survey) = &self.seeds.survey {
-            if survey.faults.runs.is_empty() {
-                let had_no_effect = survey.faults.all_had_no_effect();
-                lines.push(if had_no_effect { "No fault had any effect." } else { "No run had a fault." }.into());
-            }
-            lines.extend(wrap_list(
-                "Not tried:",
-                self.untried_faults.iter().map(|fault| fault.description.clone()).collect(),
-            ));
+    /// Says which faults the runs had.
+    fn fault_row(&self) -> Vec<String> {
+        let Some(Survey { faults, .. }) = &self.seeds.survey else { return Vec::new() };
+        let mut items = Vec::new();
+        for (kind, runs) in &faults.runs {
+            let runs = if items.is_empty() { pluralize(*runs, "run") } else { with_commas(*runs) };
+            items.push(format!("{} in {runs}", kind.label()));
         }
+        if items.is_empty() {
+            items.push(if faults.all_had_no_effect() { "none had any effect" } else { "none" }.into());
+        } else if faults.downtime.max_down > 0 {
+            items.push(format!("up to {} down at once", pluralize(faults.downtime.max_down, "node")));
+        }
+        wrap_row("faults", items)
+    }
+
+    /// Lists what the check did not try, which the verdict therefore does not cover, and the totals.
+    fn closing_lines(&self) -> Vec<String> {
+        let mut untried: Vec<_> = self.untried_faults.iter().map(|fault| fault.description.clone()).collect();
+        let needs_scope = |fault: &UntriedFault| matches!(fault.remedy, Remedy::CrashScope(_));
+        if let Some(index) = self.untried_faults.iter().rposition(needs_scope) {
+            untried[index] += " (see chaos.crash.scope)";
+        }
+        let mut lines = wrap_row("not tried", untried);
         if self.is_built_in {
             lines.extend(coverage_line(self.seeds, self.outcome));
-        }
-        let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
-        if has_passed {
-            lines.push(
-                "Random faults rarely hit the same key at once; --exhaustive tries all combinations of up to three."
-                    .into(),
-            );
         }
         lines.push(totals_line(self.seeds));
         lines
     }
+
+    /// Warns about the expectations that passed although the configuration does not guarantee them.
+    fn unguaranteed_lines(&self) -> Vec<String> {
+        let shown = if self.outcome.verdict == Status::Passed { self.unguaranteed } else { &[] };
+        let mut lines = Vec::new();
+        for (index, (name, reason)) in shown.iter().enumerate() {
+            let name = if self.user_expectation_count == 1 { "it" } else { name };
+            let advice = if index + 1 == shown.len() { ". Try --exhaustive" } else { "" };
+            let text = format!("this configuration does not guarantee {name}: {reason}{advice}");
+            lines.extend(wrap_with_label("  ! ", &text));
+        }
+        lines
+    }
+
+    /// Says that the only expectation was met.
+    fn single_pass_sentence(&self, runs: &str) -> String {
+        let expectation = self.expectations.iter().find(|expectation| !refers_to_nines(expectation));
+        let property = self.named_properties().pop_first();
+        match (expectation.and_then(|expectation| ForbiddenHarm::of(expectation, 0)?.counted_kind()), property) {
+            (Some(harm), _) => format!("No {} in {runs}.", harm.words()),
+            (None, Some(property)) => format!("{} was not violated in {runs}.", property.name()),
+            (None, None) => format!("Passed: the expectation was met in {runs}."),
+        }
+    }
+
+    /// Returns whether `name` is the text of an expectation that a harm never occurs.
+    fn forbids_harm(&self, name: &str) -> bool {
+        self.expectations.iter().any(|expectation| {
+            let mut positions = (0..expectation.settings.len()).filter(|position| expectation.text(*position) == name);
+            positions
+                .any(|position| ForbiddenHarm::of(expectation, position).and_then(|harm| harm.counted_kind()).is_some())
+        })
+    }
+}
+
+/// Formats a labelled row of the summary. Returns no lines if there are no items.
+fn wrap_row(label: &str, items: Vec<String>) -> Vec<String> {
+    if items.is_empty() { Vec::new() } else { wrap_with_label(&format!("  {label:11}"), &items.join(", ")) }
+}
+
+fn describe_harm(harm: &CheckHarm) -> String {
+    let fault_free_note = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
+    describe_frequency(harm) + fault_free_note
 }
 
 fn is_about_lost_writes(expectation: &Expectation) -> bool {

@@ -19,7 +19,7 @@ fn every_format_reports_added_faults() {
 #[test]
 fn chaos_off_disables_fault_injection() {
     let (dir, command) = (gate_scenarios(), "check project/s/steady.json --seeds 1 --set chaos=off");
-    dir.assert_exit(command, 0, &["No run had a fault"]);
+    dir.assert_exit(command, 0, &["faults none"]);
     let check = dir.json_output(command, 0);
     assert_eq!(check["faults_added"], false);
     assert_eq!(check["faults"]["tried"], serde_json::json!({}));

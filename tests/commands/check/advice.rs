@@ -38,8 +38,10 @@ fn advice_for_untried_fault_enables_it() {
 #[test]
 fn untried_default_fault_suggests_more_seeds_or_dropping_as_is() {
     assert_has_all(&untried_faults("--seeds 1 --as-is")["pause"].to_string(), &["omit --as-is"]);
-    assert_has_all(&untried_faults("--seeds 1")["pause"].to_string(), &[MORE_SEEDS]);
-    assert_eq!(untried_faults("--seeds 15")["pause"], Json::Null);
+    // A run cannot have all five classes if each of its faults lasts to the end.
+    let long = ["crash", "pause", "slow", "cut", "link"].map(|class| format!("--set chaos.{class}.for=1h")).join(" ");
+    assert_has_all(&untried_faults(&format!("--seeds 1 {long}")).to_string(), &[MORE_SEEDS]);
+    assert!(!untried_faults(&format!("--seeds 30 {long}")).to_string().contains(MORE_SEEDS));
 }
 
 #[test]
@@ -58,7 +60,7 @@ fn suggested_drill_covers_untried_rack_or_region_failure() {
         ("region", r#"--set cluster.regions=["us","eu"] --set network.between_regions=5ms"#),
     ] {
         let options = format!("--seeds 1 --set cluster.nodes=6 {cluster}");
-        let advice = untried_faults(&options)[domain].to_string();
+        let advice = untried_faults(&format!("{options} --as-is"))[domain].to_string();
         let drill = between(&advice, "use the ", " drill");
         project().assert_exit(&format!("drill x.json {drill} {options} --set clients.app.rate=5/s"), 0, &[drill]);
     }
@@ -67,9 +69,9 @@ fn suggested_drill_covers_untried_rack_or_region_failure() {
 #[test]
 fn suggests_exhaustive_after_pass_and_shrink_after_failure() {
     let folder = project();
-    let durable = format!(r#"{CHECK} --set expect=["no_lost_acknowledged_writes"]"#);
-    folder.assert_exit(&format!("{durable} --seeds 1"), 0, &["--exhaustive tries"]);
-    folder.run_ok(&format!("{durable} --exhaustive --faults 0"));
+    let sloppy = format!(r#"{CHECK} --set expect=["read_your_writes"] --set chaos=["skew"] --set clients.app.keys=1"#);
+    folder.assert_exit(&format!("{sloppy} --seeds 1"), 0, &["--exhaustive"]);
+    folder.run_ok(&format!("{sloppy} --exhaustive --faults 0"));
 
     let failed = folder.run(r#"check x.json --seeds 3 --set r=1 --set w=1 --set expect=["read_your_writes"]"#);
     let reduce = between(&combined_output(&failed), "reduce  dynamo-sim ", "\n").replace('\'', "");
@@ -79,7 +81,8 @@ fn suggests_exhaustive_after_pass_and_shrink_after_failure() {
 #[test]
 fn more_seeds_find_cause_of_rare_harm() {
     const UNKNOWN: &str = "unknown";
-    let check = format!("{CHECK} --details --set w=3 --set cluster.replication.quorum=strict");
+    const BRIEF_CRASH: &str = r#"--set script=[{"at":"1s","for":"200ms","crash":"n1"}]"#;
+    let check = format!("{CHECK} --details --set w=3 --set cluster.replication.quorum=strict {BRIEF_CRASH}");
     assert_line(&project().run_expecting(&format!("{check} --seeds 1"), 0), &[UNKNOWN, "rare", MORE_SEEDS]);
     assert!(!project().assert_exit(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains(UNKNOWN));
 }

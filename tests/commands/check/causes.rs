@@ -17,14 +17,10 @@ const LEVELS: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "6
     { "name": "reports", "r": "one", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 10 } }, "mix": { "get": 1 } } ],
   "expect": [ { "metric": "stale.reads", "equals": 0 } ] }"#;
 
-/// Riak discards a tombstone after 3 s, and a replica that missed the delete then resurrects the old value.
-const RIAK: &str = r#"{ "version": 1, "store": "riak-3", "duration": "90s",
-  "network": { "connections": { "recovers_losses": false, "adds_round_trip": false } },
-  "cluster": { "nodes": 5, "spares": 1, "replication": { "r": "quorum", "w": [2, { "count": 1, "of": "owners" }] },
-    "storage": { "read": { "lognormal": { "median": "1ms", "p99": "15ms" } }, "write": { "lognormal": { "median": "2ms", "p99": "30ms" } } } },
-  "clients": [ { "name": "sessions", "count": 6, "arrival": { "closed": { "think": "150ms" } }, "keys": { "zipf": { "count": 150 } },
-    "data": { "set": { "merge": "or_set" } }, "mix": { "get": 0.55, "update": 0.3, "remove": 0.1, "delete": 0.05 }, "retries": 1 } ],
-  "chaos": { "join": {}, "leave": { "every": { "exponential": { "mean": "60s" } } } } }"#;
+/// The quorums overlap, but a replica that misses a delete keeps its value for longer than the others keep the tombstone.
+const REAPED: &str = r#"{ "version": 2, "duration": "30s", "chaos": ["crash"],
+  "cluster": { "nodes": 3, "replication": { "quorum": "strict" }, "hints": "off", "deletes": { "tombstone": { "keep": "1s" } } },
+  "clients": [ { "count": 6, "rate": "40/s", "keys": 50, "mix": { "get": 0.5, "update": 0.3, "delete": 0.2 } } ] }"#;
 
 /// During the partition, each half can serve every key: from an owner because R = W = 1, and from stand-ins because the
 /// quorum is sloppy.
@@ -48,7 +44,7 @@ fn blames_weak_consistency_level_and_suggests_working_fix() {
     let parallel = directory.assert_exit(&format!("{command} -j 2"), 1, &[]);
     assert_eq!(screen.split("digest").next(), parallel.split("digest").next());
     directory.assert_exit(
-        &format!("{command} -j 1 --set clients.reports.r=quorum"),
+        &format!("{command} -j 1 --details --set clients.reports.r=quorum"),
         0,
         &["Not seen: lost writes, stale reads"],
     );
@@ -57,8 +53,8 @@ fn blames_weak_consistency_level_and_suggests_working_fix() {
 #[test]
 #[ignore = "slow"]
 fn blames_stale_reads_on_tombstone_expiry_not_levels() {
-    let directory = folder(&[("riak.json", RIAK)]);
-    let check = run_json(&directory, "check riak.json --seeds 700001..700008");
+    let directory = folder(&[("reaped.json", REAPED)]);
+    let check = run_json(&directory, "check reaped.json --seeds 8");
     let set = &find_harm(&check, "stale_reads")["gone_with"]["set"];
     assert_eq!(set["cluster.deletes.tombstone.keep"], "forever", "{check}");
     assert!(set["cluster.replication.r"].is_null() && set["cluster.replication.w"].is_null(), "{set}");
@@ -162,4 +158,15 @@ fn each_violation_has_cause_and_repeat_command() {
     let count = |word: &str| screen.lines().filter(|line| line.trim_start().starts_with(word)).count();
     assert!(screen.lines().next().unwrap().contains("read-your-writes"), "the commonest leads: {screen}");
     assert!(count("✗") >= 2 && count("repeat") == count("✗") && count("cause") >= count("✗"), "{screen}");
+}
+
+#[test]
+fn quorums_of_all_replicas_are_never_said_not_to_overlap() {
+    let skewed = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "5s",
+      "cluster": { "nodes": 3, "replication": { "r": "all", "w": "all" } },
+      "clients": [{ "count": 2, "arrival": { "closed": { "think": "25ms" } }, "keys": 2, "mix": { "get": 1, "update": 1 } }],
+      "chaos": { "faults": ["skew"], "skew": { "by": "2s" } } }"#;
+    let check = run_json(&folder(&[("skewed.json", skewed)]), "check skewed.json --seeds 1");
+    let cause = find_harm(&check, "stale_reads")["cause"].to_string();
+    assert!(cause.contains("timestamp") && !cause.contains("overlap"), "{cause}");
 }

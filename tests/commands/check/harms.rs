@@ -70,7 +70,7 @@ fn blames_lost_and_missed_writes_on_vector_clocks() {
     let cart =
         NO_REPAIR.replace("last_write_wins", "vector_clock").replace(r#""r": 1, "w": 1, "quorum": "strict""#, "");
     let directory = folder(&[("cart.json", &cart.replace(r#""count": 20"#, r#""count": 1"#))]);
-    let check = run_json(&directory, "check cart.json --seeds 1..1");
+    let check = run_json(&directory, "check cart.json --seeds 1..5");
     for kind in ["lost_writes", "own_writes_missed"] {
         assert!(
             find_harm(&check, kind)["cause"].as_str().is_some_and(|cause| cause.contains("vector clock")),
@@ -115,7 +115,7 @@ fn suggested_option_injects_each_untried_fault() {
                 format!("{advice} --set chaos.present=1 --set duration=30s --set clients.app.arrival.closed.think=1s")
             }
         };
-        let again = run_json(&directory, &format!("{check} {options}"));
+        let again = run_json(&directory, &format!("check own.json --seeds 6 {options}"));
         assert!(again["faults"]["not_tried"].get(fault).is_none(), "{fault}, {options}: {}", again["faults"]);
         if advice.starts_with("--set") {
             assert_eq!(again["unsettled_runs"], 0, "{options} keeps the time to recover");

@@ -9,8 +9,11 @@ mod distributed;
 mod exhaustive;
 pub mod exit_status;
 mod fault_injection;
+mod fault_search;
 mod harms;
 pub mod random_scenarios;
+mod summary;
+mod weaknesses;
 
 use std::process::Output;
 use std::sync::Arc;
@@ -57,7 +60,7 @@ fn default_profile_output_is_independent_of_job_count() {
     assert!(matches!(status(&serial), 0 | 3), "{}{}", text(&serial.stdout), text(&serial.stderr));
     assert_eq!((status(&serial), text(&serial.stdout)), (status(&parallel), text(&parallel.stdout)));
     let printed = text(&serial.stdout);
-    assert!(printed.contains("5 seeds, 0 failing; digest "), "{printed}");
+    assert!(printed.contains("5 seeds; digest "), "{printed}");
     let row = |name: &str| -> Vec<u64> {
         let line =
             printed.lines().find(|line| line.starts_with(name)).unwrap_or_else(|| panic!("no {name}: {printed}"));
@@ -155,7 +158,9 @@ fn violation_is_reported_with_reproducing_command() {
 fn junit_report_has_test_case_per_property() {
     let directory = folder(&[("own.json", NO_FAULTS)]);
     let more = r#"expect=[{"metric":"faults.hits","equals":0},{"metric":"ops.count","above":0},{"metric":"get.latency.p9999","below":"1h"},{"property":"lists_are_distinct"}]"#;
-    let output = run(&["check", "own.json", "--seeds", "1..3", "--format", "junit", "--set", more], directory.path());
+    let check =
+        ["check", "own.json", "--seeds", "1..3", "--format", "junit", "--set", more, "--set", r#"chaos=["slow"]"#];
+    let output = run(&check, directory.path());
     let xml = text(&output.stdout);
     assert_eq!(status(&output), 1, "{xml}{}", text(&output.stderr));
     assert!(xml.starts_with("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites "), "{xml}");
@@ -259,12 +264,13 @@ fn default_profile_matches_file_and_injects_every_fault_class() {
     }
     let plain = Memory::new("check.json", &file);
     let swarm = Swarm::read(&plain, &[], Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"));
-    assert!(swarm.drawn(1).iter().all(|(path, _)| path.starts_with("chaos.")), "a file keeps its own cluster");
+    let is_about_faults = |path: &str| path.starts_with("chaos.") || path == "fault_search";
+    assert!(swarm.drawn(1).iter().all(|(path, _)| is_about_faults(path)), "a file keeps its own cluster");
 }
 
 #[test]
 #[ignore = "slow"]
-fn audits_sampled_and_failing_seeds_without_changing_results() {
+fn audits_sampled_seeds_without_changing_results() {
     let check = |expect: &str| {
         json_output(
             &folder_with_scenario("compare/regressions/gate"),
@@ -273,7 +279,7 @@ fn audits_sampled_and_failing_seeds_without_changing_results() {
     };
     let [some, all, named, failing] =
         ["", r#"{"property":"all"}"#, r#"{"property":"cuts_hold"}"#, r#"{"metric":"ops.count","equals":0}"#].map(check);
-    assert_eq!([&some, &all, &named, &failing].map(|check| check["audited_runs"].as_u64().unwrap()), [21, 31, 31, 31]);
+    assert_eq!([&some, &all, &named, &failing].map(|check| check["audited_runs"].as_u64().unwrap()), [21, 31, 31, 21]);
     let totals =
         |check: &Json| check["harms"].as_array().unwrap().iter().map(|harm| harm["total"].clone()).collect::<Vec<_>>();
     assert_eq!((&some["digest"], totals(&some)), (&all["digest"], totals(&all)));
@@ -300,4 +306,18 @@ fn reports_replacing_zero_settle_time_with_600_seconds() {
         0,
         &["`settle` from 0s to 600s"],
     );
+}
+
+/// Seeds 1 to 20, 30 and 40 are audited in any case. Only failures among the others add to those.
+#[test]
+#[ignore = "slow"]
+fn audits_first_ten_failing_seeds() {
+    let dir = copy_fixtures(&["check"]);
+    let check = json_output(
+        &dir,
+        r#"check strict.json --seeds 40 --set duration=1s --set chaos.present=0.3 --set expect=["ops.success>=0.999"]"#,
+    );
+    let failing = check["failing"].as_array().unwrap().iter().map(|run| run["seed"].as_u64().unwrap());
+    let unscheduled = failing.take(10).filter(|seed| *seed > 20 && seed % 10 != 0).count();
+    assert!(unscheduled > 0 && check["audited_runs"] == 22 + unscheduled, "{check}");
 }

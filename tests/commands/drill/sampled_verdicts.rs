@@ -127,7 +127,7 @@ fn sampled_zero_stale_reads_pass_only_with_overlapping_quorums() {
 #[test]
 fn check_qualifies_absence_of_harms_in_sampled_runs() {
     assert_line(
-        &fixture_at_rate("sample", 500).run_expecting("check x.json --as-is --seeds 3", 0),
+        &fixture_at_rate("sample", 500).run_expecting("check x.json --as-is --seeds 3 --details", 0),
         &["Not seen", "sample"],
     );
 }

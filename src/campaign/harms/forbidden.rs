@@ -1,0 +1,44 @@
+//! Recognises expectations that forbid a harm altogether, such as `stale.reads = 0`.
+
+use super::{CheckHarmKind, ruled_out_by};
+use crate::check::Property;
+use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Query, Subject};
+
+/// A harm that an expectation requires to be zero over the whole run.
+pub(crate) struct ForbiddenHarm<'a> {
+    pub query: &'a Query,
+    /// The property whose guarantee rules out the harm.
+    pub property: Property,
+}
+
+impl ForbiddenHarm<'_> {
+    /// `index` is the position of a setting in `expectation.settings`.
+    pub fn of(expectation: &Expectation, index: usize) -> Option<ForbiddenHarm<'_>> {
+        let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+        // A mean below 1 still allows the harm in some runs.
+        let is_count_per_run = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
+        let means_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
+            (BoundKind::Equals | BoundKind::AtMost, Some(0.0)) => true,
+            (BoundKind::AtMost, Some(limit)) => is_count_per_run && (0.0..1.0).contains(&limit),
+            (BoundKind::Below, Some(limit)) => is_count_per_run && limit > 0.0 && limit <= 1.0,
+            _ => false,
+        };
+        let allows_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
+            (BoundKind::AtLeast, Some(limit)) => limit <= 0.0,
+            (BoundKind::AtMost | BoundKind::Below, Some(limit)) => limit > 0.0,
+            (_, limit) => limit.is_none(),
+        };
+        let forbids =
+            bounds.iter().any(means_zero) && bounds.iter().all(|bound| means_zero(bound) || allows_zero(bound));
+        let property = ruled_out_by(&query.metric)?;
+        if !forbids || query.narrow != Narrow::default() {
+            return None;
+        }
+        Some(ForbiddenHarm { query, property })
+    }
+
+    /// Returns the kind of harm, if the metric is its count.
+    pub fn counted_kind(&self) -> Option<CheckHarmKind> {
+        CheckHarmKind::from_metric(&self.query.metric).filter(|kind| kind.declaration().metric == self.query.metric)
+    }
+}

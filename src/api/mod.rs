@@ -39,8 +39,8 @@ pub use crate::kernel::ids::NodeId;
 pub(crate) use crate::measure::humanize::{duration_ms, pluralize};
 pub use crate::protocol::plugin::fail_policy;
 pub use crate::protocol::policy::{
-    ConsistencyLevel, Evidence, FailureDetector, Levels, Load, Merge, PolicyContext, Replica, ReplicaSelection,
-    Request, RequestKind, RequestResult, Response, Sibling,
+    ConsistencyLevel, Evidence, FailureDetector, Levels, Load, Member, Merge, PlacementRequest, PolicyContext, Replica,
+    ReplicaPlacement, ReplicaSelection, Request, RequestKind, RequestResult, Response, Sibling,
 };
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use crate::results::compare::{Change, ChangeVerdict, Changes};

@@ -40,6 +40,7 @@ pub(crate) enum Cause {
         format: u64,
     },
     NoResults,
+    OnlyNines,
     Unfinished,
     UnfinishedSweep,
     IsShard,
@@ -167,6 +168,9 @@ impl fmt::Display for Cause {
                      {FORMAT}"
                 )
             }
+            Cause::OnlyNines => f.write_str(
+                "contains `nines` estimates, not runs; `nines` draws its own figures, one for each axis of its sweep, as nines-against-AXIS.svg",
+            ),
             Cause::NoResults => f.write_str("contains no run or sweep results"),
             Cause::Unfinished => {
                 f.write_str("contains unfinished results; rerun the command if it is no longer running")

@@ -350,7 +350,9 @@ impl Results {
         let FoundResults { finished, unfinished, .. } = FoundResults::scan(path)?;
         if finished.is_empty() {
             let stopped = unfinished.into_iter().find(|(_, cause)| !matches!(cause, Cause::IsShard));
-            return Err(stopped.map_or_else(|| Cause::NoResults.at(path), |(directory, cause)| cause.at(&directory)));
+            let has_nines = ["nines.json", "nines/nines.json"].iter().any(|name| path.join(name).is_file());
+            let missing = if has_nines { Cause::OnlyNines } else { Cause::NoResults };
+            return Err(stopped.map_or_else(|| missing.at(path), |(directory, cause)| cause.at(&directory)));
         }
         finished.iter().map(|directory| Results::from_directory(directory)).collect()
     }

@@ -30,7 +30,8 @@ use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{
-    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec, TokenChoice,
+    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, ReplicaSource, Ring, Select, Spec,
+    TokenChoice,
 };
 
 /// Periods are not shortened below this, since that would cost events and gain no accuracy.
@@ -77,7 +78,7 @@ impl<'a> RepairModel<'a> {
             let reason = format!("`nines` supports at most {MAX_RANGES} key ranges, got {}", layout.segments());
             return Err(InputError::new(reason).field("cluster.ring"));
         }
-        let ranges = RangeTable::new(&layout, data_bytes(&spec) > 0.0);
+        let ranges = RangeTable::new(&layout, data_bytes(&spec));
         if spec.failures.as_ref().is_some_and(Failures::loses_disks) {
             (config.keys, config.texts) = ranges.build_keys();
             config.precomputed = Arc::new(Precomputed::of(&config));
@@ -139,8 +140,9 @@ impl<'a> RepairModel<'a> {
         if let Mechanism::On(ticks) = &mut cluster.membership.handoff_ticks {
             ticks.every = wait(ticks.every).max(Span(1));
         }
-        // Episodes take their ring tokens from the model, so choose the cheapest way to generate the unused ones.
+        // Episodes take their placement from the model, so choose the cheapest way to generate the unused one.
         cluster.placement.tokens = TokenChoice::Random;
+        (cluster.placement.replicas, cluster.placement.replicas_policy) = (ReplicaSource::Ring, None);
         cluster.transfer.throttle = rate;
         cluster.transfer.batch = 1;
         cluster.membership.gossip_every.0 = cluster.membership.gossip_every.0.map(period);
@@ -168,6 +170,7 @@ impl<'a> RepairModel<'a> {
         // Every episode has the same ring, but its own delays and timer phases.
         config.ring.seed = self.spec.seed.0;
         config.ring.kind = self.config.ring.kind.clone();
+        config.placement = self.config.placement.clone();
         config.keys = self.config.keys.clone();
         config.texts = self.config.texts.clone();
         config.precomputed = Arc::clone(&scaled.precomputed);

@@ -21,6 +21,11 @@ const STEP_BYTES: usize = 512;
 /// The approximate overhead of a key in a batch, besides its value.
 const HEADER_BYTES: usize = 50;
 
+/// The amount of data that decides which ranges are empty if the scenario gives none: a petabyte.
+const ASSUMED_DATA_BYTES: f64 = 1e15;
+/// Only a range below this fraction of the mean size can count as empty, so that little data does not empty the ring.
+const NEGLIGIBLE_RANGE: f64 = 1e-3;
+
 /// A set of nodes that jointly own some ranges.
 #[derive(Clone, Debug)]
 pub struct OwnerSet {
@@ -69,8 +74,13 @@ pub struct RangeTable {
 }
 
 impl RangeTable {
-    /// Builds the ranges of the initial ring. Unless `has_data`, each range has a single empty key.
-    pub fn new(layout: &Layout, has_data: bool) -> RangeTable {
+    /// Builds the ranges of the initial ring that hold some of `data_bytes`. If the size is unknown (0), each range has
+    /// a single empty key.
+    pub fn new(layout: &Layout, data_bytes: f64) -> RangeTable {
+        let has_data = data_bytes > 0.0;
+        // A range that is more likely than not to be without a single byte loses nothing when its owners fail.
+        let empty_share = std::f64::consts::LN_2 / if has_data { data_bytes } else { ASSUMED_DATA_BYTES };
+        let min_share = empty_share.min(NEGLIGIBLE_RANGE / f64::from(layout.segments()));
         let members = &layout.config().initial_members;
         let ring = layout.initial_ring(members);
         let largest_piece = (1.0 / (PIECES_PER_MEMBER * members.len() as f64)).min(2.0 / f64::from(layout.segments()));
@@ -82,6 +92,9 @@ impl RangeTable {
         for segment in (0..layout.segments()).map(SegmentId) {
             let range = all.len();
             let share = layout.share_of(segment);
+            if share < min_share {
+                continue;
+            }
             let first_key = samples.len() as u32;
             if has_data {
                 let pieces = (share / largest_piece).ceil().max(1.0);

@@ -23,7 +23,7 @@ fn striped_ranges(copies: u32, nodes: u32) -> RangeTable {
         seed: 1,
         initial_members: (0..nodes).map(NodeId).collect(),
     };
-    RangeTable::new(&Layout::new(config), false)
+    RangeTable::new(&Layout::new(config), 0.0)
 }
 
 fn simulate_instant_repairs(ranges: &RangeTable, schedule: &FailureSchedule) -> Episode {

@@ -9,7 +9,7 @@ use crate::kernel::ids::NodeId;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
     Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Picks, Put, Replace,
-    Ring, Routing, RunTask, Select, Spec, Update,
+    ReplicaSource, Ring, Routing, RunTask, Select, Spec, Update,
 };
 
 /// Returns the names of the listed nodes, or an empty list if the scenario gives only a node count.
@@ -45,6 +45,7 @@ pub(super) fn with_pinned_owners(spec: &Spec, config: &RunConfig, key: &str, key
     let name = |node: &NodeId| Name(config.node_names[node.index()].clone());
     let mut spec = spec.clone();
     spec.cluster.ring = Ring::Owners(preference_list(key)?.iter().map(name).collect());
+    (spec.cluster.placement.replicas, spec.cluster.placement.replicas_policy) = (ReplicaSource::Ring, None);
     for key in keys {
         let first = name(preference_list(key)?.first()?);
         let key = key_mut(&mut spec.keys, key);
@@ -80,6 +81,9 @@ pub(super) fn without_nodes(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orph
         }
         Ring::Tokens(tokens) => tokens.0.retain(|(name, _)| !removed.contains(name.as_str())),
         _ => {}
+    }
+    if let ReplicaSource::Sets(sets) = &mut cluster.placement.replicas {
+        sets.iter_mut().for_each(|set| set.retain(|node| !removed.contains(node)));
     }
     remove_from_list(&mut cluster.membership.seeds, removed);
     let remaining = names(&spec);

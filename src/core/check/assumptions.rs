@@ -137,6 +137,8 @@ threats! {
     ForeignContexts = "a script step writes with the `context` of a step on another key",
     HintsUndelivered = "a write may be acknowledged when it is stored only as hints, and some hints are never sent",
     LeftoversKept = "nodes join or leave, and a former owner does not hand over writes that no other node has",
+    PlacedByUser = "a policy or a list of replica sets decides the placement",
+    PlacedByUserWhileMoving = "a placement policy may move all replicas of a range at once",
 }
 
 use Threat::*;
@@ -301,17 +303,23 @@ impl Property {
                 CopiesChange,
                 RingsReclaimed,
                 SharedNodes,
+                PlacedByUser,
             ]],
-            OwnershipKept => {
-                &[DATA_LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]]
-            }
+            OwnershipKept => &[
+                DATA_LOSS,
+                &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving],
+                &[PlacedByUserWhileMoving],
+            ],
             // A version that replaced a write on all owners may itself be replaced by one whose clock does not cover
             // the write.
-            ReadyNodesAreWhole => {
-                &[&[MembersStay], DATA_LOSS, &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated, EmptyJoins]]
-            }
+            ReadyNodesAreWhole => &[
+                &[MembersStay],
+                DATA_LOSS,
+                &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated, EmptyJoins],
+                &[PlacedByUserWhileMoving],
+            ],
             ListsAreDistinct => &[&[FewNodes, SharedNodes]],
-            PlacementIsFair => &[&[RingsReclaimed]],
+            PlacementIsFair => &[&[RingsReclaimed, PlacedByUser]],
             MergesKeepItems => &[&[MergesPickOne, MergesByPolicy]],
             RefusedWritesNeverAppear | OneReplyPerRequest | AnswersCountOnce | NoInventedValues | PruningIsSafe => &[],
             HintsConserved | TreesAgree | ReadRepairIsSound | BatchesDeleteWhatTheyCarried | ViewsNeverFall => &[],

@@ -439,7 +439,7 @@ pub struct Measure {
     pub load_tolerance: f64,
     /// The fraction of keys whose replicas must agree for the cluster to count as converged.
     pub converged_share: f64,
-    /// The number of search states that the linearizability checker may visit for each key.
+    /// The number of search states that the linearizability checker may visit for each operation.
     pub check_budget: u64,
     /// Whether the correctness checker observes the run.
     pub judge: bool,
@@ -490,7 +490,9 @@ pub struct RunConfig {
     /// The cool-down: how long the cluster keeps running after the clients have stopped.
     pub settle: Span,
     pub node: protocol::config::Config,
+    /// Describes the ring only together with `placement`; see [`RunConfig::layout`].
     pub ring: ring::Config,
+    pub placement: Option<ring::CustomPlacement>,
     pub network: network::Config,
     pub node_names: Vec<String>,
     pub region_names: Vec<String>,
@@ -574,7 +576,9 @@ impl RunConfig {
 
     /// Builds the layout of the ring, the part that does not depend on the current membership.
     pub fn layout(&self) -> ring::Layout {
-        ring::Layout::new(self.ring.clone()).with_copies_per_region(&self.node.per_region)
+        ring::Layout::new(self.ring.clone())
+            .with_copies_per_region(&self.node.per_region)
+            .with_custom_placement(self.placement.clone())
     }
 
     /// Returns the average number of storage workers of a node in the initial ring; `None` if workers are unlimited.
@@ -703,6 +707,7 @@ impl RunConfig {
             bulk: None,
             settle: Span::ZERO,
             node: testing::config(3),
+            placement: None,
             ring: testing::ring(1, 3, RingKind::EqualPartitions { by, assignment }, nodes, members),
             network: network::Config::simple(nodes, Dist::Constant(1_000_000)),
             node_names: (0..nodes).map(|node| format!("n{}", node + 1)).collect(),

@@ -47,7 +47,9 @@ impl Precomputed {
 
     /// Returns the layout and initial ring for `config`, if they are cached.
     pub(super) fn ring(&self, config: &RunConfig) -> Option<&(Layout, Ring)> {
-        self.ring.as_ref().filter(|(layout, _)| layout.matches_config(&config.ring, &config.node.per_region))
+        self.ring.as_ref().filter(|(layout, _)| {
+            layout.matches_config(&config.ring, &config.node.per_region, config.placement.as_ref())
+        })
     }
 
     /// Returns the hash of each key's name, from the cache if it matches `config`.

@@ -52,21 +52,20 @@ impl RingOwnership {
     }
 
     /// Computes ownership after the membership `changes`. Pass the resulting ring as `prebuilt` to avoid rebuilding it.
-    pub fn after_changes(
+    /// Also returns the fewest racks and regions that hold the replicas of a range.
+    fn after_changes(
         config: &ring::Config,
-        per_region: &[u32],
+        (per_region, custom): (&[u32], Option<ring::CustomPlacement>),
         changes: &[Admin],
         prebuilt: Option<&ring::Ring>,
-    ) -> RingOwnership {
+    ) -> (RingOwnership, [u32; 2]) {
         if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
-            return RingOwnership::default();
+            return Default::default();
         }
-        let layout = ring::Layout::new(config.clone()).with_copies_per_region(per_region);
+        let layout = ring::Layout::new(config.clone()).with_copies_per_region(per_region).with_custom_placement(custom);
         let changes = changes.iter().map(|command| command.change());
         let built = if prebuilt.is_none() { layout.ring_after(changes) } else { None };
-        let Some(ring) = prebuilt.or(built.as_deref()) else {
-            return RingOwnership::default();
-        };
+        let Some(ring) = prebuilt.or(built.as_deref()) else { return Default::default() };
         let nodes = config.nodes.len();
         let mut ownership = RingOwnership {
             replica_fractions: vec![0.0; nodes],
@@ -83,7 +82,7 @@ impl RingOwnership {
         }
         ownership.spread_violations = u64::from(ring::spread_violations(&layout, ring, config.replicas));
         ownership.range_count = ring.range_ends().len() as u64;
-        ownership
+        (ownership, ring::min_domains(&layout, ring, config.replicas))
     }
 }
 
@@ -119,6 +118,7 @@ pub(super) type NodeLoads = (Vec<(NodeId, f64)>, f64);
 pub(super) struct LazyMemberLoads {
     ring: ring::Config,
     per_region: Vec<u32>,
+    placement: Option<ring::CustomPlacement>,
     capacity: Vec<f64>,
     /// The recorder's saved ring, if it never changed during the run.
     constant_ring: Option<ring::Ring>,
@@ -134,6 +134,7 @@ impl LazyMemberLoads {
         LazyMemberLoads {
             ring: ring::Config { replicas: n.into(), ..config.ring.clone() },
             per_region: per_region.to_vec(),
+            placement: config.placement.clone(),
             capacity: config.node.capacity.clone(),
             constant_ring: if may_change { None } else { last_ring },
             members: Lazy::new(),
@@ -141,9 +142,12 @@ impl LazyMemberLoads {
     }
 
     pub fn get_or_init(&self, end: &RunEnd) -> &MemberLoads {
-        let final_ownership =
-            || RingOwnership::after_changes(&self.ring, &self.per_region, &end.changes, self.constant_ring.as_ref());
-        self.members.get_or_init(|| MemberLoads::new(final_ownership(), self.capacity.clone(), end))
+        self.members.get_or_init(|| {
+            let rules = (&self.per_region[..], self.placement.clone());
+            let (ownership, min_domains) =
+                RingOwnership::after_changes(&self.ring, rules, &end.changes, self.constant_ring.as_ref());
+            MemberLoads::new(ownership, min_domains, self.capacity.clone(), end)
+        })
     }
 }
 
@@ -151,13 +155,15 @@ impl LazyMemberLoads {
 #[derive(Clone, Debug)]
 pub(super) struct MemberLoads {
     pub final_ownership: RingOwnership,
+    /// The fewest racks, and the fewest regions, that hold the replicas of a range at the end.
+    pub min_domains: [u32; 2],
     stable_ownership: RingOwnership,
     stored: Vec<u64>,
     capacity: Vec<f64>,
 }
 
 impl MemberLoads {
-    fn new(final_ownership: RingOwnership, capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
+    fn new(final_ownership: RingOwnership, min_domains: [u32; 2], capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
         // Nodes that join or leave are excluded from windows in which they served nothing.
         let mut stable_ownership = final_ownership.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());
@@ -172,7 +178,7 @@ impl MemberLoads {
         for node in removed.filter(|node| final_ownership.stores_data.get(node.index()) != Some(&true)) {
             stored[node.index()] = 0;
         }
-        MemberLoads { final_ownership, stable_ownership, stored, capacity }
+        MemberLoads { final_ownership, min_domains, stable_ownership, stored, capacity }
     }
 
     /// Returns a window's loads, indexed by kind.

@@ -16,6 +16,7 @@ pub mod disk;
 pub mod level;
 pub mod node_event;
 pub mod operation;
+mod placement;
 pub mod plugin;
 pub mod policy;
 pub mod scripted_choices;

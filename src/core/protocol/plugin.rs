@@ -32,6 +32,32 @@ impl<T: ?Sized> Plugin<T> {
         run_guarded(&self.name, || query(&(self.make)()))
     }
 
+    /// Calls a policy that must be a pure function on two new instances, each with a copy of `draws`. Fails if it
+    /// panics or the results differ.
+    pub(crate) fn call_pure<R: PartialEq>(
+        &self,
+        draws: &Stream,
+        call: impl Fn(&mut T, &mut PolicyContext) -> R,
+    ) -> Result<R, String> {
+        let context = || PolicyContext { now: SimTime::ZERO, draws: draws.clone() };
+        let (first, second) = catch_policy_panic(&self.name, || {
+            let mut instances = ((self.make)(), (self.make)());
+            (call(&mut instances.0, &mut context()), call(&mut instances.1, &mut context()))
+        })?;
+        if first != second {
+            return Err(self.failure(
+                "returned two different results for the same arguments; take randomness only from the context, and \
+                 keep no state between calls",
+            ));
+        }
+        Ok(first)
+    }
+
+    /// Formats an error message that blames this policy for `reason`.
+    pub(crate) fn failure(&self, reason: &str) -> String {
+        failure_message(&self.name, reason)
+    }
+
     pub(crate) fn instantiate(&self, draws: Stream) -> PolicyInstance<T> {
         PolicyInstance::new(&self.name, run_guarded(&self.name, || (self.make)()), draws)
     }

@@ -223,3 +223,41 @@ pub struct Sibling {
     /// Whether this version is a tombstone. A tombstone has no items.
     pub is_deleted: bool,
 }
+
+/// Decides which nodes store each of the equal partitions of the key space.
+///
+/// It is called for the initial members, and after each join and leave. It must be a pure function of its arguments:
+/// each call gets a new instance and the same random numbers, and the time is always zero.
+pub trait ReplicaPlacement {
+    /// Returns a list of at least `request.n` distinct members for each partition. The first `n` are the replicas, and
+    /// any others are the first stand-ins.
+    fn place(&mut self, cx: &mut PolicyContext, request: &PlacementRequest<'_>) -> Vec<Vec<NodeId>>;
+}
+
+/// The cluster on which a [`ReplicaPlacement`] policy must place the partitions.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct PlacementRequest<'a> {
+    /// The number of partitions, which never changes.
+    pub partitions: usize,
+    /// The number of replicas: N, or the number of members if that is smaller.
+    pub n: usize,
+    /// The members that store data, sorted by id.
+    pub members: &'a [Member],
+    /// The replicas of each partition before the join or leave; `None` at the start. They include a node that has left.
+    pub previous: Option<&'a [Vec<NodeId>]>,
+}
+
+/// A member of the cluster.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Member {
+    /// The id of the node.
+    pub node: NodeId,
+    /// The number of the node's region.
+    pub region: u32,
+    /// The number of the node's rack, which is unique across all regions.
+    pub rack: u32,
+    /// The node's capacity relative to other nodes.
+    pub capacity: f64,
+}

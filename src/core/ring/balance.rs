@@ -78,8 +78,23 @@ pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
     ring.range_ends().iter().filter(|&&segment| violates(ring.replicas_of(segment, n))).count() as u32
 }
 
+/// Returns the fewest racks, and the fewest regions, that hold the replicas of any range.
+pub(crate) fn min_domains(layout: &Layout, ring: &Ring, n: u32) -> [u32; 2] {
+    let fewest = |domain_of| {
+        let mut fewest = u32::MAX;
+        for &segment in ring.range_ends() {
+            fewest = fewest.min(count_domains(&layout.config().nodes, ring.replicas_of(segment, n), domain_of));
+            if fewest <= 1 {
+                break;
+            }
+        }
+        if ring.range_ends().is_empty() { 0 } else { fewest }
+    };
+    [fewest(|node| node.rack), fewest(|node| node.region)]
+}
+
 fn count_domains(nodes: &[super::NodeSpec], list: &[NodeId], domain_of: fn(&super::NodeSpec) -> u32) -> u32 {
-    let mut domains: Vec<u32> = list.iter().map(|node| domain_of(&nodes[node.index()])).collect();
+    let mut domains: smallvec::SmallVec<[u32; 8]> = list.iter().map(|node| domain_of(&nodes[node.index()])).collect();
     domains.sort_unstable();
     domains.dedup();
     domains.len() as u32

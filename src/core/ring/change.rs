@@ -35,6 +35,9 @@ impl Layout {
         let mut members = ring.members.clone();
         members.push(node);
         members.sort_unstable();
+        if let Some(custom) = &self.custom {
+            return custom.ring(self, members, Some(ring));
+        }
         let owners = if let Some(nodes) = self.claimants(&members) {
             claim::rebalance(&nodes, ring.owners.clone())
         } else if self.has_partitions() && self.holds_data(node) {
@@ -53,6 +56,9 @@ impl Layout {
         assert!(ring.is_member(node), "leaving node is not a member");
         let mut members = ring.members.clone();
         members.retain(|&member| member != node);
+        if let Some(custom) = &self.custom {
+            return custom.ring(self, members, Some(ring));
+        }
         let owners = if let Some(nodes) = self.claimants(&members) {
             let mut stream = Stream::new(self.config.seed, Purpose::Placement, REASSIGNMENT_STREAM | u64::from(node.0));
             claim::reassign_after_leave(&nodes, ring.owners.clone(), &mut stream)
@@ -73,6 +79,8 @@ impl Layout {
         assert!(ring.is_member(old) && !ring.is_member(new), "a new node replaces a member");
         if self.holds_data(old) != self.holds_data(new) {
             return self.after_leave(&self.after_join(ring, new), old);
+        } else if self.custom.is_some() {
+            return ring.with_substitute(old, new);
         }
         let substitute =
             |list: &[NodeId]| list.iter().map(|&node| if node == old { new } else { node }).collect::<Vec<_>>();

@@ -50,6 +50,11 @@ impl Circle {
 }
 
 impl Layout {
+    /// Returns the length of the preference lists if this many nodes store data.
+    pub(super) fn list_length(&self, holders: usize) -> usize {
+        holders.min(MIN_LIST_LENGTH.max(self.config.replicas + 8) as usize)
+    }
+
     /// Builds the preference list of every segment. `token_source` maps each node to the node whose tokens it uses, and
     /// `owners` maps each partition, if any, to its owner.
     pub(super) fn build_ring(&self, members: Vec<NodeId>, token_source: Vec<NodeId>, owners: Vec<NodeId>) -> Ring {
@@ -60,7 +65,7 @@ impl Layout {
         let mut builder =
             ListBuilder::new(circle.owners.clone(), WalkLimits::NONE, &self.config.nodes, spread, replicas)
                 .with_region_replicas(self.per_region(), spread);
-        let list_length = builder.node_count().min(MIN_LIST_LENGTH.max(replicas + 8) as usize);
+        let list_length = self.list_length(builder.node_count());
 
         // Walk clockwise from each segment's point. Neighbours that start at the same point have the same list.
         let mut preference_lists = Vec::with_capacity(circle.walk_starts.len() * list_length);

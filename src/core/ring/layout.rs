@@ -12,6 +12,7 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, Stream};
 
+use super::custom::CustomPlacement;
 use super::hash::{HashKind, position};
 
 /// The properties of a node that placement depends on.
@@ -165,6 +166,7 @@ enum Segmentation {
 pub struct Layout {
     pub(super) config: Config,
     per_region: Vec<u32>,
+    pub(super) custom: Option<CustomPlacement>,
     segmentation: Segmentation,
     /// The tokens of all nodes, members or not, sorted by position. Empty if the strategy uses no tokens.
     pub(super) tokens: Vec<(u128, NodeId)>,
@@ -174,9 +176,9 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Returns whether the layout was built from this configuration and these per-region replication factors.
-    pub(crate) fn matches_config(&self, config: &Config, per_region: &[u32]) -> bool {
-        self.config == *config && self.per_region == per_region
+    /// Returns whether the layout was built from this configuration, per-region replication factors and placement.
+    pub(crate) fn matches_config(&self, config: &Config, per_region: &[u32], custom: Option<&CustomPlacement>) -> bool {
+        self.config == *config && self.per_region == per_region && self.custom.as_ref() == custom
     }
 
     /// Generates the tokens of all nodes, and divides the circle into segments.
@@ -205,7 +207,14 @@ impl Layout {
                 config.nodes.iter().filter(|n| n.capacity > 0.0).count() as u32,
             )),
         };
-        let layout = Layout { config, per_region: Vec::new(), segmentation, tokens, replication_epochs: Vec::new() };
+        let layout = Layout {
+            config,
+            per_region: Vec::new(),
+            custom: None,
+            segmentation,
+            tokens,
+            replication_epochs: Vec::new(),
+        };
         assert!(layout.segments() > 0, "a ring has at least one segment");
         layout
     }
@@ -220,6 +229,12 @@ impl Layout {
         Layout { per_region: copies.to_vec(), ..self }
     }
 
+    /// Takes the preference lists from `custom`, if there is one. The configuration must then have its
+    /// [`ring_kind`](CustomPlacement::ring_kind).
+    pub fn with_custom_placement(self, custom: Option<CustomPlacement>) -> Layout {
+        Layout { custom, ..self }
+    }
+
     /// Adds a copy of the layout with a new replication factor (an epoch), and returns the epoch's index.
     pub(crate) fn add_replication_epoch(&mut self, replicas: u32, per_region: &[u32]) -> u32 {
         let config = Config { replicas, ..self.config.clone() };
@@ -228,6 +243,7 @@ impl Layout {
         self.replication_epochs.push(Layout {
             config,
             per_region: per_region.to_vec(),
+            custom: self.custom.clone(),
             segmentation,
             tokens,
             replication_epochs: Vec::new(),

@@ -12,13 +12,15 @@
 //! and a [`Placement`] is the ring derived from a view (Dynamo §4.8.1).
 //!
 //! To follow the paper in the source, read `hash`, `circle`, `walk` and `preference_list`. The strategies of §6.2 are in
-//! `strategies`, Cassandra's variants in `regional` and `allocation`, and Riak's in `vnodes` and `claim`.
+//! `strategies`, Cassandra's variants in `regional` and `allocation`, and Riak's in `vnodes` and `claim`. A user's own
+//! placement is in `custom`.
 
 mod allocation;
 mod balance;
 mod change;
 mod circle;
 mod claim;
+mod custom;
 mod directory;
 mod failure_domains;
 pub(crate) mod hash;
@@ -42,8 +44,10 @@ mod walk;
 use crate::kernel::ids::{NodeId, SegmentId};
 
 pub use allocation::with_allocated_tokens;
-pub(crate) use balance::jain_index;
 pub use balance::{cv, efficiency, max_over_mean, shares_any, shares_primary, spread_violations};
+pub(crate) use balance::{jain_index, min_domains};
+pub use custom::CustomPlacement;
+pub(crate) use custom::Placer;
 pub use directory::Directory;
 pub use hash::{HashKind, position_from_degrees};
 pub use layout::{Assignment, Boundary, Config, Layout, NodeSpec, PartitionCount, RingKind, Spread};

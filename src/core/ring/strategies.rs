@@ -56,6 +56,9 @@ impl Layout {
         let mut members = members.to_vec();
         members.sort_unstable();
         members.dedup();
+        if let Some(custom) = &self.custom {
+            return custom.ring(self, members, None);
+        }
         let owners = match &self.config.kind {
             RingKind::Owners(owners) => owners.clone(),
             RingKind::EqualPartitions { assignment, .. } => change::assign_initial_owners(self, &members, *assignment),

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::client_groups::match_groups;
+use super::run::StoredRun;
 use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
@@ -252,6 +253,15 @@ pub(super) fn reduced_replication(old: &Spec, new: &Spec) -> Option<(&'static st
     let copies = replicas.each_ref().map(|replicas| replicas.replica_counts(None).n);
     let regions = replicas.map(|replicas| replicas.per_region.iter().filter(|copies| **copies > 0).count() as u32);
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
+}
+
+/// If the worst-placed range spans fewer regions or racks than before, returns a row label and the `[old, new]` counts.
+/// Only the runs know that, because a policy may have placed the replicas.
+pub(super) fn reduced_spread(runs: [&[StoredRun]; 2]) -> Option<(&'static str, [u32; 2])> {
+    [(1, "regions with copies"), (0, "racks with copies")].into_iter().find_map(|(index, label)| {
+        let [old, new] = runs.map(|runs| runs.iter().filter_map(|run| run.min_domains[index]).min());
+        (new? < old?).then_some((label, [old?, new?]))
+    })
 }
 
 /// Counts the enabled mechanisms, out of hints and periodic anti-entropy, that deliver a missed write to a replica even

@@ -7,7 +7,8 @@ use super::client_groups::{differ_only_in_name, match_groups};
 use super::conditions::{TestConditions, has_random_faults};
 use super::guarantees::{
     Weakening, count_background_repairs, find_weakening, long_run_warnings, lost_guarantees, lost_overlaps,
-    newly_unsafe_hint_window, reduced_replication, reduced_write_quorum, tombstone_lifetime, zip_by_property,
+    newly_unsafe_hint_window, reduced_replication, reduced_spread, reduced_write_quorum, tombstone_lifetime,
+    zip_by_property,
 };
 use super::input_diff::changed_files;
 use super::matching::SettingPair;
@@ -334,6 +335,8 @@ impl<'a> SettingComparison<'a> {
         }
         if let Some((measure, counts @ [old, new])) = reduced_replication(old, new) {
             add_loss(measure, counts, format!("each key has fewer {measure}, {new} instead of {old}"));
+        } else if let Some((measure, counts @ [old, new])) = reduced_spread(pairs.runs) {
+            add_loss(measure, counts, format!("some keys have fewer {measure}, {new} instead of {old}"));
         }
         // Losing all background repair is worse even if the runs do not show it. A scenario has few keys, so client
         // requests repair them much sooner than they would in a real cluster.

@@ -161,7 +161,28 @@ impl Builder<'_> {
         }
     }
 
-    /// Builds the ring configuration, which must satisfy all preconditions for constructing a ring.
+    /// Builds the ring configuration, and the user's placement if there is one.
+    pub(super) fn build_placement(&self) -> Result<(ring::Config, Option<ring::CustomPlacement>), String> {
+        let config = self.build_ring_config();
+        let placement = &self.spec.cluster.placement;
+        let custom = match (&placement.replicas_policy, &placement.replicas) {
+            (Some(policy), _) => {
+                let plugin = self.files.policies.placements.plugin(policy);
+                ring::CustomPlacement::from_policy(
+                    plugin.ok_or_else(|| format!("unknown policy {:?}", policy.name.0))?,
+                    &config,
+                )?
+            }
+            (None, from::ReplicaSource::Ring) => return Ok((config, None)),
+            (None, from::ReplicaSource::Sets(sets)) => {
+                ring::CustomPlacement::from_lists(sets.iter().map(|set| self.node_ids(set)).collect())
+            }
+            (None, from::ReplicaSource::File(file)) => return Err(format!("{file} has not been loaded")),
+        };
+        Ok((ring::Config { kind: custom.ring_kind(), ..config }, Some(custom)))
+    }
+
+    /// Builds the configuration of the standard ring, which must satisfy all preconditions for constructing a ring.
     pub(super) fn build_ring_config(&self) -> ring::Config {
         let cluster = &self.spec.cluster;
         let nodes = self.name_table.nodes.iter().map(|node| ring::NodeSpec {

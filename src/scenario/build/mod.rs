@@ -136,6 +136,12 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
     builder.check_incarnation_limits(&steps, script_steps as usize);
     let windows = builder.build_windows(&steps, script_steps as usize);
     let node = builder.build_node_config();
+    let (ring, placement) = match template {
+        Some(template) => (template.ring.clone(), template.placement.clone()),
+        None => builder
+            .build_placement()
+            .map_err(|error| vec![format!("{}: {error}", super::spec::Placement::REPLICAS_PATH)])?,
+    };
     if template.is_none() {
         builder.errors.extend(crate::network::check(&network));
     }
@@ -161,7 +167,8 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         bulk: None,
         settle: spec.settle,
         node,
-        ring: template.map_or_else(|| builder.build_ring_config(), |template| template.ring.clone()),
+        ring,
+        placement,
         network,
         node_names: builder.name_table.nodes.iter().map(|node| node.name.clone()).collect(),
         region_names: builder.name_table.regions.clone(),
@@ -310,7 +317,10 @@ impl<'a> Builder<'a> {
 
     fn first_ring(&self) -> &(Layout, Ring) {
         self.first_ring.get_or_init(|| {
-            let layout = Layout::new(self.build_ring_config()).with_copies_per_region(&self.replicas_per_region());
+            // An invalid placement fails the build later.
+            let (config, custom) = self.build_placement().unwrap_or_else(|_| (self.build_ring_config(), None));
+            let layout =
+                Layout::new(config).with_copies_per_region(&self.replicas_per_region()).with_custom_placement(custom);
             let ring = layout.initial_ring(&layout.config().initial_members);
             (layout, ring)
         })

@@ -1,4 +1,4 @@
-//! Loads the data files that a scenario refers to: quantiles, samples, traces and round trips.
+//! Loads the data files that a scenario refers to: quantiles, samples, traces, round trips and replica sets.
 //!
 //! Row parsing is in the `dynamo-sim-data` crate. The hash of every file is recorded in the manifest.
 
@@ -7,6 +7,7 @@ pub(crate) mod nodetool;
 pub(crate) mod pasted_text;
 mod quantiles;
 pub(crate) mod reference_curves;
+mod replica_sets;
 mod trace_replay;
 
 use std::collections::BTreeMap;
@@ -27,7 +28,10 @@ use super::overrides::paths;
 use super::policies::Policies;
 use super::source::Source;
 use super::spec::percentiles::sparse_quantiles_warning;
-use super::spec::{Arrival, DistSpec, FileRef, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents};
+use super::spec::{
+    Arrival, DistSpec, FileRef, Placement, Quantiles, Quantity, ReplicaSource, Samples, Spec, TraceArrival,
+    TraceContents,
+};
 use super::syntax::hashing;
 use super::syntax::json::{MAX_BYTES, Node};
 use super::text;
@@ -48,6 +52,7 @@ pub struct Files {
     pub traces: BTreeMap<String, Trace>,
     trace_summaries: BTreeMap<String, Arc<TraceContents>>,
     pub(super) round_trips: BTreeMap<String, RoundTripTable>,
+    replica_rows: BTreeMap<String, replica_sets::Rows>,
     /// The policies registered by the program. A scenario refers to them by name, as it does to files.
     pub(super) policies: Policies,
     /// For the manifest: the xxh3 hash of each file's text, with LF line endings, and of the code of each policy in
@@ -72,6 +77,40 @@ impl Files {
         self.read_distributions(spec, tree, source, cx);
         self.read_traces(spec, tree, source, cx);
         self.read_round_trips(spec, tree, source, cx);
+        self.read_replica_sets(spec, tree, source, cx);
+    }
+
+    /// Validates explicit replica sets. Those of a file are copied into `spec`, so that derived scenarios can edit them.
+    fn read_replica_sets(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
+        const PATH: &str = Placement::REPLICAS_PATH;
+        let n = spec.cluster.replication.n;
+        match &spec.cluster.placement.replicas {
+            ReplicaSource::Ring => {}
+            ReplicaSource::Sets(sets) => {
+                if let Err(error) = replica_sets::check_count(sets.len()) {
+                    return cx.error_in(tree, &format!("{PATH}.sets"), error);
+                }
+                let names = NameTable::of(spec);
+                for (index, set) in sets.iter().enumerate() {
+                    if let Err(error) = replica_sets::check_set(set, &names, n) {
+                        cx.error_in(tree, &format!("{PATH}.sets.{index}"), error);
+                    }
+                }
+            }
+            ReplicaSource::File(file) => {
+                let mut reader =
+                    FileLoader { tree, source, hashes: &mut self.hashes, raw_bytes: &mut self.raw_bytes, cx };
+                reader.load_once(PATH, (file, Dimension::Size), &mut self.replica_rows, replica_sets::read_rows);
+                match self.replica_rows.get(file).map(|rows| replica_sets::from_rows(rows, &NameTable::of(spec), n)) {
+                    Some(Ok(Parsed { value, notices })) => {
+                        reader.report_notices(PATH, file, notices);
+                        spec.cluster.placement.replicas = ReplicaSource::Sets(value);
+                    }
+                    Some(Err(errors)) => reader.report_errors(PATH, file, errors),
+                    None => {}
+                }
+            }
+        }
     }
 
     pub(super) fn read_distributions(&mut self, spec: &Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {

@@ -10,14 +10,14 @@ pub use parameters::Parameters;
 
 use super::decode::Decode;
 use super::errors::{Errors, suggestion};
-use super::spec::{Action, NamedPolicy, Spec};
+use super::spec::{Action, NamedPolicy, Placement, Spec};
 use super::syntax::hashing;
 use super::syntax::json::{Node, Value};
 use super::values::containers::member_name;
 use super::values::names::parse_name;
 use crate::kernel::time::Span;
 use crate::protocol::plugin::{Plugin, catch_policy_panic};
-use crate::protocol::policy::{FailureDetector, Levels, Merge, ReplicaSelection};
+use crate::protocol::policy::{FailureDetector, Levels, Merge, ReplicaPlacement, ReplicaSelection};
 
 /// The prefix that distinguishes a policy's hash from the hashes of data files.
 pub(crate) const HASH_PREFIX: &str = "policy:";
@@ -40,6 +40,7 @@ pub struct Policies {
     pub(super) levels: Registry<dyn Levels>,
     pub(super) detectors: Registry<dyn FailureDetector>,
     pub(super) merges: Registry<dyn Merge>,
+    pub(super) placements: Registry<dyn ReplicaPlacement>,
 }
 
 impl Policies {
@@ -56,6 +57,7 @@ impl Policies {
             levels: Registry(BTreeMap::new()),
             detectors: Registry(BTreeMap::new()),
             merges: Registry(BTreeMap::new()),
+            placements: Registry(BTreeMap::new()),
         }
     }
 
@@ -106,6 +108,17 @@ impl Policies {
         self
     }
 
+    /// Registers a policy for `cluster.placement.replicas`. See [`replica_selection`](Policies::replica_selection) for
+    /// details.
+    pub fn placement<P: ReplicaPlacement + 'static>(
+        mut self,
+        name: &str,
+        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
+    ) -> Policies {
+        self.placements.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self
+    }
+
     /// Rewrites a shell command of the simulator to call the user's program instead.
     pub(crate) fn rewrite_command(&self, command: &str) -> String {
         command.replacen(PROGRAM, &self.program, 1)
@@ -116,6 +129,7 @@ impl Policies {
         let mut validator = PolicyValidator { code_hash: self.code_hash, tree, hashes, cx };
         let cluster = &spec.cluster;
         validator.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
+        validator.check(Placement::REPLICAS_PATH, &self.placements, &cluster.placement.replicas_policy, |_| None);
         validator.check("cluster.detector", &self.detectors, &cluster.detector_policy, |detector| {
             let is_valid = (1..=u128::from(Span::MAX.0)).contains(&detector.period().as_nanos());
             if is_valid {
@@ -144,7 +158,12 @@ impl Policies {
     }
 
     fn names(&self) -> impl Iterator<Item = &str> {
-        self.selections.names().chain(self.levels.names()).chain(self.detectors.names()).chain(self.merges.names())
+        self.selections
+            .names()
+            .chain(self.levels.names())
+            .chain(self.detectors.names())
+            .chain(self.merges.names())
+            .chain(self.placements.names())
     }
 
     /// If `message` reports an unknown word that is the name of a policy, returns the message with a hint to write

@@ -7,12 +7,13 @@ mod failures;
 mod levels;
 mod limits;
 mod operations;
+mod placement;
 mod references;
 mod sampling;
 mod timeline;
 
 pub(crate) use limits::MAX_SESSIONS;
-pub(super) use limits::{MAX_KEYS, check_sessions};
+pub(super) use limits::{MAX_KEYS, MAX_PARTITIONS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
 pub(super) use references::defines_window;
 pub(super) use sampling::key_sampling_error;
@@ -41,6 +42,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let mut rules =
         RuleChecker { spec, tree, name_table: &name_table, cx, step_paths: steps, step_indices: step_indices(spec) };
     cluster::check(&mut rules);
+    placement::check(&mut rules);
     references::check(&mut rules);
     operations::check(&mut rules);
     levels::check(&mut rules);

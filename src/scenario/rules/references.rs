@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use super::RuleChecker;
 use crate::scenario::errors::suggestion;
+use crate::scenario::overrides::paths;
 use crate::scenario::spec::*;
+use crate::scenario::syntax::json::Value;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_keys(rules);
@@ -284,9 +286,30 @@ fn check_step_names(rules: &mut RuleChecker<'_>) {
 const RESERVED_WINDOWS: [&str; 5] = ["all", "before", "during", "after", "settle"];
 
 fn check_chaos(rules: &mut RuleChecker<'_>) {
-    let Some(chaos) = &rules.spec.chaos else { return };
+    let is_written = |path: &str| paths::get(rules.tree, path).is_some_and(|node| node.value != Value::Null);
+    let Some(chaos) = &rules.spec.chaos else {
+        if is_written("fault_search") {
+            rules.warn_unused_field("fault_search", "has no effect without `chaos`");
+        }
+        return;
+    };
+    let classes = chaos.enabled_class_names();
+    let expects_faults = classes.len() == 1 || classes.iter().any(|class| is_written(&format!("chaos.{class}.every")));
+    if expects_faults && !is_written("chaos.present") && rules.spec.fault_search.is_none() {
+        let subject = if let [class] = classes[..] { format!("`{class}`") } else { "each fault class".into() };
+        let message = format!("{subject} occurs in only half of the runs; set chaos.present=1 to have it in every run");
+        rules.notice("chaos", message);
+    }
     if let Some(notice) = crate::scenario::spec::Chaos::implicit_classes_notice(rules.tree) {
         rules.notice("chaos", notice);
+    }
+    for scope in chaos.crash.as_on().iter().flat_map(|crash| crash.scope.as_slice()) {
+        let domain = match scope {
+            CrashScope::Rack if rules.name_table.racks.len() < 2 => "rack",
+            CrashScope::Region if rules.name_table.regions.len() < 2 => "region",
+            _ => continue,
+        };
+        rules.notice("chaos.crash.scope", format!("the cluster has one {domain}, so its crash takes down all nodes"));
     }
     for (class, among, _) in chaos.classes() {
         rules.check_selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link" | "skew"));

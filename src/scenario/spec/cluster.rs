@@ -4,7 +4,7 @@ use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
 use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::mechanisms::*;
-use super::policy::{NamedPolicy, OrPolicy};
+use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use super::reads::{ReadConfig, ReadsRepr};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Counting, PendingReplicaPolicy, Quorum, StampClock};
@@ -227,7 +227,34 @@ object! {
         by_capacity: bool = true,
         /// How the tokens of `random_tokens` are chosen, and those of spares that `tokens` does not list.
         tokens: TokenChoice = "random",
+        /// What decides the replicas of each range.
+        replicas: ReplicaSource as OrPolicy<ReplicaSource> and replicas_policy: Option<NamedPolicy> = "ring",
     }
+}
+
+impl Placement {
+    pub(crate) const REPLICAS_PATH: &str = "cluster.placement.replicas";
+
+    /// Returns whether a policy or explicit sets replace the walk around the ring.
+    pub(crate) fn is_custom(&self) -> bool {
+        self.replicas != ReplicaSource::Ring || self.replicas_policy.is_some()
+    }
+}
+
+choice! {
+    /// What decides the replicas of each range.
+    pub enum ReplicaSource {
+        /// The nodes that follow the range on the ring.
+        ring => Ring,
+        /// One equal partition for each list of nodes. The first N are its replicas, and others are its first stand-ins.
+        sets => Sets(Vec<Vec<Name>>),
+        /// Like `sets`, from a CSV file with one list in each row.
+        file => File(String),
+    }
+}
+
+impl Pluggable for ReplicaSource {
+    const POLICY_PLACEHOLDER: ReplicaSource = ReplicaSource::Ring;
 }
 
 words! {

@@ -78,10 +78,11 @@ impl Spec {
             Action::Update(update) => Some(&update.merge_policy),
             _ => None,
         });
-        let policies = [&self.cluster.order_policy, &self.cluster.detector_policy]
-            .into_iter()
-            .chain(group_policies)
-            .chain(step_policies);
+        let policies =
+            [&self.cluster.order_policy, &self.cluster.detector_policy, &self.cluster.placement.replicas_policy]
+                .into_iter()
+                .chain(group_policies)
+                .chain(step_policies);
         let level_policies = self.clients.iter().flat_map(|group| &group.levels).map(|levels| &levels.by);
         policies.flatten().chain(level_policies).map(|policy| &*policy.name).collect()
     }

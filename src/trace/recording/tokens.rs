@@ -31,10 +31,11 @@ pub struct TokenChange {
 }
 
 impl TokenHistory {
-    /// Returns `None` for modulo placement, which has no tokens.
+    /// Returns `None` for modulo placement and custom placement, whose lists do not follow from tokens.
     pub fn new(config: &RunConfig) -> Option<TokenHistory> {
         let (layout, partitions) = match config.ring.kind {
             RingKind::Modulo => return None,
+            _ if config.placement.is_some() => return None,
             // This layout's segments are partitions, not tokens. A ring of plain random tokens (strategy 1 in the
             // Dynamo paper) has the same tokens, so take them from there.
             RingKind::RandomTokensOverPartitions { per_node, .. } => {

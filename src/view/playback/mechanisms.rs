@@ -28,7 +28,7 @@ const MAX_TREE_DEPTH: u32 = 4;
 pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
     let mut recorder = MechanismRecorder {
         config,
-        layout: Layout::new(config.ring.clone()),
+        layout: config.layout(),
         ring: None,
         stored: BTreeMap::new(),
         views: BTreeMap::new(),

@@ -54,7 +54,12 @@ const EXTRA_OPTIONS: &[RandomOption] = &[
         {"burst":{"mtbf":"1s","share":0.5,"back_after":"200ms"}}, {"burst":{"mtbf":"2s","share":0.5,"replaced_after":"200ms"}}]"#,
     ),
     ("chaos", 40, r#"[{"from":"1s","to":"1500ms","cut":{"every":"100ms"}}]"#),
-    ("cluster.placement", 30, r#"[{"hash":"murmur3"}, {"tokens":"allocated"}]"#),
+    (
+        "cluster.placement",
+        30,
+        r#"[{"hash":"murmur3"}, {"tokens":"allocated"}, {"replicas":{"sets":[["n1","n2","n3"],["n3","n4","n2"]]}}]"#,
+    ),
+    ("chaos.crash", 40, r#"[{"every":"400ms","for":"200ms","scope":["node","rack","region","cluster"]}]"#),
     ("cluster.reads", 40, r#"[{"ask":"needed","hedge":{"percentile":0.9,"warm":true}}]"#),
     ("keys", 20, r#"[{"k1":{"value":"v"}}, {"x":{"at":"90deg"}}, {"k1":{"first":"n1"}}]"#),
     ("cluster.coordination.admission", 10, r#"[{"limit":1}, {"limit":1,"queue":3}]"#),

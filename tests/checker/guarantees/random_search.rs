@@ -223,6 +223,8 @@ const UNGENERATED_FIELDS: &[(&str, &[&str])] = &[
         ],
     ),
     ("it needs a user's policy", &["clients.levels"]),
+    ("`check` adds it, and the tests of `check` search with it", &["fault_search"]),
+    ("it gives the same run as `sets`", &["cluster.placement.replicas.file"]),
     ("a run sees only the merged scenario", &["extends"]),
     ("a sample has the rules of its full run, and takes too long here", &["sample", "cluster.data", "failures.data"]),
     ("the rules give delays from a file no bound", &["network.round_trips"]),
@@ -289,11 +291,12 @@ fn generator_covers_every_field_or_lists_an_exemption() {
     assert_covers_schema(&covered, UNGENERATED_FIELDS, "tests/checker/guarantees/field_generator.rs");
 }
 
-/// Each seed exercises one rare case: a hint that hides another hint, truncated clocks, a hint request that arrives
-/// just as a timer fires, and a node that leaves late in the run.
 #[test]
-fn rare_chaos_seeds_violate_nothing() {
-    for (seed, code) in [(910_747, 0), (911_047, 0), (911_390, 0), (912_399, 3)] {
-        crate::common::folder(&[]).assert_exit(&format!("run --chaos --seed {seed}"), code, &[]);
+fn rare_runs_violate_nothing() {
+    let folder = crate::common::copy_fixtures(&["check"]);
+    for path in crate::common::json_files("tests/data/check/rare") {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        // In one run no join or leave completes, which leaves a property untested.
+        folder.run_expecting(&format!("run rare/{name}"), if name == "late-leave.json" { 3 } else { 0 });
     }
 }

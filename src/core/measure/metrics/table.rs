@@ -227,6 +227,14 @@ metrics! {
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
+    /// The fewest racks that hold the replicas of any range. Losing that many racks can lose data.
+    MinRacks = "ring.min_racks" as "racks of the worst-placed range",
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Mechanism(Ring), Unaffected;
+    /// The fewest regions that hold the replicas of any range.
+    MinRegions = "ring.min_regions" as "regions of the worst-placed range",
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Mechanism(Ring), Unaffected;
     /// Number of hints, by outcome.
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,

@@ -138,7 +138,10 @@ impl KeySetFacts<'_> {
             NoSeeds => self.changes_membership() && cluster.membership.seeds.as_ref().is_some_and(Vec::is_empty),
             FewGossipRounds => {
                 self.changes_membership()
-                    && gossip_every.is_some_and(|every| self.rounds_while_settling(Leg::Gossip, every) < GOSSIP_ROUNDS)
+                    && gossip_every.is_some_and(|every| {
+                        let waiting_rounds = self.membership_backlog().0 / every.0.max(1);
+                        self.rounds_while_settling(Leg::Gossip, every).saturating_sub(waiting_rounds) < GOSSIP_ROUNDS
+                    })
             }
             Suffering => self.is_degraded(),
             MergesPickOne => !last_write_wins && self.merges_drop_items(),
@@ -176,11 +179,14 @@ impl KeySetFacts<'_> {
             }
             MembersChange => self.changes_membership(),
             MembersStay => !self.changes_membership(),
+            LeaversScatter if cluster.placement.is_custom() => false,
             LeaversScatter => self.has_leaves() && matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_)),
             ReplacedElsewhere => self.has_topology_aware_lists() && self.replaces_across_racks(),
             JoinersDisplace => self.join_moves_other_partitions(),
             Unconfirmed => !cluster.transfer.confirm,
             UnconfirmedWhileMoving => !cluster.transfer.confirm && self.changes_membership(),
+            PlacedByUser => cluster.placement.is_custom(),
+            PlacedByUserWhileMoving => cluster.placement.replicas_policy.is_some() && self.changes_membership(),
             Reshuffled => matches!(cluster.ring, Ring::Modulo),
             ReshuffledWhileMoving => self.has(Reshuffled) && self.changes_membership(),
             FewNodes => {

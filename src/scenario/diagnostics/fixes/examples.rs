@@ -27,6 +27,7 @@ const TYPE_EXAMPLES: &[(&str, &str)] = &[
     ("Window", r#"{ "from": "1s", "to": "5s" }"#),
     ("Replication", r#"{ "n": 3, "r": 2, "w": 2 }"#),
     ("Chaos", "{}"),
+    ("FaultSearch", "{}"),
 ];
 
 /// Returns an example value for the field `name`.

@@ -4,6 +4,7 @@ mod detection;
 mod faults;
 mod levels;
 mod merging;
+mod placement;
 mod selection;
 
 use std::collections::{BTreeMap, BTreeSet};

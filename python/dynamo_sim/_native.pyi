@@ -156,6 +156,22 @@ class Replica:
     outstanding: int
     """Reads of this coordinator that it has not answered, and that have not timed out."""
 
+class Member:
+    node: int
+    region: int
+    rack: int
+    """Unique across all regions."""
+    capacity: float
+
+class PlacementRequest:
+    partitions: int
+    n: int
+    """N, or the number of members if that is smaller."""
+    members: list[Member]
+    """The members that store data, sorted by `node`."""
+    previous: list[list[int]] | None
+    """The replicas of each partition before a join or leave; None at the start."""
+
 class Response:
     node: int
     latency: float

@@ -11,6 +11,7 @@ from typing import Any
 from . import _native
 from ._figures import Figure, Figures
 from ._play import Source, _jobs, _of, _stoppable, _what
+from ._policies import Policies
 from ._screen import plain
 from ._table import Table, is_integer, is_number
 
@@ -79,6 +80,7 @@ def nines(
     jobs: int | None = None,
     out: str | os.PathLike[str] | None = None,
     force: bool = False,
+    policies: Policies = None,
 ) -> Nines:
     """Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
 
@@ -86,7 +88,7 @@ def nines(
     other one is then "20%", or 20,000 episodes. With `out`, the files of `dynamo-sim nines` are written into that
     directory; `force` overwrites other results there. Raises `ScenarioError` and `OutputError`.
     """
-    what = _what(scenario, overrides, _of(seed))
+    what = _what(scenario, overrides, _of(seed), policies=policies)
     goal = (None if precision is None else str(precision), budget)
     place = None if out is None else (os.fspath(out), force)
     text, table, drawings, losses, screen = _stoppable(lambda stop: _native.nines(what, goal, place, _jobs(jobs), stop))

@@ -19,7 +19,7 @@ from ._threads import policy_lock
 Policies: TypeAlias = str | os.PathLike[str] | None
 
 # The optional methods of each kind of policy, by its required one.
-_HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"]}
+_HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"], "place": []}
 
 
 class Code(NamedTuple):
@@ -32,6 +32,7 @@ class Code(NamedTuple):
     # The names of the classes of each kind.
     levels: tuple[str, ...]
     selections: tuple[str, ...]
+    placements: tuple[str, ...] = ()
 
 
 class WrongResult(Exception):
@@ -62,11 +63,11 @@ def read(policies: str | os.PathLike[str]) -> Code:
         message = described(sources, error, error.__traceback__)
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)]) from error
     classes = [key for key in members if isinstance(members[key], type) and re.fullmatch(r"(?a)[A-Za-z]\w{0,63}", key)]
-    levels, selections = (tuple(key for key in classes if hasattr(members[key], method)) for method in _HOOKS)
-    if not levels and not selections:
-        message = "defines no class with a `level` or `rank` method"
+    kinds = [tuple(key for key in classes if hasattr(members[key], method)) for method in _HOOKS]
+    if not any(kinds):
+        message = "defines no class with a `level`, `rank` or `place` method"
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)])
-    return Code(str(directory), sources, f"dynamo-sim --policies {shlex.quote(path)}", levels, selections)
+    return Code(str(directory), sources, f"dynamo-sim --policies {shlex.quote(path)}", *kinds)
 
 
 def constructed(module: ModuleType, name: str, parameters: str) -> object:
@@ -76,7 +77,8 @@ def constructed(module: ModuleType, name: str, parameters: str) -> object:
     # A policy with a misspelled method would run, and never learn anything.
     for method in dir(kind):
         if method.startswith("on_") and method not in known and callable(getattr(kind, method)):
-            raise TypeError(f"the simulator never calls `{method}`; it only calls `{'` and `'.join(known)}`")
+            others = f"; it only calls `{'` and `'.join(known)}`" if known else ""
+            raise TypeError(f"the simulator never calls `{method}`{others}")
     return kind(**json.loads(parameters))
 
 

@@ -40,7 +40,9 @@ mod _native {
     #[pymodule_export]
     use super::plan::{Ongoing, Plan, SpotCheck};
     #[pymodule_export]
-    use super::policy::arguments::{Load, PolicyContext, Replica, Request, RequestResult, Response};
+    use super::policy::arguments::{
+        Load, Member, PlacementRequest, PolicyContext, Replica, Request, RequestResult, Response,
+    };
     #[pymodule_export]
     use super::program::{examples, main};
     #[pymodule_export]

@@ -86,3 +86,47 @@ pub struct Load {
     pub queue_length: u32,
     pub service_time: f64,
 }
+
+/// The cluster on which a policy places the partitions.
+#[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
+pub struct PlacementRequest {
+    partitions: usize,
+    n: usize,
+    members: Py<PyList>,
+    previous: Option<Py<PyList>>,
+}
+
+impl PlacementRequest {
+    pub(super) fn new(py: Python<'_>, request: &dynamo_sim::PlacementRequest<'_>) -> PyResult<PlacementRequest> {
+        let members = request.members.iter().map(|&dynamo_sim::Member { node, region, rack, capacity, .. }| Member {
+            node: node.index(),
+            region,
+            rack,
+            capacity,
+        });
+        let numbers = |list: &Vec<dynamo_sim::NodeId>| list.iter().map(|node| node.index()).collect::<Vec<_>>();
+        let previous = request.previous.map(|lists| PyList::new(py, lists.iter().map(numbers))).transpose()?;
+        Ok(PlacementRequest {
+            partitions: request.partitions,
+            n: request.n,
+            members: PyList::new(py, members)?.unbind(),
+            previous: previous.map(Bound::unbind),
+        })
+    }
+}
+
+/// A member of the cluster that stores data.
+#[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
+pub struct Member {
+    node: usize,
+    region: u32,
+    rack: u32,
+    capacity: f64,
+}
+
+#[pymethods]
+impl Member {
+    fn __repr__(&self) -> String {
+        format!("Member(node={})", self.node)
+    }
+}

@@ -12,8 +12,8 @@ use pyo3::types::{PyList, PyString, PyTuple};
 use pyo3::{IntoPyObjectExt, intern};
 
 use dynamo_sim::{
-    ConsistencyLevel, Levels, NodeId, Parameters, Policies, PolicyContext, Replica, ReplicaSelection, Request,
-    RequestKind, RequestResult, Response, fail_policy,
+    ConsistencyLevel, Levels, NodeId, Parameters, PlacementRequest, Policies, PolicyContext, Replica, ReplicaPlacement,
+    ReplicaSelection, Request, RequestKind, RequestResult, Response, fail_policy,
 };
 
 const HELPER_MODULE: &str = "dynamo_sim._policies";
@@ -26,6 +26,7 @@ pub struct PolicyCode {
     program: String,
     levels: Vec<String>,
     selections: Vec<String>,
+    placements: Vec<String>,
 }
 
 impl PolicyCode {
@@ -47,6 +48,8 @@ impl PolicyCode {
         let texts: Vec<_> = self.sources.iter().map(|(_, text)| text.as_str()).collect();
         let policies = Policies::new(&self.program, &texts.join("\0"));
         let policies = self.levels.iter().fold(policies, |registry, class| registry.levels(class, constructor(class)));
+        let policies =
+            self.placements.iter().fold(policies, |registry, class| registry.placement(class, constructor(class)));
         self.selections.iter().fold(policies, |registry, class| registry.replica_selection(class, constructor(class)))
     }
 
@@ -245,5 +248,17 @@ impl ReplicaSelection for PolicyInstance {
                 self.call(intern!(py, "on_response"), cx, response).map(drop)
             });
         }
+    }
+}
+
+impl ReplicaPlacement for PolicyInstance {
+    fn place(&mut self, cx: &mut PolicyContext, request: &PlacementRequest<'_>) -> Vec<Vec<NodeId>> {
+        self.code.call_or_fail(|py| {
+            let returned = self.call(intern!(py, "place"), cx, arguments::PlacementRequest::new(py, request)?)?;
+            let lists: Vec<Vec<u32>> = returned.extract().map_err(|_| {
+                self.invalid_return_error("place", &returned, "a list of `node` numbers for each partition")
+            })?;
+            Ok(lists.into_iter().map(|list| list.into_iter().map(NodeId).collect()).collect())
+        })
     }
 }

@@ -44,7 +44,8 @@ def test_print_shows_the_screen_of_the_command(verb, shop, printed_by, tmp_path,
 @pytest.mark.parametrize("directory", STORED, ids=lambda path: str(path.relative_to(RELEASED)))
 def test_the_results_of_each_release_open(directory, tmp_path):
     result, stored = ds.open(directory), json.loads((directory / "summary.json").read_text())
-    assert isinstance(result, ds.Run if directory.name in ("run", "set", "stranded-run") else ds.Sweep)
+    is_run = directory.name in ("run", "set", "stranded-run") or "chaos" in str(directory.relative_to(RELEASED))
+    assert isinstance(result, ds.Run if is_run else ds.Sweep)
     assert result.status == stored["status"] and stored["scenario"] in repr(result)
     # A choice begins with its answer, and does not name its scenario.
     assert ("cheapest setting" if directory.name == "choose" else stored["scenario"]) in str(result)

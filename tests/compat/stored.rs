@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The archives in `tests/released` that contain results.
-const RELEASES: [&str; 25] = [
+const RELEASES: [&str; 26] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -39,6 +39,7 @@ const RELEASES: [&str; 25] = [
     "7936451",
     "format-15",
     "2f8d470",
+    "format-16",
 ];
 const OLDEST_AND_NEWEST: [&str; 2] = [RELEASES[0], RELEASES[RELEASES.len() - 1]];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
@@ -152,7 +153,7 @@ fn version_and_manifest_identify_build_and_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.assert_exit(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(15), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(16), &json!(BUILD), &data]);
     }
 }
 

@@ -35,7 +35,7 @@ fn failing_seed_repeats_and_shrinks_by_printed_commands() {
         let output = dir.run_expecting(&format!("check {file} --seeds 100 --fail-fast 1"), 1);
         dir.run_expecting(printed_command(&output, "repeat"), 1);
         dir.run_ok(&format!("{} -o small.json", printed_command(&output, "reduce")));
-        dir.assert_exit("run small.json -o small", 0, &["violated, as expected"]);
+        dir.assert_exit("run small.json -o small", 0, &["Violates"]);
     }
 }
 

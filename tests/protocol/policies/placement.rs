@@ -143,6 +143,15 @@ fn examples_pass_audited_checks_with_joins_and_leaves() {
     }
 }
 
+/// In this seed, a suspected owner becomes the first stand-in while a read waits. It must not be asked in both roles.
+#[test]
+fn former_owner_is_asked_once_after_ring_change() {
+    let mut file = file(json!("policy:copysets"), json!([]));
+    (file["chaos"], file["expect"]) = (json!({ "join": "on", "leave": "on" }), json!(["all"]));
+    let check = scenario(&file, &examples::policies()).seeds(124..=124).check().unwrap();
+    assert_eq!(check.status(), Status::Passed, "{}", check.text());
+}
+
 const HALVES: [[&str; 3]; 2] = [["n1", "n2", "n3"], ["n4", "n5", "n6"]];
 
 #[test]

@@ -11,6 +11,7 @@
 //! |---|---|
 //! | `ranges` | the Merkle tree of a range |
 //! | `exchange` | one node's state of an exchange |
+//! | `lifecycle` | opening, finding and ending exchanges |
 //! | `message` | the messages and their sizes |
 //! | `keys` | the transfer of the differing keys |
 //! | `rounds` | when an exchange begins, and with which peer |
@@ -22,6 +23,7 @@
 
 mod exchange;
 mod keys;
+mod lifecycle;
 mod message;
 mod ownership;
 mod ranges;
@@ -40,11 +42,11 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::message::{HEADER_BYTES, KEY_BYTES};
-use crate::node::outputs::BackgroundTimer;
-use crate::protocol::node_event::{NodeEvent, TraceDetail};
+use crate::protocol::node_event::TraceDetail;
 use crate::ring::Ring;
 
 use exchange::Exchange;
+use lifecycle::Initiator;
 use message::{Branches, HASH_BYTES, LeafKeys, RangeRoot};
 use tasks::Task;
 pub use timers::PEER_TIMEOUT;
@@ -72,13 +74,6 @@ pub(crate) struct Exchanges {
     /// The earliest time at which the throttle, which all exchanges of the node share, allows the next batch.
     next_batch_at: SimTime,
     repairs: repairs::RepairQueue,
-}
-
-/// The node that initiated an exchange.
-#[derive(PartialEq)]
-enum Initiator {
-    ThisNode,
-    Peer,
 }
 
 impl Exchanges {
@@ -254,73 +249,5 @@ impl Exchanges {
         let exchange = self.get_mut(number).expect("exchange must be open");
         exchange.trees.insert(range, ranges::build_tree(cx, ring, range));
         exchange.ranges.insert(range);
-    }
-
-    /// Registers a new exchange, starts its timeout, and returns its number.
-    fn open_exchange(
-        &mut self,
-        cx: &mut Context,
-        op: OpId,
-        peer: NodeId,
-        initiator: Initiator,
-        is_repair: bool,
-    ) -> u32 {
-        let is_initiator = initiator == Initiator::ThisNode;
-        let number = self.next_number;
-        self.next_number += 1;
-        cx.out.set_background_timer(PEER_TIMEOUT, BackgroundTimer::Exchange(number));
-        let mut exchange = Exchange::new(op, peer, is_initiator, cx.now, PEER_TIMEOUT);
-        exchange.is_repair = is_repair;
-        self.exchanges.insert(number, exchange);
-        number
-    }
-
-    fn send(&mut self, cx: &mut Context, number: u32, message: ExchangeMessage) {
-        self.get_mut(number).expect("exchange must be open").send(cx, message);
-    }
-
-    /// Ends an exchange normally, and notifies the peer.
-    fn end(&mut self, cx: &mut Context, number: u32) {
-        let mut exchange = self.remove(cx, number, true);
-        exchange.send(cx, ExchangeMessage::Done);
-        cx.out.record_change(|| NodeEvent::ExchangeOver { with: exchange.peer, op: exchange.op });
-    }
-
-    /// Removes an exchange. If a repair at this node began the exchange, that repair continues.
-    fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Exchange {
-        let exchange = self.exchanges.remove(&number).expect("exchange must be open");
-        if exchange.is_repair && exchange.is_initiator {
-            self.repairs.on_exchange_finished(cx, exchange.peer, is_complete);
-        }
-        exchange
-    }
-
-    /// The number of exchanges in progress.
-    pub fn in_progress(&self) -> usize {
-        self.exchanges.len()
-    }
-
-    pub fn has_tasks(&self) -> bool {
-        !self.tasks.is_empty()
-    }
-
-    fn find(&self, peer: NodeId, op: OpId) -> Option<u32> {
-        self.exchanges
-            .iter()
-            .find(|(_, exchange)| exchange.peer == peer && exchange.op == op)
-            .map(|(&number, _)| number)
-    }
-
-    fn get_mut(&mut self, number: u32) -> Option<&mut Exchange> {
-        self.exchanges.get_mut(&number)
-    }
-
-    /// Whether an open exchange is already synchronising `range`.
-    fn is_comparing(&self, range: SegmentId) -> bool {
-        self.exchanges.values().any(|exchange| exchange.ranges.contains(&range))
-    }
-
-    fn has_begun_with(&self, peer: NodeId) -> bool {
-        self.exchanges.values().any(|exchange| exchange.is_initiator && exchange.peer == peer)
     }
 }

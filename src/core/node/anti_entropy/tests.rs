@@ -14,6 +14,7 @@ use crate::node::testing::{MessageFault, TestCluster, config};
 use crate::protocol::admin::Task;
 use crate::protocol::config::{AntiEntropy, Background, Config, Pairs, Storage};
 use crate::protocol::disk::DiskFate;
+use crate::protocol::node_event::NodeEvent;
 use crate::protocol::stats::Stats;
 use crate::ring::{self, HashKind, Layout, NodeSpec, RingKind, Spread};
 use crate::store::merkle::leaf_index;

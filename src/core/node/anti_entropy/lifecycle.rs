@@ -1,0 +1,86 @@
+//! Opens, finds and ends the exchanges of a node.
+
+use crate::kernel::ids::{NodeId, OpId, SegmentId};
+use crate::node::Context;
+use crate::node::outputs::BackgroundTimer;
+use crate::protocol::node_event::NodeEvent;
+
+use super::exchange::Exchange;
+use super::{ExchangeMessage, Exchanges, PEER_TIMEOUT};
+
+/// The node that initiated an exchange.
+#[derive(PartialEq)]
+pub(super) enum Initiator {
+    ThisNode,
+    Peer,
+}
+
+impl Exchanges {
+    /// Registers a new exchange, starts its timeout, and returns its number.
+    pub(super) fn open_exchange(
+        &mut self,
+        cx: &mut Context,
+        op: OpId,
+        peer: NodeId,
+        initiator: Initiator,
+        is_repair: bool,
+    ) -> u32 {
+        let is_initiator = initiator == Initiator::ThisNode;
+        let number = self.next_number;
+        self.next_number += 1;
+        cx.out.set_background_timer(PEER_TIMEOUT, BackgroundTimer::Exchange(number));
+        let mut exchange = Exchange::new(op, peer, is_initiator, cx.now, PEER_TIMEOUT);
+        exchange.is_repair = is_repair;
+        self.exchanges.insert(number, exchange);
+        number
+    }
+
+    pub(super) fn send(&mut self, cx: &mut Context, number: u32, message: ExchangeMessage) {
+        self.get_mut(number).expect("exchange must be open").send(cx, message);
+    }
+
+    /// Ends an exchange normally, and notifies the peer.
+    pub(super) fn end(&mut self, cx: &mut Context, number: u32) {
+        let mut exchange = self.remove(cx, number, true);
+        exchange.send(cx, ExchangeMessage::Done);
+        cx.out.record_change(|| NodeEvent::ExchangeOver { with: exchange.peer, op: exchange.op });
+    }
+
+    /// Removes an exchange. If a repair at this node began the exchange, that repair continues.
+    pub(super) fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Exchange {
+        let exchange = self.exchanges.remove(&number).expect("exchange must be open");
+        if exchange.is_repair && exchange.is_initiator {
+            self.repairs.on_exchange_finished(cx, exchange.peer, is_complete);
+        }
+        exchange
+    }
+
+    /// The number of exchanges in progress.
+    pub fn in_progress(&self) -> usize {
+        self.exchanges.len()
+    }
+
+    pub fn has_tasks(&self) -> bool {
+        !self.tasks.is_empty()
+    }
+
+    pub(super) fn find(&self, peer: NodeId, op: OpId) -> Option<u32> {
+        self.exchanges
+            .iter()
+            .find(|(_, exchange)| exchange.peer == peer && exchange.op == op)
+            .map(|(&number, _)| number)
+    }
+
+    pub(super) fn get_mut(&mut self, number: u32) -> Option<&mut Exchange> {
+        self.exchanges.get_mut(&number)
+    }
+
+    /// Whether an open exchange is already synchronising `range`.
+    pub(super) fn is_comparing(&self, range: SegmentId) -> bool {
+        self.exchanges.values().any(|exchange| exchange.ranges.contains(&range))
+    }
+
+    pub(super) fn has_begun_with(&self, peer: NodeId) -> bool {
+        self.exchanges.values().any(|exchange| exchange.is_initiator && exchange.peer == peer)
+    }
+}

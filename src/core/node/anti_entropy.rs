@@ -10,6 +10,7 @@
 //! | module | responsibility |
 //! |---|---|
 //! | `ranges` | the Merkle tree of a range |
+//! | `trees` | the comparison of one node's trees with the peer's hashes |
 //! | `exchange` | one node's state of an exchange |
 //! | `lifecycle` | opening, finding and ending exchanges |
 //! | `message` | the messages and their sizes |
@@ -34,6 +35,7 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod trees;
 
 use std::collections::BTreeMap;
 
@@ -45,20 +47,17 @@ use crate::node::message::{HEADER_BYTES, KEY_BYTES};
 use crate::protocol::node_event::TraceDetail;
 use crate::ring::Ring;
 
-use exchange::Exchange;
+use exchange::{Exchange, MAX_BATCH_KEYS, Phase};
 use lifecycle::Initiator;
 use message::{Branches, HASH_BYTES, LeafKeys, RangeRoot};
 use tasks::Task;
 pub use timers::PEER_TIMEOUT;
+use trees::DifferingNodes;
 
 pub use message::ExchangeMessage;
 pub use ownership::OwnedRanges;
 pub use ranges::merkle_tree;
 pub use repairs::RepairRequest;
-
-/// The maximum number of concurrent exchanges initiated by peers. Further exchanges are declined, unless they belong to
-/// a repair.
-const MAX_INCOMING_EXCHANGES: usize = 8;
 
 /// A node's anti-entropy exchanges in progress. A crash loses this state.
 #[derive(Debug, Default)]
@@ -112,23 +111,15 @@ impl Exchanges {
         cx.stats.full_scan_bytes += HEADER_BYTES + keys * (KEY_BYTES + HASH_BYTES);
         let op = cx.next_background_op();
         let number = self.open_exchange(cx, op, peer, Initiator::ThisNode, is_repair);
-        self.send(cx, number, ExchangeMessage::Roots(roots));
+        self.get_mut(number).expect("exchange must be open").send_comparison(cx, ExchangeMessage::Roots(roots));
         true
     }
 
     /// Handles the opening message of an exchange: compares the peer's roots with this node's, and descends into the
     /// trees whose roots differ.
     fn on_roots(&mut self, cx: &mut Context, from: NodeId, op: OpId, roots: &[RangeRoot]) {
-        let incoming = self.exchanges.values().filter(|exchange| !exchange.is_initiator).count();
-        // Two nodes that begin an exchange with each other simultaneously would send everything twice, so only the
-        // exchange begun by the node with the smaller id continues.
-        let loses_tie_break = self.has_begun_with(from) && cx.id < from;
         let is_repair = roots.iter().any(|root| root.is_full_repair);
-        let number = self.open_exchange(cx, op, from, Initiator::Peer, is_repair);
-        if !is_repair && (incoming >= MAX_INCOMING_EXCHANGES || loses_tie_break) {
-            self.end(cx, number);
-            return;
-        }
+        let Some(number) = self.accept(cx, from, op, is_repair) else { return };
         let ring = cx.placement().ring.clone();
         let mut differing = Vec::new();
         for theirs in roots {
@@ -151,21 +142,23 @@ impl Exchanges {
 
     /// Takes one step down the Merkle trees from the `differing` tree nodes of `level`: sends the hashes of their
     /// children or, for leaves, starts to read their keys. Ends the exchange if nothing differs.
-    fn descend(&mut self, cx: &mut Context, number: u32, step: u32, level: u32, differing: Vec<(SegmentId, Vec<u32>)>) {
+    fn descend(&mut self, cx: &mut Context, number: u32, step: u32, level: u32, differing: DifferingNodes) {
         if differing.is_empty() {
             self.end(cx, number);
             return;
         }
         let exchange = self.get_mut(number).expect("exchange must be open");
         if level < ranges::tree_depth(cx) {
-            let message = exchange.descend(step, level, differing);
-            exchange.send(cx, message);
+            exchange.phase = Phase::Compare { step: step + 1 };
+            let branches = exchange.trees.branches(level, differing);
+            exchange.send_comparison(cx, ExchangeMessage::Children { step, level, branches });
             return;
         }
-        let peer_and_op = (exchange.peer, exchange.op);
-        for _ in 0..exchange.read_leaves(step, differing) {
-            self.submit(cx, peer_and_op, Task::ReadLeaves { number });
-        }
+        exchange.phase = Phase::Receive { sends_afterwards: true };
+        let leaves = std::mem::take(&mut exchange.trees).into_leaves(differing);
+        let keys: usize = leaves.iter().map(|leaf| leaf.entries.len()).sum();
+        let reads = keys.div_ceil(MAX_BATCH_KEYS).max(1) as u32;
+        self.read_and_send(cx, number, reads, ExchangeMessage::Leaves { step, leaves }.into());
     }
 
     /// Compares the peer's hashes of one tree level with this node's, and descends into the children that differ.
@@ -178,7 +171,7 @@ impl Exchanges {
         let mut hashes = 0;
         for theirs in branches {
             // A range has no tree if `build_trees` has skipped it.
-            if let Some(nodes) = self.exchanges[&number].differing_children(level, theirs) {
+            if let Some(nodes) = self.exchanges[&number].trees.differing_children(level, theirs) {
                 hashes += theirs.hashes.len() as u64;
                 if !nodes.is_empty() {
                     differing.push((theirs.range, nodes));
@@ -194,21 +187,15 @@ impl Exchanges {
     fn on_leaves(&mut self, cx: &mut Context, number: u32, step: u32, leaves: &[LeafKeys]) {
         if self.exchanges[&number].is_awaiting_step(step) {
             self.build_trees(cx, number, leaves.iter().map(|leaf| leaf.range));
-            self.get_mut(number).expect("exchange must be open").compare_leaves(leaves);
-            self.send_keys(cx, number);
+            let trees = std::mem::take(&mut self.get_mut(number).expect("exchange must be open").trees);
+            self.begin_transfer(cx, number, trees.into_differences(leaves));
         }
     }
 
     /// Handles a message of the exchange that `op` names. Duplicate and late messages are ignored, except that late
     /// keys are stored.
     pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: ExchangeMessage) {
-        let found = self.find(from, op);
-        if let Some(number) = found {
-            let exchange = self.get_mut(number).expect("exchange must be open");
-            exchange.last_heard_at = cx.now;
-            exchange.peer_responded = true;
-        }
-        match (message, found) {
+        match (message, self.on_heard_from(cx, from, op)) {
             (ExchangeMessage::Roots(roots), None) => self.on_roots(cx, from, op, &roots),
             (ExchangeMessage::Keys { batch, items }, number) => self.on_keys(cx, (from, op, number), batch, items),
             (ExchangeMessage::Roots(_), Some(_)) | (_, None) => {}
@@ -216,13 +203,7 @@ impl Exchanges {
                 self.on_children(cx, number, step, level, &branches);
             }
             (ExchangeMessage::Leaves { step, leaves }, Some(number)) => self.on_leaves(cx, number, step, &leaves),
-            (ExchangeMessage::Taken { batch }, Some(number)) => {
-                let exchange = self.get_mut(number).expect("exchange must be open");
-                let was_in_flight = exchange.in_flight.remove(&batch);
-                if was_in_flight {
-                    self.send_keys(cx, number);
-                }
-            }
+            (ExchangeMessage::Taken { batch }, Some(number)) => self.on_taken(cx, number, batch),
             (ExchangeMessage::Want(keys), Some(number)) => self.on_want(cx, number, keys),
             (ExchangeMessage::Done, Some(number)) => {
                 self.remove(cx, number, true);
@@ -235,7 +216,7 @@ impl Exchanges {
     fn build_trees(&mut self, cx: &mut Context, number: u32, ranges: impl Iterator<Item = SegmentId>) {
         let ring = cx.placement().ring.clone();
         for range in ranges {
-            let is_built = self.exchanges[&number].trees.contains_key(&range);
+            let is_built = self.exchanges[&number].trees.0.contains_key(&range);
             // Since the roots were sent, the ring may have changed, or another exchange may have claimed the range.
             let is_free = self.exchanges[&number].is_repair || !self.is_comparing(range);
             if !is_built && is_free && ring.is_range_end(range) {
@@ -247,7 +228,7 @@ impl Exchanges {
     /// Takes a snapshot of the Merkle tree of a differing range, and claims the range for the exchange.
     fn add_tree(&mut self, cx: &mut Context, ring: &Ring, number: u32, range: SegmentId) {
         let exchange = self.get_mut(number).expect("exchange must be open");
-        exchange.trees.insert(range, ranges::build_tree(cx, ring, range));
+        exchange.trees.0.insert(range, ranges::build_tree(cx, ring, range));
         exchange.ranges.insert(range);
     }
 }

@@ -1,17 +1,14 @@
-//! One node's side of an anti-entropy exchange: the differences found so far, the keys left to send, and the next
-//! action. The parent module handles storage and concurrent exchanges.
+//! One node's side of an anti-entropy exchange: its phase, the keys left to send, and the next action.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
-use crate::node::message::{HEADER_BYTES, Message};
-use crate::store::MerkleTree;
-use crate::store::merkle::{self, KeyDiff};
+use crate::node::message::Message;
 use crate::version::Siblings;
 
-use super::message::{Branches, ExchangeMessage, LeafKeys};
+use super::trees::Trees;
 
 /// The maximum number of keys in one batch. It is also the number of keys and hashes that are adjacent on disk, and
 /// that one read of a leaf fetches.
@@ -36,11 +33,8 @@ pub(super) enum EndOfTurn {
 /// The phase of an exchange, as one of its two nodes sees it.
 #[derive(Clone, Debug)]
 pub(super) enum Phase {
-    /// The node waits for the peer's hashes or key lists with this step number.
-    Descend { step: u32 },
-    /// The node reads the keys of the differing leaves, to send them with this step number. `reads` counts the
-    /// unfinished reads.
-    ReadLeaves { reads: u32, step: u32, leaves: Vec<LeafKeys> },
+    /// The nodes look for the differing keys. This node waits for the peer's message with this step number.
+    Compare { step: u32 },
     /// The node sends batches of keys, and then the message `last`.
     Send { last: EndOfTurn },
     /// The node receives keys. With `sends_afterwards`, its own turn to send is still to come, so it records the keys
@@ -74,8 +68,9 @@ pub(super) struct Exchange {
     /// Whether the peer has sent a message since the exchange was opened.
     pub peer_responded: bool,
     pub phase: Phase,
-    /// Snapshots of this node's Merkle trees of the differing ranges, taken when the peer's hashes first arrived.
-    pub trees: BTreeMap<SegmentId, MerkleTree>,
+    pub trees: Trees,
+    /// A message that is sent once storage has read its content, with the number of unfinished reads.
+    pub unread_message: Option<(Message, u32)>,
     /// The differing ranges that this exchange has claimed. Other exchanges, except repairs, skip these ranges.
     /// Otherwise a node that has lost its disk would receive every key from each of the other replicas.
     pub ranges: BTreeSet<SegmentId>,
@@ -111,8 +106,9 @@ impl Exchange {
             is_initiator,
             is_repair: false,
             peer_responded: false,
-            phase: Phase::Descend { step: if is_initiator { 1 } else { 2 } },
-            trees: BTreeMap::new(),
+            phase: Phase::Compare { step: if is_initiator { 1 } else { 2 } },
+            trees: Trees::default(),
+            unread_message: None,
             ranges: BTreeSet::new(),
             outbox: VecDeque::new(),
             wanted: Vec::new(),
@@ -129,78 +125,23 @@ impl Exchange {
         }
     }
 
-    pub fn send(&mut self, cx: &mut Context, message: ExchangeMessage) {
-        if let ExchangeMessage::Roots(_) | ExchangeMessage::Children { .. } | ExchangeMessage::Leaves { .. } = message {
-            cx.stats.tree_bytes += HEADER_BYTES + message.bytes();
-        }
+    pub fn send(&mut self, cx: &mut Context, message: impl Into<Message>) {
         // The initiator uses odd attempt numbers and its peer even ones, so that no two messages share a random draw.
         let attempt = (self.messages_sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_initiator);
         self.messages_sent = self.messages_sent.wrapping_add(1);
-        cx.out.send(Endpoint::node(self.peer), self.op, attempt, Message::Exchange(Box::new(message)));
+        cx.out.send(Endpoint::node(self.peer), self.op, attempt, message.into());
     }
 
-    /// Whether this node is waiting for the message with this step number in the descent of the trees.
+    /// Sends a message that helps to find the differing keys.
+    pub fn send_comparison(&mut self, cx: &mut Context, message: impl Into<Message>) {
+        let message = message.into();
+        cx.stats.tree_bytes += message.bytes();
+        self.send(cx, message);
+    }
+
+    /// Whether this node is waiting for the message with this step number of the comparison.
     pub fn is_awaiting_step(&self, step: u32) -> bool {
-        matches!(self.phase, Phase::Descend { step: awaited } if awaited == step)
-    }
-
-    /// Returns the child nodes whose hashes differ from the peer's, or `None` if this exchange has no tree of the
-    /// range.
-    pub fn differing_children(&self, level: u32, theirs: &Branches) -> Option<Vec<u32>> {
-        let tree = self.trees.get(&theirs.range)?;
-        Some(merkle::differing_children(tree, &theirs.hashes, level, &theirs.nodes))
-    }
-
-    /// Builds the message with the hashes of the children of the `differing` tree nodes, and awaits the peer's next
-    /// step.
-    pub fn descend(&mut self, step: u32, level: u32, differing: Vec<(SegmentId, Vec<u32>)>) -> ExchangeMessage {
-        self.phase = Phase::Descend { step: step + 1 };
-        let to_branches = |(range, nodes): (SegmentId, Vec<u32>)| {
-            let hashes = self.trees[&range].collect_child_hashes(level, &nodes);
-            Branches { range, nodes, hashes }
-        };
-        ExchangeMessage::Children { step, level, branches: differing.into_iter().map(to_branches).collect() }
-    }
-
-    /// Collects the key lists of the `differing` leaves. Returns the number of storage reads that must finish before
-    /// the lists are sent.
-    pub fn read_leaves(&mut self, step: u32, differing: Vec<(SegmentId, Vec<u32>)>) -> u32 {
-        let mut leaves = Vec::new();
-        for (range, nodes) in differing {
-            let tree = &self.trees[&range];
-            leaves.extend(nodes.into_iter().map(|leaf| LeafKeys {
-                range,
-                leaf,
-                entries: tree.leaf_entries(leaf).to_vec(),
-            }));
-        }
-        let keys: usize = leaves.iter().map(|leaf| leaf.entries.len()).sum();
-        let reads = keys.div_ceil(MAX_BATCH_KEYS).max(1) as u32;
-        self.trees.clear();
-        self.phase = Phase::ReadLeaves { reads, step, leaves };
-        self.pending_tasks += reads;
-        reads
-    }
-
-    /// Compares the peer's key lists with this node's, to find the keys to send and the keys to request. This node then
-    /// sends first.
-    pub fn compare_leaves(&mut self, leaves: &[LeafKeys]) {
-        for theirs in leaves {
-            // A range has no tree if the ring has changed or another exchange has claimed the range.
-            let Some(tree) = self.trees.get(&theirs.range) else { continue };
-            for difference in merkle::differing_keys(tree.leaf_entries(theirs.leaf), &theirs.entries) {
-                match difference {
-                    KeyDiff::MissingLocally(key) => self.wanted.push(key),
-                    // Hashes do not show which side has the newer versions. This node sends its own, and the peer sends
-                    // back any versions that were not among them.
-                    KeyDiff::MissingRemotely(key) | KeyDiff::Mismatch(key) => {
-                        self.outbox.push_back((key, Siblings::new()));
-                    }
-                }
-            }
-        }
-        self.trees.clear();
-        self.phase = Phase::Send { last: EndOfTurn::Want };
+        matches!(self.phase, Phase::Compare { step: awaited } if awaited == step)
     }
 
     /// Decides the next action in sending keys, and takes the next batch from the outbox if one may be sent. `throttle`

@@ -1,13 +1,12 @@
-//! The second half of an anti-entropy exchange: the transfer of the keys that the Merkle trees have shown to differ.
+//! The second half of an anti-entropy exchange: the transfer of the keys that have been found to differ.
 //!
-//! The node that compared the key lists sends its versions first, and then requests the keys that it lacks. Keys travel
+//! The node that finished the comparison sends its versions first, and then requests the keys that it lacks. Keys travel
 //! in acknowledged batches, several of which may be in flight.
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::message::Message;
 use crate::protocol::node_event::{AppliedBy, NodeEvent, TraceDetail};
 use crate::version::{self, Siblings};
 
@@ -17,7 +16,25 @@ use super::message::{ExchangeMessage, item_bytes};
 use super::tasks::Task;
 use super::timers::pause;
 
+/// The result of a comparison, from the view of the node that finished it.
+#[derive(Debug, Default)]
+pub(super) struct Differences {
+    /// The keys whose versions this node sends. The peer sends back any further versions that it has of them.
+    pub to_send: Vec<KeyId>,
+    /// The keys that this node requests.
+    pub wanted: Vec<KeyId>,
+}
+
 impl Exchanges {
+    /// Starts to transfer the keys that differ.
+    pub(super) fn begin_transfer(&mut self, cx: &mut Context, number: u32, differences: Differences) {
+        let exchange = self.get_mut(number).expect("exchange must be open");
+        exchange.outbox.extend(differences.to_send.into_iter().map(|key| (key, Siblings::new())));
+        exchange.wanted = differences.wanted;
+        exchange.phase = Phase::Send { last: EndOfTurn::Want };
+        self.send_keys(cx, number);
+    }
+
     /// Reads and sends as many batches of keys as the window and the throttle allow. Once all batches are acknowledged,
     /// requests the keys that this node lacks, or ends the exchange.
     pub(super) fn send_keys(&mut self, cx: &mut Context, number: u32) {
@@ -49,8 +66,8 @@ impl Exchanges {
         }
     }
 
-    /// Sends a batch that storage has read. The batch has the current versions, which may be newer than those in the
-    /// compared trees.
+    /// Sends a batch that storage has read. The batch has the current versions, which may be newer than those that
+    /// were compared.
     pub(super) fn on_batch_read(&mut self, cx: &mut Context, number: u32, keys: Vec<(KeyId, Siblings)>) {
         // The peer may have ended the exchange during the read.
         let Some(exchange) = self.get_mut(number) else { return };
@@ -136,8 +153,15 @@ impl Exchanges {
         }
         // The batch is acknowledged even if this node has forgotten the exchange, so that the peer can send its
         // remaining keys.
-        let message = Message::Exchange(Box::new(ExchangeMessage::Taken { batch }));
-        cx.out.send(Endpoint::node(from), op, ACK_ATTEMPT_BIT | batch as u16, message);
+        cx.out.send(Endpoint::node(from), op, ACK_ATTEMPT_BIT | batch as u16, ExchangeMessage::Taken { batch }.into());
+    }
+
+    /// Frees a place in the window for the next batch, unless the acknowledgement is a duplicate.
+    pub(super) fn on_taken(&mut self, cx: &mut Context, number: u32, batch: u32) {
+        let exchange = self.get_mut(number).expect("exchange must be open");
+        if exchange.in_flight.remove(&batch) {
+            self.send_keys(cx, number);
+        }
     }
 
     /// Reverses the direction of the transfer: the peer has sent all its keys, and requests the `keys` that it lacks.

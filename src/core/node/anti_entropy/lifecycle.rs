@@ -8,6 +8,10 @@ use crate::protocol::node_event::NodeEvent;
 use super::exchange::Exchange;
 use super::{ExchangeMessage, Exchanges, PEER_TIMEOUT};
 
+/// The maximum number of concurrent exchanges initiated by peers. Further exchanges are declined, unless they belong to
+/// a repair.
+const MAX_INCOMING_EXCHANGES: usize = 8;
+
 /// The node that initiated an exchange.
 #[derive(PartialEq)]
 pub(super) enum Initiator {
@@ -35,8 +39,27 @@ impl Exchanges {
         number
     }
 
-    pub(super) fn send(&mut self, cx: &mut Context, number: u32, message: ExchangeMessage) {
-        self.get_mut(number).expect("exchange must be open").send(cx, message);
+    /// Opens this node's side of an exchange that a peer has begun. Returns `None` if the exchange is declined.
+    pub(super) fn accept(&mut self, cx: &mut Context, from: NodeId, op: OpId, is_repair: bool) -> Option<u32> {
+        let incoming = self.exchanges.values().filter(|exchange| !exchange.is_initiator).count();
+        // Two nodes that begin an exchange with each other simultaneously would send everything twice, so only the
+        // exchange begun by the node with the smaller id continues.
+        let loses_tie_break = self.has_begun_with(from) && cx.id < from;
+        let number = self.open_exchange(cx, op, from, Initiator::Peer, is_repair);
+        if !is_repair && (incoming >= MAX_INCOMING_EXCHANGES || loses_tie_break) {
+            self.end(cx, number);
+            return None;
+        }
+        Some(number)
+    }
+
+    /// Finds the exchange to which a message belongs, and restarts its timeout.
+    pub(super) fn on_heard_from(&mut self, cx: &Context, from: NodeId, op: OpId) -> Option<u32> {
+        let number = self.find(from, op)?;
+        let exchange = self.get_mut(number).expect("exchange must be open");
+        exchange.last_heard_at = cx.now;
+        exchange.peer_responded = true;
+        Some(number)
     }
 
     /// Ends an exchange normally, and notifies the peer.

@@ -3,7 +3,7 @@
 #![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use crate::kernel::ids::{KeyId, SegmentId};
-use crate::node::message::{KEY_BYTES, siblings_bytes};
+use crate::node::message::{KEY_BYTES, Message, siblings_bytes};
 use crate::store::merkle::LeafEntry;
 use crate::version::Siblings;
 
@@ -81,6 +81,12 @@ impl ExchangeMessage {
             ExchangeMessage::Taken { .. } => INDEX_BYTES,
             ExchangeMessage::Done => 0,
         }
+    }
+}
+
+impl From<ExchangeMessage> for Message {
+    fn from(message: ExchangeMessage) -> Message {
+        Message::Exchange(Box::new(message))
     }
 }
 

@@ -3,18 +3,17 @@
 
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::node::Context;
+use crate::node::message::Message;
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
 use crate::version::Siblings;
 
 use super::Exchanges;
-use super::exchange::Phase;
-use super::message::ExchangeMessage;
 
 /// A storage operation on behalf of an exchange.
 #[derive(Debug)]
 pub(super) enum Task {
-    /// Reads one batch of the keys and hashes in the differing leaves.
-    ReadLeaves { number: u32 },
+    /// Reads one batch of the keys and hashes for a message of the comparison.
+    ReadEntries { number: u32 },
     /// Reads a batch of keys to send. Each key comes with the versions that the peer is known to have.
     Read { number: u32, keys: Vec<(KeyId, Siblings)> },
     /// Stores a batch of versions received from the peer.
@@ -25,7 +24,7 @@ impl Exchanges {
     /// Submits a task of an exchange to storage as background work. `peer` is the node that waits for the result.
     pub(super) fn submit(&mut self, cx: &mut Context, (peer, op): (NodeId, OpId), task: Task) {
         let (writes, objects) = match &task {
-            Task::ReadLeaves { .. } => (false, 1),
+            Task::ReadEntries { .. } => (false, 1),
             Task::Read { keys, .. } => (false, keys.len() as u32),
             Task::Store { items, .. } => (true, items.len() as u32),
         };
@@ -41,25 +40,36 @@ impl Exchanges {
     /// Continues an exchange after storage has finished one of its tasks.
     pub fn on_stored(&mut self, cx: &mut Context, task_number: u32) {
         match self.tasks.remove(&task_number).expect("each task completes exactly once") {
-            Task::ReadLeaves { number } => self.on_leaf_read(cx, number),
+            Task::ReadEntries { number } => self.on_entries_read(cx, number),
             Task::Read { number, keys } => self.on_batch_read(cx, number, keys),
             Task::Store { from, op, batch, items } => self.on_batch_stored(cx, (from, op), batch, items),
         }
     }
 
-    /// Counts one finished read of leaf keys, and sends the key lists after the last read.
-    fn on_leaf_read(&mut self, cx: &mut Context, number: u32) {
+    /// Sends a message of the comparison after `reads` storage reads.
+    pub(super) fn read_and_send(&mut self, cx: &mut Context, number: u32, reads: u32, message: Message) {
+        let exchange = self.get_mut(number).expect("exchange must be open");
+        if reads == 0 {
+            return exchange.send_comparison(cx, message);
+        }
+        exchange.unread_message = Some((message, reads));
+        exchange.pending_tasks += reads;
+        let peer_and_op = (exchange.peer, exchange.op);
+        for _ in 0..reads {
+            self.submit(cx, peer_and_op, Task::ReadEntries { number });
+        }
+    }
+
+    /// Counts one finished read for a message, and sends the message after the last read.
+    fn on_entries_read(&mut self, cx: &mut Context, number: u32) {
         // The peer may have ended the exchange during the read.
         let Some(exchange) = self.get_mut(number) else { return };
         exchange.pending_tasks -= 1;
-        let Phase::ReadLeaves { reads, step, leaves } = &mut exchange.phase else {
-            unreachable!("the ReadLeaves phase lasts until its last read completes")
-        };
-        *reads -= 1;
-        if *reads == 0 {
-            let message = ExchangeMessage::Leaves { step: *step, leaves: std::mem::take(leaves) };
-            exchange.phase = Phase::Receive { sends_afterwards: true };
-            exchange.send(cx, message);
+        let (message, reads) = exchange.unread_message.take().expect("a message waits for its last read");
+        if reads == 1 {
+            exchange.send_comparison(cx, message);
+        } else {
+            exchange.unread_message = Some((message, reads - 1));
         }
     }
 }

@@ -39,8 +39,9 @@ pub use crate::kernel::ids::NodeId;
 pub(crate) use crate::measure::humanize::{duration_ms, pluralize};
 pub use crate::protocol::plugin::fail_policy;
 pub use crate::protocol::policy::{
-    ConsistencyLevel, Evidence, FailureDetector, Levels, Load, Member, Merge, PlacementRequest, PolicyContext, Replica,
-    ReplicaPlacement, ReplicaSelection, Request, RequestKind, RequestResult, Response, Sibling,
+    ConsistencyLevel, Entry, Evidence, FailureDetector, Levels, Load, Member, Merge, Peer, PeerSelection,
+    PlacementRequest, PolicyContext, Reconciliation, Replica, ReplicaPlacement, ReplicaSelection, Request, RequestKind,
+    RequestResult, Response, Round, Sibling, Turn,
 };
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use crate::results::compare::{Change, ChangeVerdict, Changes};

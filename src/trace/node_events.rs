@@ -102,6 +102,8 @@ impl Trace<'_> {
             | NodeEvent::HandingOver { .. }
             | NodeEvent::KeysExchanged { .. }
             | NodeEvent::ExchangeOver { .. }
+            | NodeEvent::KeysNamed { .. }
+            | NodeEvent::PeersChosen { .. }
             | NodeEvent::RepairOver { .. }
             | NodeEvent::Ready { .. }
             | NodeEvent::Denied { .. } => {}

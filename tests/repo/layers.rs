@@ -46,7 +46,7 @@ const AUDITOR_IMPORTS: &[&str] = &[
     "message::",
     "outputs::",
     "geography::Geography",
-    "anti_entropy::ExchangeMessage",
+    "anti_entropy::{ExchangeMessage, ReconciliationMessage}",
     "members::detector::Rumour",
     "members::gossip::GossipMessage",
     "storage::admission::POLL_INTERVAL",

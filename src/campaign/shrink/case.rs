@@ -411,6 +411,7 @@ fn have_same_guarantees(left: &Cluster, right: &Cluster) -> bool {
         && left.hints == right.hints
         && left.read_repair == right.read_repair
         && left.anti_entropy == right.anti_entropy
+        && left.anti_entropy_policies == right.anti_entropy_policies
         && left.storage == right.storage
 }
 

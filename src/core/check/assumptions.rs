@@ -139,6 +139,9 @@ threats! {
     LeftoversKept = "nodes join or leave, and a former owner does not hand over writes that no other node has",
     PlacedByUser = "a policy or a list of replica sets decides the placement",
     PlacedByUserWhileMoving = "a placement policy may move all replicas of a range at once",
+    RepairByPolicy = "a custom policy chooses the peers of anti-entropy, or finds the differing keys",
+    KeysNamedByPolicy = "a custom policy decides which keys anti-entropy sends",
+    GossipByPolicy = "a custom policy chooses the peers of gossip",
 }
 
 use Threat::*;
@@ -150,6 +153,9 @@ impl Threat {
 
     /// The threats that a longer `settle` removes.
     pub const OF_A_SHORT_SETTLE: [Threat; 4] = [FewRepairRounds, FewHintScans, FewGossipRounds, RequestsOpen];
+
+    /// Threats that matter only if a user's policy is wrong. Properties are asserted despite them, to test the policy.
+    pub const OF_POLICIES: [Threat; 3] = [MergesByPolicy, RepairByPolicy, GossipByPolicy];
 }
 
 /// Threats that make replicas lose versions.
@@ -169,8 +175,16 @@ const TIMESTAMP_MISORDERING: &[Threat] = &[
     TimestampsRenewed,
 ];
 /// Threats that keep replicas from converging.
-const INCOMPLETE_REPAIR: &[Threat] =
-    &[FaultsStay, NoAntiEntropy, FewRepairRounds, LossStays, ChangesUntold, FewGossipRounds];
+const INCOMPLETE_REPAIR: &[Threat] = &[
+    FaultsStay,
+    NoAntiEntropy,
+    FewRepairRounds,
+    LossStays,
+    ChangesUntold,
+    FewGossipRounds,
+    RepairByPolicy,
+    GossipByPolicy,
+];
 /// Threats that leave a write at a node that never hands it to the owners.
 const STRAY_WRITES: &[Threat] = &[CopiesBeyondOwners, NoHintScans];
 /// Threats to every session guarantee.
@@ -261,8 +275,9 @@ impl Property {
             ],
             // Versions that a replica has lost, expired or handed off can return from another replica. The ordering of
             // truncated clocks is not transitive.
-            ReplicasNeverGoBack | SecondExchangeIsQuiet => {
-                &[DATA_LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated]]
+            ReplicasNeverGoBack => &[DATA_LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated]],
+            SecondExchangeIsQuiet => {
+                &[DATA_LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated, KeysNamedByPolicy]]
             }
             CausalityTracked => &[&[ServerIds, ForeignContexts], DATA_LOSS],
             SiblingsBounded => &[&[FalseSiblings]],
@@ -290,7 +305,7 @@ impl Property {
             HintsFindOwners => {
                 &[&[FaultsStayForHints, LossStaysForHints, HintsThrottled, FewHintScans, HintsOfLeavers]]
             }
-            ViewsConverge => &[&[FaultsStay, NoGossip, NoSeeds, FewGossipRounds, LossWhileMoving]],
+            ViewsConverge => &[&[FaultsStay, NoGossip, NoSeeds, FewGossipRounds, LossWhileMoving, GossipByPolicy]],
             DetectorIsSound => &[&[DelaysUnbounded]],
             NothingLeaks => &[&[FaultsStay, RequestsOpen]],
             // A leaving node's partitions go to several nodes. Where two such partitions are adjacent, two nodes enter

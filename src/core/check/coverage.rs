@@ -145,6 +145,8 @@ impl<'a> Marker<'a> {
             | NodeEvent::HandingOver { .. }
             | NodeEvent::KeysExchanged { .. }
             | NodeEvent::ExchangeOver { .. }
+            | NodeEvent::KeysNamed { .. }
+            | NodeEvent::PeersChosen { .. }
             | NodeEvent::RepairOver { .. }
             | NodeEvent::DiskFailed
             | NodeEvent::NotYetHeard { .. }

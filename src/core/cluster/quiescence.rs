@@ -64,6 +64,10 @@ impl Quiescence {
 /// Returns how long gossip and failure detection need after a change to reach their steady state. Returns `None` if
 /// they may change something at any time, or if there are no rounds.
 fn required_quiet_period(config: &RunConfig) -> Option<Span> {
+    // A policy may keep state across rounds, or need any number of them to spread a rumour.
+    if config.node.gossip_peers.is_some() {
+        return None;
+    }
     let periods = |period: Span, count: u64| period.0.saturating_mul(count);
     let detection = match config.node.detector {
         Detector::Phi { threshold, .. } if threshold < MIN_PHI_THRESHOLD => return None,

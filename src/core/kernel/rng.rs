@@ -81,6 +81,12 @@ pub enum Purpose {
     Heartbeats = 39,
     /// Consistency level policies.
     Levels = 45,
+    /// Reconciliation policies; entity: exchange and side.
+    Reconciliation = 60,
+    /// Peer selection policies of gossip; entity: node and incarnation.
+    GossipPeers = 61,
+    /// Peer selection policies of anti-entropy; entity: node and incarnation.
+    AntiEntropyPeers = 62,
 }
 
 /// A sequential generator for one purpose and entity: ChaCha with 8 rounds.

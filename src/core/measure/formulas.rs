@@ -293,6 +293,7 @@ impl<'a> MetricContext<'a> {
             Metric::AntiEntropy(AntiEntropyCount::Hashes) => count(stats().hashes),
             Metric::AntiEntropy(AntiEntropyCount::Keys) => count(stats().exchange_keys),
             Metric::AntiEntropy(AntiEntropyCount::TreesRebuilt) => count(stats().trees_rebuilt),
+            Metric::AntiEntropyRoundTrips => count(stats().exchange_round_trips),
             Metric::AntiEntropySkipped => count(stats().rounds_skipped),
             Metric::AntiEntropyBytes => count(traffic(TrafficClass::AntiEntropy)[1]),
             // Differing keys are transferred either way.

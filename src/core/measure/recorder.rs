@@ -447,6 +447,8 @@ impl Recorder {
             | NodeEvent::HandingOver { .. }
             | NodeEvent::KeysExchanged { .. }
             | NodeEvent::ExchangeOver { .. }
+            | NodeEvent::KeysNamed { .. }
+            | NodeEvent::PeersChosen { .. }
             | NodeEvent::RepairOver { .. }
             | NodeEvent::DiskFailed
             | NodeEvent::NotYetHeard { .. }

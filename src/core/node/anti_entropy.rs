@@ -14,7 +14,10 @@
 //! | `exchange` | one node's state of an exchange |
 //! | `lifecycle` | opening, finding and ending exchanges |
 //! | `message` | the messages and their sizes |
+//! | `differences` | the result of a comparison |
 //! | `keys` | the transfer of the differing keys |
+//! | `reconciliation` | a user's algorithm in place of the trees |
+//! | `policy_side` | one node's instance of that algorithm |
 //! | `rounds` | when an exchange begins, and with which peer |
 //! | `tasks` | the storage reads and writes of an exchange |
 //! | `timers` | timeouts, and the pauses of the throttle |
@@ -22,12 +25,15 @@
 //! | `single_range` | Riak's schedule of one range per round |
 //! | `ownership` | a cache of each node's ranges, for speed |
 
+mod differences;
 mod exchange;
 mod keys;
 mod lifecycle;
 mod message;
 mod ownership;
+mod policy_side;
 mod ranges;
+mod reconciliation;
 mod repairs;
 mod rounds;
 mod single_range;
@@ -44,17 +50,18 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::message::{HEADER_BYTES, KEY_BYTES};
+use crate::node::peer_selection::PeerSelector;
 use crate::protocol::node_event::TraceDetail;
 use crate::ring::Ring;
 
 use exchange::{Exchange, MAX_BATCH_KEYS, Phase};
 use lifecycle::Initiator;
-use message::{Branches, HASH_BYTES, LeafKeys, RangeRoot};
+use message::{Branches, HASH_BYTES, LeafKeys, RangeBounds, RangeRoot};
 use tasks::Task;
 pub use timers::PEER_TIMEOUT;
 use trees::DifferingNodes;
 
-pub use message::ExchangeMessage;
+pub use message::{ExchangeMessage, ReconciliationMessage};
 pub use ownership::OwnedRanges;
 pub use ranges::merkle_tree;
 pub use repairs::RepairRequest;
@@ -73,6 +80,7 @@ pub(crate) struct Exchanges {
     /// The earliest time at which the throttle, which all exchanges of the node share, allows the next batch.
     next_batch_at: SimTime,
     repairs: repairs::RepairQueue,
+    peer_selector: PeerSelector,
 }
 
 impl Exchanges {
@@ -111,7 +119,13 @@ impl Exchanges {
         cx.stats.full_scan_bytes += HEADER_BYTES + keys * (KEY_BYTES + HASH_BYTES);
         let op = cx.next_background_op();
         let number = self.open_exchange(cx, op, peer, Initiator::ThisNode, is_repair);
-        self.get_mut(number).expect("exchange must be open").send_comparison(cx, ExchangeMessage::Roots(roots));
+        let exchange = self.get_mut(number).expect("exchange must be open");
+        if cx.shared.config.reconciliation.is_none() {
+            exchange.send_comparison(cx, ExchangeMessage::Roots(roots));
+        } else {
+            let ranges = roots.iter().map(|root| RangeBounds { last: root.range, segments: root.segments }).collect();
+            exchange.send_comparison(cx, ReconciliationMessage::Offer { ranges, is_repair });
+        }
         true
     }
 

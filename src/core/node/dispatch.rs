@@ -237,6 +237,7 @@ impl StateMachines {
             }
             Message::Gossip(gossip) => self.on_gossip(cx, sender, op, *gossip),
             Message::Exchange(exchange) => self.exchanges.on_message(cx, sender, op, *exchange),
+            Message::Reconciliation(message) => self.exchanges.on_reconciliation(cx, sender, op, *message),
             Message::Probe { .. } => cx.out.send(from, op, attempt, Message::ProbeAck),
             Message::Poll { request } => cx.out.send(from, op, attempt, Message::PollAck { request }),
             Message::PollAck { request } => self.requests.end_poll(cx, request, Some(sender)),

@@ -12,7 +12,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 use crate::protocol::level::{Level, ReplicaCounts};
 use crate::protocol::plugin::Plugin;
-use crate::protocol::policy::{FailureDetector, ReplicaSelection};
+use crate::protocol::policy::{FailureDetector, PeerSelection, Reconciliation, ReplicaSelection};
 
 #[doc(hidden)]
 pub use crate::released::config::*;
@@ -42,7 +42,13 @@ pub struct Config {
     pub hints: Option<Hints>,
     pub read_repair: Option<ReadRepair>,
     pub anti_entropy: Option<AntiEntropy>,
+    /// The user's policy that finds the differing keys in place of Merkle trees.
+    pub reconciliation: Option<Plugin<dyn Reconciliation>>,
+    /// The user's policy that chooses the peers of anti-entropy rounds.
+    pub anti_entropy_peers: Option<Plugin<dyn PeerSelection>>,
     pub membership: Membership,
+    /// The user's policy that chooses the peers of gossip rounds.
+    pub gossip_peers: Option<Plugin<dyn PeerSelection>>,
     pub detector: Detector,
     /// The user's failure detector, used when `detector` is [`Detector::Policy`].
     pub detection: Option<Plugin<dyn FailureDetector>>,

@@ -112,6 +112,10 @@ pub enum NodeEvent {
     },
     /// An exchange of anti-entropy is complete.
     ExchangeOver { with: NodeId, op: OpId },
+    /// A reconciliation policy has named keys to send and to request.
+    KeysNamed { op: OpId, send: Vec<KeyId>, request: Vec<KeyId> },
+    /// A policy has chosen the peers of a gossip or anti-entropy round.
+    PeersChosen { peers: Vec<NodeId> },
     /// An anti-entropy repair that a script ordered has ended. `missed` lists the peers with which it did not complete.
     RepairOver { order: u32, missed: Vec<NodeId> },
     /// A disk access has failed, so the node shuts down.

@@ -261,3 +261,105 @@ pub struct Member {
     /// The node's capacity relative to other nodes.
     pub capacity: f64,
 }
+
+/// Finds the keys on which two replicas differ, in place of Merkle trees. Each side of each anti-entropy exchange has its
+/// own instance.
+///
+/// The sides take turns to send messages, until one of them has nothing more to say. The simulator then transfers the
+/// keys that either side has named.
+pub trait Reconciliation {
+    /// Called first on both sides, with a snapshot of this side's entries in the ranges to compare, sorted by key.
+    fn load(&mut self, cx: &mut PolicyContext, entries: Vec<Entry>);
+
+    /// Returns the first message. Called only on the side that began the exchange.
+    fn start(&mut self, cx: &mut PolicyContext) -> Vec<u8>;
+
+    /// Handles a message from the other side.
+    fn receive(&mut self, cx: &mut PolicyContext, message: &[u8]) -> Turn;
+}
+
+/// A stored key or tombstone, as a [`Reconciliation`] policy sees it. Both fields are uniformly distributed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
+pub struct Entry {
+    /// An opaque identifier of the key, which is the same on all nodes.
+    pub key: u128,
+    /// A hash of the key and its versions.
+    pub hash: u64,
+}
+
+impl Entry {
+    /// The size of an encoded entry, which is what Merkle trees are charged for each entry of a leaf.
+    pub const BYTES: usize = 24;
+
+    /// Encodes the key and then the hash, both big-endian.
+    pub fn to_bytes(self) -> [u8; Entry::BYTES] {
+        let mut bytes = [0; Entry::BYTES];
+        bytes[..16].copy_from_slice(&self.key.to_be_bytes());
+        bytes[16..].copy_from_slice(&self.hash.to_be_bytes());
+        bytes
+    }
+
+    /// Decodes the result of [`to_bytes`](Entry::to_bytes).
+    pub fn from_bytes(bytes: [u8; Entry::BYTES]) -> Entry {
+        let key = u128::from_be_bytes(std::array::from_fn(|index| bytes[index]));
+        let hash = u64::from_be_bytes(std::array::from_fn(|index| bytes[16 + index]));
+        Entry { key, hash }
+    }
+}
+
+/// What one side of a [`Reconciliation`] does in response to a message. The default ends the comparison.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Turn {
+    /// The next message. `None` ends the comparison.
+    pub reply: Option<Vec<u8>>,
+    /// The keys to send to the other side, which sends back any further versions that it has of them.
+    pub send: Vec<u128>,
+    /// The keys to request from the other side.
+    pub request: Vec<u128>,
+}
+
+impl Turn {
+    /// Returns a turn that sends `message`, and names no keys.
+    pub fn reply(message: Vec<u8>) -> Turn {
+        Turn { reply: Some(message), ..Turn::default() }
+    }
+}
+
+/// Chooses the peers of a node's gossip or anti-entropy rounds. Each node has an instance for each of the two, which a
+/// crash resets.
+pub trait PeerSelection {
+    /// Returns the distinct candidates to contact in this round, which may be none. Not called if there are no
+    /// candidates.
+    fn peers(&mut self, cx: &mut PolicyContext, round: &Round<'_>) -> Vec<NodeId>;
+}
+
+/// A round for which a [`PeerSelection`] policy must choose the peers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Round<'a> {
+    /// The node that runs the round.
+    pub own: Peer,
+    /// The time divided by the period, rounded down. Without a period, the number of this instance's earlier rounds.
+    pub number: u64,
+    /// The other nodes that may be contacted, sorted by id. For gossip, these are the members, the seeds and the nodes
+    /// that have recently left. For anti-entropy, they are the nodes with which this node shares a range.
+    pub candidates: &'a [Peer],
+}
+
+/// A node in a [`Round`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Peer {
+    /// The id of the node.
+    pub node: NodeId,
+    /// The number of the node's region.
+    pub region: u32,
+    /// The number of the node's rack, which is unique across all regions.
+    pub rack: u32,
+    /// Whether the node is a gossip seed.
+    pub is_seed: bool,
+    /// Whether the node that runs the round considers this node down.
+    pub is_suspected: bool,
+}

@@ -209,6 +209,8 @@ stats! {
     reads_past_peer_timeout: Sum,
     /// Like `reads_past_peer_timeout`, but for puts and deletes, including those forwarded to a silent node.
     writes_past_peer_timeout: Sum,
+    /// Messages with which this node looked for differing keys in the anti-entropy exchanges that it began.
+    exchange_round_trips: Sum,
 }
 
 impl Stats {

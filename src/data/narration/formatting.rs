@@ -8,7 +8,7 @@ use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
 use crate::network::{CutSpec, DropReason, EndpointSet};
-use crate::node::anti_entropy::ExchangeMessage;
+use crate::node::anti_entropy::{ExchangeMessage, ReconciliationMessage};
 use crate::node::members::gossip::GossipMessage;
 use crate::node::message::{Message, ReadPart, RelayedWrite};
 use crate::node::transfer::{LeftoverMessage, TransferMessage};
@@ -276,6 +276,7 @@ impl TraceFormatter<'_> {
             Message::HintsCall { .. } => "has restarted, requests its hints".into(),
             Message::NoHints { .. } => "no more hints to deliver".into(),
             Message::Exchange(exchange) => format!("anti-entropy: {}", self.exchange(exchange)),
+            Message::Reconciliation(message) => format!("anti-entropy: {}", self.reconciliation(message)),
             Message::Transfer(transfer) => format!("transfer: {}", self.transfer(transfer)),
             Message::Gossip(gossip) => format!("gossip: {}", self.gossip(gossip)),
             Message::Probe { .. } => "probe".into(),
@@ -322,6 +323,21 @@ impl TraceFormatter<'_> {
             ExchangeMessage::Want(keys) if keys.is_empty() => "requests the remaining keys".into(),
             ExchangeMessage::Want(keys) => format!("requests {}", self.keys(keys.iter().copied())),
             ExchangeMessage::Done => "done".into(),
+        }
+    }
+
+    pub fn reconciliation(&self, message: &ReconciliationMessage) -> String {
+        match message {
+            ReconciliationMessage::Offer { ranges, .. } => format!("offers {}", pluralize(ranges.len(), "range")),
+            ReconciliationMessage::Accept(ranges) => format!("accepts {}", pluralize(ranges.len(), "range")),
+            ReconciliationMessage::Policy(message) => {
+                let text = format!("policy message {}, {}", message.number(), pluralize(message.payload.len(), "byte"));
+                match message.wanted.as_slice() {
+                    [] => text,
+                    keys => format!("{text}, requests {}", self.keys(keys.iter().copied())),
+                }
+            }
+            _ => "compares keys".into(),
         }
     }
 

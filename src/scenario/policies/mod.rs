@@ -10,14 +10,16 @@ pub use parameters::Parameters;
 
 use super::decode::Decode;
 use super::errors::{Errors, suggestion};
-use super::spec::{Action, NamedPolicy, Placement, Spec};
+use super::spec::{Action, AntiEntropyPolicies, Membership, NamedPolicy, Placement, Spec};
 use super::syntax::hashing;
 use super::syntax::json::{Node, Value};
 use super::values::containers::member_name;
 use super::values::names::parse_name;
 use crate::kernel::time::Span;
 use crate::protocol::plugin::{Plugin, catch_policy_panic};
-use crate::protocol::policy::{FailureDetector, Levels, Merge, ReplicaPlacement, ReplicaSelection};
+use crate::protocol::policy::{
+    FailureDetector, Levels, Merge, PeerSelection, Reconciliation, ReplicaPlacement, ReplicaSelection,
+};
 
 /// The prefix that distinguishes a policy's hash from the hashes of data files.
 pub(crate) const HASH_PREFIX: &str = "policy:";
@@ -41,6 +43,8 @@ pub struct Policies {
     pub(super) detectors: Registry<dyn FailureDetector>,
     pub(super) merges: Registry<dyn Merge>,
     pub(super) placements: Registry<dyn ReplicaPlacement>,
+    pub(super) reconciliations: Registry<dyn Reconciliation>,
+    pub(super) peer_selections: Registry<dyn PeerSelection>,
 }
 
 impl Policies {
@@ -58,6 +62,8 @@ impl Policies {
             detectors: Registry(BTreeMap::new()),
             merges: Registry(BTreeMap::new()),
             placements: Registry(BTreeMap::new()),
+            reconciliations: Registry(BTreeMap::new()),
+            peer_selections: Registry(BTreeMap::new()),
         }
     }
 
@@ -119,6 +125,28 @@ impl Policies {
         self
     }
 
+    /// Registers a policy for `cluster.anti_entropy.reconciliation`. See
+    /// [`replica_selection`](Policies::replica_selection) for details.
+    pub fn reconciliation<P: Reconciliation + 'static>(
+        mut self,
+        name: &str,
+        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
+    ) -> Policies {
+        self.reconciliations.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self
+    }
+
+    /// Registers a policy for `cluster.membership.peers` and `cluster.anti_entropy.pairs`. See
+    /// [`replica_selection`](Policies::replica_selection) for details.
+    pub fn peer_selection<P: PeerSelection + 'static>(
+        mut self,
+        name: &str,
+        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
+    ) -> Policies {
+        self.peer_selections.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self
+    }
+
     /// Rewrites a shell command of the simulator to call the user's program instead.
     pub(crate) fn rewrite_command(&self, command: &str) -> String {
         command.replacen(PROGRAM, &self.program, 1)
@@ -130,6 +158,10 @@ impl Policies {
         let cluster = &spec.cluster;
         validator.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
         validator.check(Placement::REPLICAS_PATH, &self.placements, &cluster.placement.replicas_policy, |_| None);
+        validator.check(Membership::PEERS_PATH, &self.peer_selections, &cluster.membership.peers_policy, |_| None);
+        let AntiEntropyPolicies { pairs, reconciliation } = &cluster.anti_entropy_policies;
+        validator.check(AntiEntropyPolicies::PAIRS_PATH, &self.peer_selections, pairs, |_| None);
+        validator.check(AntiEntropyPolicies::RECONCILIATION_PATH, &self.reconciliations, reconciliation, |_| None);
         validator.check("cluster.detector", &self.detectors, &cluster.detector_policy, |detector| {
             let is_valid = (1..=u128::from(Span::MAX.0)).contains(&detector.period().as_nanos());
             if is_valid {
@@ -164,6 +196,8 @@ impl Policies {
             .chain(self.detectors.names())
             .chain(self.merges.names())
             .chain(self.placements.names())
+            .chain(self.reconciliations.names())
+            .chain(self.peer_selections.names())
     }
 
     /// If `message` reports an unknown word that is the name of a policy, returns the message with a hint to write

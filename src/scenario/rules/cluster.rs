@@ -9,6 +9,7 @@ use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
 use crate::scenario::analysis::guarantees::{has_writes, weakest_quorum};
 use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use crate::scenario::decode::defaults;
 use crate::scenario::distributions::visit::{DistAt, distributions, outermost};
 use crate::scenario::errors::suggestion;
 use crate::scenario::name_table::{MAX_NODES, NameTable, any_action};
@@ -357,6 +358,14 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     }
     if let Some(repair) = cluster.anti_entropy.as_on().filter(|repair| repair.depth > 24) {
         rules.fail("cluster.anti_entropy.depth", format!("must be at most 24, got {}", repair.depth));
+    }
+    let has_other_depth =
+        cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth != defaults::<AntiEntropy>().depth);
+    if has_other_depth && cluster.reconciliation_policy().is_some() && rules.spec.expanded_store.is_none() {
+        rules.warn_unused_field("cluster.anti_entropy.depth", "has no effect with a `reconciliation` policy");
+    }
+    if cluster.membership.fan_out > 1 && cluster.membership.peers_policy.is_some() {
+        rules.warn_unused_field("cluster.membership.fan_out", "has no effect with a `peers` policy");
     }
     for (index, seed) in cluster.membership.seeds.iter().flatten().enumerate() {
         rules.resolve_node(&format!("cluster.membership.seeds.{index}"), seed);

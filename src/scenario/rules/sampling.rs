@@ -21,6 +21,12 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     if sample <= 1 {
         return;
     }
+    if spec.cluster.reconciliation_policy().is_some() {
+        rules.fail(
+            AntiEntropyPolicies::RECONCILIATION_PATH,
+            "cannot be used with `sample` because the policy would see only some of the keys; set `sample` to 1",
+        );
+    }
     for group in &spec.clients {
         if let Some((field, reason)) = group_sampling_error(group) {
             rules.fail(

@@ -2,6 +2,7 @@
 
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
+use super::anti_entropy::{AntiEntropyPolicies, AntiEntropyRepr};
 use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
@@ -47,7 +48,7 @@ object! {
         /// Read repair (Dynamo §5).
         read_repair: Mechanism<ReadRepair> = "on",
         /// Anti-entropy repair with Merkle trees (Dynamo §4.7).
-        anti_entropy: Mechanism<AntiEntropy> = "on",
+        anti_entropy: Mechanism<AntiEntropy> as AntiEntropyRepr and anti_entropy_policies: AntiEntropyPolicies = "on",
         /// Membership gossip (Dynamo §4.8).
         membership: Membership = {},
         /// Failure detection.

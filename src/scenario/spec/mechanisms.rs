@@ -5,7 +5,7 @@ use super::super::errors::Errors;
 use super::admission::AdmissionLimits;
 use super::distribution::DistSpec;
 use super::handoff_ticks::HandoffTicks;
-use super::policy::Pluggable;
+use super::policy::{GossipPeers, NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
 use crate::protocol::config::{
     AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
@@ -246,22 +246,6 @@ object! {
 }
 
 object! {
-    /// Replicas compare Merkle trees.
-    spells AntiEntropy {
-        /// How often each node starts an exchange.
-        every: Option<Span> as OrNever = "1min",
-        /// Whether the peer is chosen at random or round robin. With `"all"`, a round is a repair that synchronizes all
-        /// owners of the node's primary ranges. With `"one_range"`, a round compares one range with one peer, as in
-        /// Riak.
-        pairs: Pairs = "random",
-        /// The number of levels below the root of a range's Merkle tree.
-        depth: u8 = 10,
-        /// How fast keys are sent.
-        throttle: Option<f64> as Throttle = "unlimited",
-    }
-}
-
-object! {
     /// Nodes gossip their views of the ring.
     pub struct Membership {
         /// How often each node gossips.
@@ -270,6 +254,8 @@ object! {
         mode: GossipMode = "push_pull",
         /// Peers per round.
         fan_out: u32 = 1,
+        /// How the peers of a round are chosen.
+        peers: GossipPeers as OrPolicy<GossipPeers> and peers_policy: Option<NamedPolicy> = "random",
         /// Whether the nodes' rounds are spread over the period or simultaneous.
         rounds: Rounds = "spread",
         /// Seed nodes, which every node knows. Default: the first node.
@@ -293,6 +279,10 @@ object! {
         /// Limits how many partition transfers of a membership change start at a time.
         handoff_ticks: Mechanism<HandoffTicks> = "off",
     }
+}
+
+impl Membership {
+    pub(crate) const PEERS_PATH: &str = "cluster.membership.peers";
 }
 
 choice! {

@@ -4,6 +4,7 @@
 //! left to `rules`. The doc comments in the declaration macros become the descriptions in the JSON Schema.
 
 pub(crate) mod admission;
+pub(crate) mod anti_entropy;
 pub mod chaos;
 pub mod clients;
 pub mod cluster;
@@ -27,6 +28,7 @@ pub mod script;
 pub(crate) mod show;
 mod trace_contents;
 
+pub(crate) use anti_entropy::AntiEntropyPolicies;
 pub use chaos::*;
 pub use clients::*;
 pub use cluster::*;

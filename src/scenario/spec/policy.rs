@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::super::decode::{Decode, Definitions, form, wrong};
+use super::super::decode::{Decode, Definitions, form, words, wrong};
 use super::super::errors::Errors;
 use super::{Action, Scalar, Spec};
 use crate::scenario::syntax::json::{Node, Value};
@@ -78,11 +78,16 @@ impl Spec {
             Action::Update(update) => Some(&update.merge_policy),
             _ => None,
         });
-        let policies =
-            [&self.cluster.order_policy, &self.cluster.detector_policy, &self.cluster.placement.replicas_policy]
-                .into_iter()
-                .chain(group_policies)
-                .chain(step_policies);
+        let cluster = &self.cluster;
+        let cluster_policies = [
+            &cluster.order_policy,
+            &cluster.detector_policy,
+            &cluster.placement.replicas_policy,
+            &cluster.membership.peers_policy,
+            &cluster.anti_entropy_policies.pairs,
+            &cluster.anti_entropy_policies.reconciliation,
+        ];
+        let policies = cluster_policies.into_iter().chain(group_policies).chain(step_policies);
         let level_policies = self.clients.iter().flat_map(|group| &group.levels).map(|levels| &levels.by);
         policies.flatten().chain(level_policies).map(|policy| &*policy.name).collect()
     }
@@ -117,4 +122,16 @@ impl<T: Pluggable> Decode for OrPolicy<T> {
     fn schema(defs: &mut Definitions) -> Json {
         json!({ "oneOf": [T::schema(defs), NamedPolicy::schema(defs)] })
     }
+}
+
+words! {
+    /// How the peers of a gossip round are chosen.
+    pub enum GossipPeers {
+        /// `fan_out` peers are chosen at random.
+        Random = "random",
+    }
+}
+
+impl Pluggable for GossipPeers {
+    const POLICY_PLACEHOLDER: GossipPeers = GossipPeers::Random;
 }

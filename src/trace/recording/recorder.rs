@@ -460,6 +460,7 @@ impl<'a> Recorder<'a> {
                 Sent::Exchange(step) if key.is_none() => {
                     Some(TraceFormatter { config: self.config }.exchange(step).into())
                 }
+                Sent::Reconciliation(step) => Some(TraceFormatter { config: self.config }.reconciliation(step).into()),
                 _ => None,
             },
             hint_owner: self.hint_owner(header, message),

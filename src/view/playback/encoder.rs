@@ -174,6 +174,9 @@ impl<'a> RunEncoder<'a> {
             let roles = shown.iter().map(|message| [message.role.map_or(0, |role| role as i64 + 1)]);
             json["role"] = encode_table([("role", Plain)], roles)["role"].take();
         }
+        if self.config.node.reconciliation.is_some() {
+            json["summary"] = shown.iter().map(|message| message.summary.as_deref().unwrap_or_default()).collect();
+        }
         let reference_versions: Vec<_> = operations.iter().map(|operation| self.reference_version(operation)).collect();
         json["carries"] = encode_lists(
             Signed,

@@ -97,7 +97,7 @@ class Words {
     const hint = owner[message] ? ` → hint for ${this.lane(owner[message] - 1)}` : "";
     if (carried.length) return this.versions(carried) + hint;
     const names = { "client request": "", "client response": this.isFoundNothing(message) ? "not found" : "", "read request": "read", "read response": "not found", "write ack": "ack" };
-    return names[this.leg(message)] ?? this.leg(message);
+    return this.run.messages.summary?.[message] || (names[this.leg(message)] ?? this.leg(message));
   }
 
   /** Whether it tells a client that there is no such key. */
@@ -108,10 +108,10 @@ class Words {
   }
 
   message(message) {
-    const { key, owner, fate, operation } = this.run.messages;
+    const { key, owner, fate, operation, summary } = this.run.messages;
     const carried = this.run.carried(message);
     const about = key[message] >= 0 ? ` ${this.key(key[message])}` : "";
-    const says = carried.length || this.isFoundNothing(message) ? `: ${this.versions(carried)}` : "";
+    const says = carried.length || this.isFoundNothing(message) ? `: ${this.versions(carried)}` : summary?.[message] ? `: ${summary[message]}` : "";
     const hint = owner[message] ? `, a hint for ${this.lane(owner[message] - 1)}` : "";
     const leg = this.leg(message);
     const what = leg === "client request" && operation[message] >= 0 ? VERBS[this.run.operations.kind[operation[message]]] : leg.replace("client response", "response");

@@ -224,6 +224,7 @@ const UNGENERATED_FIELDS: &[(&str, &[&str])] = &[
     ),
     ("it needs a user's policy", &["clients.levels"]),
     ("`check` adds it, and the tests of `check` search with it", &["fault_search"]),
+    ("any other value needs a policy", &["cluster.anti_entropy.reconciliation", "cluster.membership.peers"]),
     ("it gives the same run as `sets`", &["cluster.placement.replicas.file"]),
     ("a run sees only the merged scenario", &["extends"]),
     ("a sample has the rules of its full run, and takes too long here", &["sample", "cluster.data", "failures.data"]),

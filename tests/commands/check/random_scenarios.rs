@@ -32,6 +32,7 @@ const NOT_GENERATED: &[(&str, &[&str])] = &[
     ("`check` chooses it", &["seed"]),
     ("it fixes the outcome of chances that the seeds draw", &["script.picks"]),
     ("it needs a user's policy", &["clients.levels"]),
+    ("any other value needs a policy", &["cluster.anti_entropy.reconciliation", "cluster.membership.peers"]),
     ("it needs a policy, or fixed sets that rule out the drawn joins", &["cluster.placement.replicas"]),
     (
         "it reads a file",

@@ -160,6 +160,10 @@ impl FaultLog {
     pub fn check_membership_progress(&self, ctx: &AuditContext<'_>, ending: &Ending<'_>) {
         let config = ctx.protocol();
         let (Some(placement), Some(period)) = (ending.placement, config.membership.gossip_every) else { return };
+        // A policy may need any number of rounds to spread a change.
+        if config.gossip_peers.is_some() {
+            return;
+        }
         let timeout = Span(STALL_TIMEOUT.0.max(GOSSIP_SPREAD_ROUNDS * period.0))
             + config.transfer.wait
             + config

@@ -108,6 +108,10 @@ fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
         check_rumours_forwarded(step, peer, detector, &[]);
         peers.push(peer);
     }
+    if step.protocol().gossip_peers.is_some() {
+        let is_as_chosen = *peers == *step.chosen_peers().unwrap_or_default();
+        return require!(step, GossipIsExchanged, is_as_chosen, "gossiped with other peers than the policy chose");
+    }
     let fan_out = config.fan_out as usize;
     let is_unused_peer = |node: NodeId| {
         node != step.node_id

@@ -192,6 +192,14 @@ impl<'a> Deref for AuditedStep<'a> {
 }
 
 impl<'a> AuditedStep<'a> {
+    /// The peers that a policy has chosen in this step, if one was asked.
+    pub fn chosen_peers(&self) -> Option<&'a [NodeId]> {
+        self.node_events.iter().find_map(|node_event| match node_event {
+            NodeEvent::PeersChosen { peers } => Some(peers.as_slice()),
+            _ => None,
+        })
+    }
+
     /// Creates a step with empty `sent` and `node_events`, which [`AuditedStep::collect_outputs`] fills in place.
     #[inline(always)]
     pub fn new(ctx: AuditContext<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {

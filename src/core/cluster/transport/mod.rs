@@ -256,7 +256,7 @@ pub(super) fn message_leg(from: Endpoint, message: &Message) -> Leg {
         | Message::HintsAck { .. }
         | Message::HintsCall { .. }
         | Message::NoHints { .. } => Leg::Hint,
-        Message::Exchange(_) => Leg::AntiEntropy,
+        Message::Exchange(_) | Message::Reconciliation(_) => Leg::AntiEntropy,
         Message::Transfer(_) => Leg::Transfer,
         Message::Gossip(_) | Message::ShuttingDown { .. } => Leg::Gossip,
         Message::Probe { .. }

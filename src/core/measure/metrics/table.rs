@@ -730,4 +730,8 @@ metrics! {
     LostStranded = "lost.stranded" as "lost writes: stranded",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
+    /// Round trips that anti-entropy exchanges took to find the differing keys, without those of the transfer.
+    AntiEntropyRoundTrips = "anti_entropy.round_trips" as "anti-entropy round trips",
+        Count, Count, Windows, Node, Descriptive, Unknown, With(AntiEntropy), Recorder,
+        Mechanism(Merkle), Unaffected;
 }

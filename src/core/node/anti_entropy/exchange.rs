@@ -8,6 +8,7 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::version::Siblings;
 
+use super::policy_side::PolicySide;
 use super::trees::Trees;
 
 /// The maximum number of keys in one batch. It is also the number of keys and hashes that are adjacent on disk, and
@@ -69,6 +70,10 @@ pub(super) struct Exchange {
     pub peer_responded: bool,
     pub phase: Phase,
     pub trees: Trees,
+    /// The reconciliation policy, from this node's first turn until the comparison ends.
+    pub policy: Option<Box<PolicySide>>,
+    /// The keys that either policy has told this node to send, until its turn to send begins.
+    pub named: BTreeSet<KeyId>,
     /// A message that is sent once storage has read its content, with the number of unfinished reads.
     pub unread_message: Option<(Message, u32)>,
     /// The differing ranges that this exchange has claimed. Other exchanges, except repairs, skip these ranges.
@@ -108,6 +113,8 @@ impl Exchange {
             peer_responded: false,
             phase: Phase::Compare { step: if is_initiator { 1 } else { 2 } },
             trees: Trees::default(),
+            policy: None,
+            named: BTreeSet::new(),
             unread_message: None,
             ranges: BTreeSet::new(),
             outbox: VecDeque::new(),
@@ -136,12 +143,20 @@ impl Exchange {
     pub fn send_comparison(&mut self, cx: &mut Context, message: impl Into<Message>) {
         let message = message.into();
         cx.stats.tree_bytes += message.bytes();
+        cx.stats.exchange_round_trips += u64::from(self.is_initiator);
         self.send(cx, message);
     }
 
     /// Whether this node is waiting for the message with this step number of the comparison.
     pub fn is_awaiting_step(&self, step: u32) -> bool {
         matches!(self.phase, Phase::Compare { step: awaited } if awaited == step)
+    }
+
+    /// Handles a sign that the peer's policy has ended the comparison, and that the peer has begun to send.
+    pub fn on_peer_transfer(&mut self) {
+        if self.policy.take().is_some() {
+            self.phase = Phase::Receive { sends_afterwards: true };
+        }
     }
 
     /// Decides the next action in sending keys, and takes the next batch from the outbox if one may be sent. `throttle`

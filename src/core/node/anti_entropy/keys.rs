@@ -11,19 +11,11 @@ use crate::protocol::node_event::{AppliedBy, NodeEvent, TraceDetail};
 use crate::version::{self, Siblings};
 
 use super::Exchanges;
+use super::differences::Differences;
 use super::exchange::{ACK_ATTEMPT_BIT, EndOfTurn, Phase, SendAction};
 use super::message::{ExchangeMessage, item_bytes};
 use super::tasks::Task;
 use super::timers::pause;
-
-/// The result of a comparison, from the view of the node that finished it.
-#[derive(Debug, Default)]
-pub(super) struct Differences {
-    /// The keys whose versions this node sends. The peer sends back any further versions that it has of them.
-    pub to_send: Vec<KeyId>,
-    /// The keys that this node requests.
-    pub wanted: Vec<KeyId>,
-}
 
 impl Exchanges {
     /// Starts to transfer the keys that differ.
@@ -112,6 +104,7 @@ impl Exchanges {
             if !exchange.batches_seen.insert(batch) {
                 return;
             }
+            exchange.on_peer_transfer();
             exchange.pending_tasks += 1;
         }
         self.submit(cx, (from, op), Task::Store { from, op, batch, items });
@@ -143,9 +136,11 @@ impl Exchanges {
             }
             if let Some(exchange) = &mut exchange
                 && let Phase::Receive { sends_afterwards: true } = exchange.phase
-                && !version::missing_versions(cx.disk.table.get(key), &theirs).is_empty()
             {
-                exchange.outbox.push_back((key, theirs));
+                exchange.named.remove(&key);
+                if !version::missing_versions(cx.disk.table.get(key), &theirs).is_empty() {
+                    exchange.outbox.push_back((key, theirs));
+                }
             }
         }
         if let Some(exchange) = exchange {
@@ -167,13 +162,18 @@ impl Exchanges {
     /// Reverses the direction of the transfer: the peer has sent all its keys, and requests the `keys` that it lacks.
     pub(super) fn on_want(&mut self, cx: &mut Context, number: u32, keys: Vec<KeyId>) {
         let exchange = self.get_mut(number).expect("exchange must be open");
+        exchange.on_peer_transfer();
         // A duplicate of the request finds the exchange in another phase.
         if let Phase::Receive { sends_afterwards: true } = exchange.phase {
             if mutant::is(Mutant::EXCHANGE_WITHHOLDS_KEYS) {
                 self.end(cx, number);
                 return;
             }
-            exchange.outbox.extend(keys.into_iter().map(|key| (key, Siblings::new())));
+            let mut named = std::mem::take(&mut exchange.named);
+            for key in &keys {
+                named.remove(key);
+            }
+            exchange.outbox.extend(keys.into_iter().chain(named).map(|key| (key, Siblings::new())));
             exchange.phase = Phase::Send { last: EndOfTurn::Done };
             self.send_keys(cx, number);
         }

@@ -90,6 +90,67 @@ impl From<ExchangeMessage> for Message {
     }
 }
 
+/// The bounds of a range, which mean the same in every view of the ring.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct RangeBounds {
+    /// The last segment, which identifies the range.
+    pub last: SegmentId,
+    pub segments: u32,
+}
+
+/// A message with which two nodes find their differing keys under a reconciliation policy. The transfer then uses
+/// [`ExchangeMessage`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum ReconciliationMessage {
+    /// Opens the exchange with the ranges to compare.
+    Offer {
+        ranges: Vec<RangeBounds>,
+        is_repair: bool,
+    },
+    /// Lists the offered ranges that the sender shares, and is not synchronising with another node.
+    Accept(Vec<RangeBounds>),
+    Policy(PolicyMessage),
+}
+
+/// A policy's message, with what the simulator adds to it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PolicyMessage {
+    pub step: u32,
+    pub payload: Vec<u8>,
+    /// The keys that the sender's policy requested in this turn.
+    pub wanted: Vec<KeyId>,
+    /// In the first message, the ranges to compare.
+    pub ranges: Vec<RangeBounds>,
+    /// The number of accepted ranges that `ranges` omits, because another exchange has claimed them meanwhile. Only
+    /// those are on the wire.
+    pub withdrawn: u64,
+    /// Whether the sender has keys to send after the comparison.
+    pub has_keys: bool,
+}
+
+impl ReconciliationMessage {
+    /// The size of the message on the wire without its header, in bytes.
+    pub fn bytes(&self) -> u64 {
+        match self {
+            ReconciliationMessage::Offer { ranges, .. } | ReconciliationMessage::Accept(ranges) => {
+                INDEX_BYTES * ranges.len() as u64
+            }
+            ReconciliationMessage::Policy(PolicyMessage { payload, wanted, withdrawn, .. }) => {
+                payload.len() as u64 + KEY_BYTES * wanted.len() as u64 + INDEX_BYTES * withdrawn
+            }
+        }
+    }
+}
+
+impl From<ReconciliationMessage> for Message {
+    fn from(message: ReconciliationMessage) -> Message {
+        Message::Reconciliation(Box::new(message))
+    }
+}
+
 /// Bytes of a key with these versions on the wire.
 pub(super) fn item_bytes(siblings: &Siblings) -> u64 {
     KEY_BYTES + siblings_bytes(siblings)

@@ -1,5 +1,7 @@
 //! The schedule of anti-entropy: when a node begins an exchange, and with which peer. The paper leaves both open.
 
+use std::collections::BTreeSet;
+
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::Span;
@@ -7,6 +9,8 @@ use crate::node::Context;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Pairs;
 use crate::protocol::node_event::TraceDetail;
+use crate::protocol::plugin::Plugin;
+use crate::protocol::policy::PeerSelection;
 
 use super::{Exchanges, RepairRequest, ownership};
 
@@ -45,8 +49,30 @@ impl Exchanges {
     pub fn run_round(&mut self, cx: &mut Context, requested_peer: Option<NodeId>) {
         if requested_peer.is_none() && cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::All) {
             self.request_repair(cx, RepairRequest { script_id: None, peer_filter: None });
+        } else if let (None, Some(policy)) = (requested_peer, cx.shared.config.anti_entropy_peers.clone()) {
+            self.begin_with_chosen_peers(cx, &policy);
         } else if let Some(peer) = requested_peer.or_else(|| self.choose_peer(cx)) {
             self.begin(cx, peer);
+        }
+    }
+
+    /// Begins an exchange with each peer that a policy chooses, unless this node's previous one with it is still open.
+    fn begin_with_chosen_peers(&mut self, cx: &mut Context, policy: &Plugin<dyn PeerSelection>) {
+        if cx.shared.keys.is_empty() {
+            return;
+        }
+        let placement = cx.placement();
+        let ring = &placement.ring;
+        let owned = ownership::owned_ranges(cx, &placement);
+        let owners = owned[cx.id.index()].iter().flat_map(|&range| ring.replicas_of(range, ring.replicas()));
+        let candidates: BTreeSet<NodeId> = owners.copied().filter(|&node| node != cx.id).collect();
+        let period = cx.shared.config.anti_entropy.and_then(|config| config.every);
+        for peer in
+            self.peer_selector.choose(cx, policy, Purpose::AntiEntropyPeers, period, &Vec::from_iter(candidates))
+        {
+            if !self.has_begun_with(peer) {
+                self.begin(cx, peer);
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use crate::kernel::ids::SegmentId;
 use crate::store::MerkleTree;
 use crate::store::merkle::{self, KeyDiff};
 
-use super::keys::Differences;
+use super::differences::Differences;
 use super::message::{Branches, LeafKeys};
 
 /// The tree nodes of one level that differ, for each range.

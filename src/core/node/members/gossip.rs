@@ -19,7 +19,7 @@ mod variants;
 
 use std::collections::VecDeque;
 
-use smallvec::SmallVec;
+use smallvec::smallvec;
 
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
@@ -29,6 +29,7 @@ use crate::node::context::PeriodicTask;
 use crate::node::members::rumours;
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
+use crate::node::peer_selection::PeerSelector;
 use crate::protocol::config::{GossipMode, Rounds};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
@@ -52,6 +53,7 @@ pub(crate) struct Gossip {
     learnt_per_round: VecDeque<u32>,
     /// The random stream that chooses peers, created on first use. The stream continues after a restart.
     pub peers: Option<Box<Stream>>,
+    peer_selector: PeerSelector,
 }
 
 impl Gossip {
@@ -70,12 +72,7 @@ impl Gossip {
         if config.mode == GossipMode::Push {
             self.begin_push_round();
         }
-        let mut chosen: SmallVec<[NodeId; 4]> = SmallVec::new();
-        for _ in 0..config.fan_out {
-            let Some(peer) = self.choose_peer(cx, &chosen) else { break };
-            chosen.push(peer);
-        }
-        for peer in chosen {
+        for peer in self.choose_peers(cx, config.fan_out) {
             self.exchange_views(cx, peer, together);
         }
     }
@@ -146,9 +143,13 @@ impl Gossip {
         cx.out.set_background_timer(wait, BackgroundTimer::Gossip);
     }
 
-    /// Starts one gossip exchange outside the periodic rounds, with the peer `with` or else with a random peer.
+    /// Gossips outside the periodic rounds, with the peer `with`, or else with a random peer or a policy's peers.
     pub fn gossip_once(&mut self, cx: &mut Context, with: Option<NodeId>) {
-        if let Some(peer) = with.or_else(|| self.choose_peer(cx, &[])) {
+        let peers = match with {
+            Some(peer) => smallvec![peer],
+            None => self.choose_peers(cx, 1),
+        };
+        for peer in peers {
             self.exchange_views(cx, peer, false);
         }
     }

@@ -214,6 +214,7 @@ impl<'a> Timing<'a> {
             order_policy: _,
             versioning: _,
             detector_policy: _,
+            anti_entropy_policies: _,
             read_repair: _,
             transfer: _,
             deletes: _,

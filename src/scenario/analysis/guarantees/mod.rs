@@ -215,17 +215,18 @@ impl Threats<'_> {
 
     /// Returns whether the expectation `"property": "all"` checks `property`. It does if all of the property's
     /// preconditions hold, with two exceptions that are ignored. One is late writes (`Threat::OF_LATE_WRITES`), which
-    /// most runs do not have. The other is a user-defined merge policy, which is assumed to be correct.
+    /// most runs do not have. The other is a user's policy (`Threat::OF_POLICIES`), which is assumed to be correct.
     pub fn is_asserted(&self, property: Property) -> bool {
         !property.threats().any(|threat| {
-            !Threat::OF_LATE_WRITES.contains(&threat) && threat != Threat::MergesByPolicy && self.has(threat)
+            !Threat::OF_LATE_WRITES.contains(&threat) && !Threat::OF_POLICIES.contains(&threat) && self.has(threat)
         })
     }
 
     /// Returns whether a longer `settle` is all that is needed to guarantee `property`. If so, a run that violates the
     /// property merely ended too early.
     pub fn needs_only_longer_settle(&self, property: Property) -> bool {
-        let mut present = property.threats().filter(|threat| self.has(*threat)).peekable();
+        let mut present =
+            property.threats().filter(|threat| !Threat::OF_POLICIES.contains(threat) && self.has(*threat)).peekable();
         present.peek().is_some() && present.all(|threat| Threat::OF_A_SHORT_SETTLE.contains(&threat))
     }
 

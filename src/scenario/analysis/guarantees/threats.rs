@@ -187,6 +187,9 @@ impl KeySetFacts<'_> {
             UnconfirmedWhileMoving => !cluster.transfer.confirm && self.changes_membership(),
             PlacedByUser => cluster.placement.is_custom(),
             PlacedByUserWhileMoving => cluster.placement.replicas_policy.is_some() && self.changes_membership(),
+            RepairByPolicy => self.has(KeysNamedByPolicy) || cluster.pairs_policy().is_some(),
+            KeysNamedByPolicy => cluster.reconciliation_policy().is_some(),
+            GossipByPolicy => cluster.membership.peers_policy.is_some(),
             Reshuffled => matches!(cluster.ring, Ring::Modulo),
             ReshuffledWhileMoving => self.has(Reshuffled) && self.changes_membership(),
             FewNodes => {

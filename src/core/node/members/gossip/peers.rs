@@ -1,6 +1,8 @@
 //! Which nodes gossip, and how they choose their peers. Seeds are always eligible, so two rings that know nothing of
 //! each other meet at a seed (Dynamo §4.8.2).
 
+use smallvec::SmallVec;
+
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, Stream};
@@ -17,9 +19,26 @@ const FAREWELL_PERIODS: u64 = 64;
 const DRAWS_MAX: u32 = 64;
 
 impl Gossip {
+    /// Returns the peers of a round: those that a policy chooses, or else up to `count` random ones.
+    #[inline]
+    pub(super) fn choose_peers(&mut self, cx: &mut Context, count: u32) -> SmallVec<[NodeId; 4]> {
+        if let Some(policy) = cx.shared.config.gossip_peers.clone() {
+            let nodes = (0..cx.shared.layout.config().nodes.len() as u32).map(NodeId);
+            let candidates: Vec<NodeId> = nodes.filter(|&node| is_peer(cx, node)).collect();
+            let period = cx.shared.config.membership.gossip_every;
+            return self.peer_selector.choose(cx, &policy, Purpose::GossipPeers, period, &candidates).into();
+        }
+        let mut chosen = SmallVec::new();
+        for _ in 0..count {
+            let Some(peer) = self.choose_peer(cx, &chosen) else { break };
+            chosen.push(peer);
+        }
+        chosen
+    }
+
     /// Draws a gossip peer uniformly from the eligible nodes that are not in `excluded`. Returns `None` if there is no
     /// such node.
-    pub(super) fn choose_peer(&mut self, cx: &mut Context, excluded: &[NodeId]) -> Option<NodeId> {
+    fn choose_peer(&mut self, cx: &mut Context, excluded: &[NodeId]) -> Option<NodeId> {
         let nodes = cx.shared.layout.config().nodes.len() as u32;
         let new_stream = || Box::new(Stream::new(cx.shared.config.seed, Purpose::Gossip, u64::from(cx.id.0)));
         let stream = self.peers.get_or_insert_with(new_stream);

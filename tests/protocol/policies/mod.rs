@@ -4,8 +4,12 @@ mod detection;
 mod faults;
 mod levels;
 mod merging;
+mod peers;
 mod placement;
+mod reconciliation;
 mod selection;
+#[path = "../../../examples/sync/policies/mod.rs"]
+mod sync_examples;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

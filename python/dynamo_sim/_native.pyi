@@ -172,6 +172,23 @@ class PlacementRequest:
     previous: list[list[int]] | None
     """The replicas of each partition before a join or leave; None at the start."""
 
+class Peer:
+    node: int
+    region: int
+    rack: int
+    """Unique across all regions."""
+    is_seed: bool
+    is_suspected: bool
+    """Whether the node that runs the round considers this node down."""
+
+class Round:
+    own: Peer
+    """The node that runs the round."""
+    number: int
+    """The time divided by the period, rounded down."""
+    candidates: list[Peer]
+    """The other nodes that may be contacted, sorted by `node`."""
+
 class Response:
     node: int
     latency: float

@@ -19,7 +19,7 @@ from ._threads import policy_lock
 Policies: TypeAlias = str | os.PathLike[str] | None
 
 # The optional methods of each kind of policy, by its required one.
-_HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"], "place": []}
+_HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"], "place": [], "receive": [], "peers": []}
 
 
 class Code(NamedTuple):
@@ -33,6 +33,8 @@ class Code(NamedTuple):
     levels: tuple[str, ...]
     selections: tuple[str, ...]
     placements: tuple[str, ...] = ()
+    reconciliations: tuple[str, ...] = ()
+    peer_selections: tuple[str, ...] = ()
 
 
 class WrongResult(Exception):
@@ -65,7 +67,7 @@ def read(policies: str | os.PathLike[str]) -> Code:
     classes = [key for key in members if isinstance(members[key], type) and re.fullmatch(r"(?a)[A-Za-z]\w{0,63}", key)]
     kinds = [tuple(key for key in classes if hasattr(members[key], method)) for method in _HOOKS]
     if not any(kinds):
-        message = "defines no class with a `level`, `rank` or `place` method"
+        message = "defines no class with a `level`, `rank`, `place`, `receive` or `peers` method"
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)])
     return Code(str(directory), sources, f"dynamo-sim --policies {shlex.quote(path)}", *kinds)
 

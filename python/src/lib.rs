@@ -41,7 +41,7 @@ mod _native {
     use super::plan::{Ongoing, Plan, SpotCheck};
     #[pymodule_export]
     use super::policy::arguments::{
-        Load, Member, PlacementRequest, PolicyContext, Replica, Request, RequestResult, Response,
+        Load, Member, Peer, PlacementRequest, PolicyContext, Replica, Request, RequestResult, Response, Round,
     };
     #[pymodule_export]
     use super::program::{examples, main};

@@ -130,3 +130,42 @@ impl Member {
         format!("Member(node={})", self.node)
     }
 }
+
+/// A round of gossip or anti-entropy for which a policy chooses the peers.
+#[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
+pub struct Round {
+    own: Py<Peer>,
+    number: u64,
+    candidates: Py<PyList>,
+}
+
+impl Round {
+    pub(super) fn new(py: Python<'_>, round: &dynamo_sim::Round<'_>) -> PyResult<Round> {
+        let peer = |&dynamo_sim::Peer { node, region, rack, is_seed, is_suspected, .. }| Peer {
+            node: node.index(),
+            region,
+            rack,
+            is_seed,
+            is_suspected,
+        };
+        let candidates = PyList::new(py, round.candidates.iter().map(peer))?.unbind();
+        Ok(Round { own: Py::new(py, peer(&round.own))?, number: round.number, candidates })
+    }
+}
+
+/// A node in a round.
+#[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
+pub struct Peer {
+    node: usize,
+    region: u32,
+    rack: u32,
+    is_seed: bool,
+    is_suspected: bool,
+}
+
+#[pymethods]
+impl Peer {
+    fn __repr__(&self) -> String {
+        format!("Peer(node={})", self.node)
+    }
+}

@@ -1,6 +1,7 @@
 //! Adapts Python classes to the policy traits. A run holds the GIL only while it calls into them.
 
 pub mod arguments;
+mod reconciliation;
 
 use std::cell::{OnceCell, RefCell};
 use std::ffi::OsString;
@@ -12,8 +13,8 @@ use pyo3::types::{PyList, PyString, PyTuple};
 use pyo3::{IntoPyObjectExt, intern};
 
 use dynamo_sim::{
-    ConsistencyLevel, Levels, NodeId, Parameters, PlacementRequest, Policies, PolicyContext, Replica, ReplicaPlacement,
-    ReplicaSelection, Request, RequestKind, RequestResult, Response, fail_policy,
+    ConsistencyLevel, Levels, NodeId, Parameters, PeerSelection, PlacementRequest, Policies, PolicyContext, Replica,
+    ReplicaPlacement, ReplicaSelection, Request, RequestKind, RequestResult, Response, Round, fail_policy,
 };
 
 const HELPER_MODULE: &str = "dynamo_sim._policies";
@@ -27,6 +28,8 @@ pub struct PolicyCode {
     levels: Vec<String>,
     selections: Vec<String>,
     placements: Vec<String>,
+    reconciliations: Vec<String>,
+    peer_selections: Vec<String>,
 }
 
 impl PolicyCode {
@@ -46,11 +49,23 @@ impl PolicyCode {
             move |parameters: &mut Parameters| PolicyInstance::new(&code, &class, parameters)
         };
         let texts: Vec<_> = self.sources.iter().map(|(_, text)| text.as_str()).collect();
-        let policies = Policies::new(&self.program, &texts.join("\0"));
-        let policies = self.levels.iter().fold(policies, |registry, class| registry.levels(class, constructor(class)));
-        let policies =
-            self.placements.iter().fold(policies, |registry, class| registry.placement(class, constructor(class)));
-        self.selections.iter().fold(policies, |registry, class| registry.replica_selection(class, constructor(class)))
+        let mut policies = Policies::new(&self.program, &texts.join("\0"));
+        for class in &self.levels {
+            policies = policies.levels(class, constructor(class));
+        }
+        for class in &self.selections {
+            policies = policies.replica_selection(class, constructor(class));
+        }
+        for class in &self.placements {
+            policies = policies.placement(class, constructor(class));
+        }
+        for class in &self.reconciliations {
+            policies = policies.reconciliation(class, constructor(class));
+        }
+        for class in &self.peer_selections {
+            policies = policies.peer_selection(class, constructor(class));
+        }
+        policies
     }
 
     /// Calls `work` with the GIL held. An exception fails the run.
@@ -147,11 +162,20 @@ impl PolicyInstance {
         cx: &mut PolicyContext,
         argument: impl IntoPyObject<'py>,
     ) -> PyResult<Bound<'py, PyAny>> {
-        let py = method.py();
+        self.with_context(method.py(), cx, |object, context| object.call_method1(method, (context, argument)))
+    }
+
+    /// Calls `work` with the policy's object and the Python form of `cx`.
+    fn with_context<'py>(
+        &self,
+        py: Python<'py>,
+        cx: &mut PolicyContext,
+        work: impl FnOnce(&Bound<'py, PyAny>, &Py<arguments::PolicyContext>) -> PyResult<Bound<'py, PyAny>>,
+    ) -> PyResult<Bound<'py, PyAny>> {
         let context = get_or_try_init(&self.context, || Py::new(py, arguments::PolicyContext(cx.clone())))?;
         // Python cannot hold a borrow, so the context is swapped into its object for the duration of the call.
         std::mem::swap(cx, &mut context.borrow_mut(py).0);
-        let returned = self.object.bind(py).call_method1(method, (context, argument));
+        let returned = work(self.object.bind(py), context);
         std::mem::swap(cx, &mut context.borrow_mut(py).0);
         returned
     }
@@ -259,6 +283,18 @@ impl ReplicaPlacement for PolicyInstance {
                 self.invalid_return_error("place", &returned, "a list of `node` numbers for each partition")
             })?;
             Ok(lists.into_iter().map(|list| list.into_iter().map(NodeId).collect()).collect())
+        })
+    }
+}
+
+impl PeerSelection for PolicyInstance {
+    fn peers(&mut self, cx: &mut PolicyContext, round: &Round<'_>) -> Vec<NodeId> {
+        self.code.call_or_fail(|py| {
+            let returned = self.call(intern!(py, "peers"), cx, arguments::Round::new(py, round)?)?;
+            let nodes: Vec<u32> = returned
+                .extract()
+                .map_err(|_| self.invalid_return_error("peers", &returned, "a list of `node` numbers"))?;
+            Ok(nodes.into_iter().map(NodeId).collect())
         })
     }
 }

@@ -20,6 +20,7 @@ Policies: TypeAlias = str | os.PathLike[str] | None
 
 # The optional methods of each kind of policy, by its required one.
 _HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"], "place": [], "receive": [], "peers": []}
+_STARTS_EXCHANGE = ["load", "start"]
 
 
 class Code(NamedTuple):
@@ -65,16 +66,23 @@ def read(policies: str | os.PathLike[str]) -> Code:
         message = described(sources, error, error.__traceback__)
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)]) from error
     classes = [key for key in members if isinstance(members[key], type) and re.fullmatch(r"(?a)[A-Za-z]\w{0,63}", key)]
-    kinds = [tuple(key for key in classes if hasattr(members[key], method)) for method in _HOOKS]
+    kinds = [tuple(key for key in classes if _is_of_kind(members[key], method)) for method in _HOOKS]
     if not any(kinds):
         message = "defines no class with a `level`, `rank`, `place`, `receive` or `peers` method"
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)])
     return Code(str(directory), sources, f"dynamo-sim --policies {shlex.quote(path)}", *kinds)
 
 
+def _is_of_kind(kind: type, method: str) -> bool:
+    """Whether a class has `method`, or is a reconciliation policy that misspells it."""
+    return hasattr(kind, method) or (method == "receive" and all(hasattr(kind, other) for other in _STARTS_EXCHANGE))
+
+
 def constructed(module: ModuleType, name: str, parameters: str) -> object:
     """An instance of a class, with the keyword arguments in this JSON."""
     kind = getattr(module, name)
+    if all(hasattr(kind, method) for method in _STARTS_EXCHANGE) and not any(hasattr(kind, key) for key in _HOOKS):
+        raise TypeError("the class has `load` and `start`, but no `receive` method")
     known = [hook for method, hooks in _HOOKS.items() if hasattr(kind, method) for hook in hooks]
     # A policy with a misspelled method would run, and never learn anything.
     for method in dir(kind):

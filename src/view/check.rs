@@ -216,6 +216,12 @@ impl Report<'_> {
     }
 
     fn unsettled_line(&self) -> Option<String> {
+        let is_violated = |failure: &Failure| {
+            failure.violations.iter().any(|violation| violation.what == Property::Convergence.name())
+        };
+        if self.seeds.failures.iter().any(is_violated) {
+            return None;
+        }
         let runs = pluralize(self.seeds.survey.as_ref().map(Survey::unsettled_runs).filter(|runs| *runs > 0)?, "run");
         Some(format!("`settle` was too short to check convergence in {runs}; add --set settle=10min"))
     }

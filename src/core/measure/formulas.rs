@@ -10,7 +10,9 @@ use super::judged::{Converged, Judged, JudgedTally, Recovery};
 use super::load::NodeLoads;
 use super::measured::{Measured, MetricValue, Scope};
 use super::metric_config::MetricConfig;
-use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp};
+use super::metrics::{
+    AntiEntropyCount, AntiEntropyTotal, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp,
+};
 use super::samples::WeightedValue;
 use super::suspicions::SuspectCondition;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
@@ -272,6 +274,11 @@ impl<'a> MetricContext<'a> {
             Metric::ReadRepairToStandIns => {
                 let stats = stats();
                 count(stats.stand_in_repairs + self.client_side_work(stats.client_stand_in_repairs))
+            }
+            Metric::AntiEntropy(AntiEntropyCount::Hashes) | Metric::AntiEntropyTotal(AntiEntropyTotal::Hashes)
+                if run().has_reconciliation_policy =>
+            {
+                optional_number(None)
             }
             Metric::HintsTotal(_)
             | Metric::AntiEntropyTotal(_)

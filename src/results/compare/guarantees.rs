@@ -86,7 +86,8 @@ pub(super) fn find_weakening<'a>(
         return None;
     }
     let old_kinds: Vec<_> = old.reasons.iter().map(threat_kind).collect();
-    let added: Vec<_> = new.reasons.iter().filter(|reason| !old_kinds.contains(&threat_kind(reason))).collect();
+    let is_added = |reason: &&Reason| !old_kinds.contains(&threat_kind(reason)) && !is_repair_policy(reason);
+    let added: Vec<_> = new.reasons.iter().filter(is_added).collect();
     if let Some(reason) = added.iter().find(|reason| is_critical_threat(property, reason)) {
         return Some(Weakening::Lost(&reason.text));
     }
@@ -130,6 +131,11 @@ fn threat_kind(reason: &Reason) -> String {
 fn is_critical_threat(property: Property, reason: &Reason) -> bool {
     let entries = CRITICAL_THREATS.iter().filter(|(threatened, _)| *threatened == property);
     entries.flat_map(|(_, threats)| *threats).any(|threat| threat.name() == reason.kind)
+}
+
+/// A policy for anti-entropy or gossip is judged by what its runs show. Otherwise every such policy would be worse.
+fn is_repair_policy(reason: &Reason) -> bool {
+    [Threat::RepairByPolicy, Threat::GossipByPolicy].iter().any(|threat| threat.name() == reason.kind)
 }
 
 fn is_late_write_threat(reason: &Reason) -> bool {

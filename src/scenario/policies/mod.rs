@@ -154,7 +154,7 @@ impl Policies {
 
     /// Validates the policies that a setting uses, and records their hashes.
     pub(super) fn check(&self, spec: &Spec, tree: &Node, hashes: &mut BTreeMap<String, u128>, cx: &mut Errors) {
-        let mut validator = PolicyValidator { code_hash: self.code_hash, tree, hashes, cx };
+        let mut validator = PolicyValidator { policies: self, tree, hashes, cx };
         let cluster = &spec.cluster;
         validator.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
         validator.check(Placement::REPLICAS_PATH, &self.placements, &cluster.placement.replicas_policy, |_| None);
@@ -203,8 +203,8 @@ impl Policies {
     /// If `message` reports an unknown word that is the name of a policy, returns the message with a hint to write
     /// `policy:NAME`.
     pub(super) fn with_hint(&self, message: &str) -> Option<String> {
-        let name =
-            self.names().find(|name| message.starts_with("unknown") && message.contains(&format!("{name:?}")))?;
+        let is_unknown_word = message.starts_with("unknown") && !message.starts_with("unknown policy");
+        let name = self.names().find(|name| is_unknown_word && message.contains(&format!("{name:?}")))?;
         Some(format!("{message}; to use your custom policy, write \"policy:{name}\""))
     }
 }
@@ -231,7 +231,7 @@ impl<T: ?Sized + 'static> Registry<T> {
 
 /// Validates the policies that one setting uses.
 struct PolicyValidator<'a> {
-    code_hash: u128,
+    policies: &'a Policies,
     tree: &'a Node,
     hashes: &'a mut BTreeMap<String, u128>,
     cx: &'a mut Errors,
@@ -248,7 +248,9 @@ impl PolicyValidator<'_> {
     ) {
         let Some(policy @ NamedPolicy { name, .. }) = policy else { return };
         let Some(new) = registry.0.get(&name.0) else {
-            let hint = if registry.0.is_empty() {
+            let hint = if self.policies.names().any(|other| other == name.0) {
+                "; that policy is of another kind, and lacks the methods that this field needs".into()
+            } else if registry.0.is_empty() {
                 "; no custom policies are registered for this field: run the program that registers the policy, or \
                  pass its source to the Python package as `policies`"
                     .into()
@@ -257,7 +259,7 @@ impl PolicyValidator<'_> {
             };
             return self.cx.error_in(self.tree, path, format!("unknown policy {:?}{hint}", name.0));
         };
-        self.hashes.insert(format!("{HASH_PREFIX}{name}"), self.code_hash);
+        self.hashes.insert(format!("{HASH_PREFIX}{name}"), self.policies.code_hash);
         let mut parameters = Parameters::new(&policy.parameters);
         match catch_policy_panic(name, || validate(&new(&mut parameters))) {
             Ok(error) => error.into_iter().for_each(|error| self.cx.error_in(self.tree, path, error)),

@@ -266,3 +266,25 @@ fn examples_pass_audited_checks_under_faults() {
         assert_eq!(check.status(), Status::Passed, "{name}: {}", check.text());
     }
 }
+
+#[test]
+fn correct_policy_is_no_worse_than_merkle_trees_and_compares_no_hashes() {
+    let sweep = |name| {
+        let mut file = pair(name, json!([wipe("n2", 1..31)]));
+        file["settle"] = json!("5min");
+        file["cluster"]["anti_entropy"]["every"] = json!("2s");
+        scenario(&file, &sync_examples::policies()).seeds(1..=6).sweep().unwrap()
+    };
+    let (merkle, list) = (sweep("merkle"), sweep("policy:key_list"));
+    assert_eq!(merkle.compare(&list).unwrap().status(), Status::Passed);
+    assert_eq!(list.settings()[0].metric("anti_entropy.total.hashes"), None);
+}
+
+#[test]
+fn default_drills_skip_cases_that_need_sampling() {
+    let mut file = pair("policy:iblt", json!([]));
+    file["cluster"]["data"] = json!("100GB");
+    file["cluster"]["transfer"] = json!({ "throttle": "24MiB/s" });
+    let drills = scenario(&file, &sync_examples::policies()).drills(&[] as &[&str]).unwrap();
+    assert!(drills.scenario().validate().is_ok());
+}

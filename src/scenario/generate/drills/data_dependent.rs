@@ -82,6 +82,9 @@ fn sampled_case(
     if times.active > super::MAX_LENGTH.as_secs() {
         return Err("it would take more than 30 d");
     }
+    if subject.spec.cluster.reconciliation_policy().is_some() {
+        return Err("a reconciliation policy cannot be sampled");
+    }
     let clients = &subject.spec.clients;
     for (group, rate) in clients.iter().zip(&subject.rates) {
         if matches!(group.arrival, Arrival::Trace(_)) || key_sampling_error(&group.keys).is_some() {

@@ -6,6 +6,7 @@ use std::cell::OnceCell;
 
 use smallvec::SmallVec;
 
+use super::assumptions::Threat;
 use crate::check::judge::Violations;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::observation::BacklogKind;
@@ -225,6 +226,11 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
     };
     if property == Property::Linearizable && violations.undecided() > 0 && violations.of(property).is_none() {
         return Finding::NotJudged("the linearizability check exceeded `measure.check_budget` for at least one key");
+    }
+    let needs_all_nodes =
+        || property.threats().any(|threat| matches!(threat, Threat::FaultsStay | Threat::FaultsStayForHints));
+    if violations.has_failed_start && violations.of(property).is_some() && needs_all_nodes() {
+        return Finding::NotJudged("a restarted node found no peer and stayed down; add a `restart` step");
     }
     match (violations.of(property), violations.backlog) {
         (Some(_), Some(backlog)) if may_hold_after_backlog(property, backlog) => Finding::NotJudged(match backlog {

@@ -336,6 +336,8 @@ pub struct Ending<'a> {
     pub unfinished: &'a [UnfinishedOperation],
     /// The kind of work that is still queued, if any.
     pub backlog: Option<BacklogKind>,
+    /// Whether a restarted node is still down, because it has found no peer.
+    pub(crate) has_failed_start: bool,
     /// Whether each node is down after a crash, as opposed to running or paused.
     pub(crate) crashed: &'a [bool],
     /// Whether each node has yet to learn of a membership change that is in force in `placement`.

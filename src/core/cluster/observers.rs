@@ -106,6 +106,7 @@ impl Environment<'_> {
             );
         }
         let ending = Ending {
+            has_failed_start: !self.startups.is_empty(),
             nodes: Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys },
             up: &up,
             placement: placement.as_deref(),

@@ -14,6 +14,7 @@
 //! | `recovery` | a restarted owner that asks for its hints before it serves reads |
 //! | `expiry` | the time to live of hints, and the hint window |
 //! | `throttle` | the limit on the rate of delivery |
+//! | `window` | how many hints Cassandra and ScyllaDB keep in flight |
 //! | `buffer` | Cassandra's buffer of new hints |
 //! | `hint_files` | Cassandra's dispatcher, which sends only closed hint files |
 //! | `idleness` | Riak's handoff after a range has been idle |
@@ -27,6 +28,7 @@ pub(super) mod idleness;
 pub(super) mod recovery;
 mod redirect;
 mod throttle;
+mod window;
 
 use std::collections::BTreeMap;
 
@@ -52,8 +54,6 @@ use throttle::Throttle;
 pub(super) use bookkeeping::HintSource;
 pub(super) use redirect::on_offer;
 
-/// The maximum number of hints in one message.
-const BATCH_HINTS_MAX: u32 = 64;
 /// How long the sender of a batch waits for an acknowledgement or a progress report. After this time the next scan may
 /// send the hints again.
 const ACK_TIMEOUT: Span = Span::from_secs(1);
@@ -71,6 +71,9 @@ struct HintRoute {
 struct Batch {
     route: HintRoute,
     hints: Vec<HintKey>,
+    /// The bytes of the real hints that the batch represents.
+    bytes: u64,
+    sent_at: SimTime,
     /// The last hint of this batch. The route's next batch starts after that hint.
     last: HintKey,
     /// When the batch was sent, or when its receiver last reported progress. The timeout counts from this time.
@@ -160,19 +163,26 @@ impl Handoff {
         }
     }
 
-    /// Sends the next batch of hints on a route, starting after the hint `after`. Does nothing while another batch of
-    /// the route is in flight or queued.
-    fn deliver(&mut self, cx: &mut Context, route: HintRoute, after: Option<HintKey>) {
-        if self.is_queued(route) || self.batches.values().any(|batch| batch.route == route && !batch.is_late) {
-            return;
+    /// Sends as many batches of hints on a route as its window allows, starting after the hint `after`.
+    fn deliver(&mut self, cx: &mut Context, route: HintRoute, mut after: Option<HintKey>) {
+        while !self.is_queued(route) && self.has_room(cx, route, after.is_none()) {
+            let in_flight = self.batches.values().filter(|batch| batch.route == route && !batch.is_late);
+            after = after.max(in_flight.map(|batch| batch.last).max());
+            if self.is_throttled(cx.now, route.to) {
+                return self.queue(cx, route, after);
+            }
+            if !self.send_batch(cx, route, after) || window::page_size(cx, route).is_none() {
+                return;
+            }
         }
-        if self.is_throttled(cx.now, route.to) {
-            self.queue(cx, route, after);
-            return;
-        }
+    }
+
+    /// Sends the next batch of a route. Returns false if no hint is due.
+    fn send_batch(&mut self, cx: &mut Context, route: HintRoute, after: Option<HintKey>) -> bool {
         expiry::expire_before_sending(cx);
         let batch = self.next_batch(cx, route, after);
-        let Some(&(last, _)) = batch.last() else { return };
+        let Some(&(last, _)) = batch.last() else { return false };
+        let bytes = batch.iter().map(|(hint_key, version)| window::real_bytes(cx, hint_key.key, version)).sum();
         let HintRoute { owner, to } = route;
         let op = cx.next_background_op();
         // Batch numbers come from a counter on disk, so they are unique across crashes. Otherwise an acknowledgement
@@ -188,15 +198,19 @@ impl Handoff {
             cx.update_hint_gauges();
         }
         let hints = Box::new(hints);
-        // A new batch supersedes the route's timed-out batch, so at most one late batch per route is remembered.
-        self.batches.retain(|_, other| !(other.is_late && other.route == route));
-        self.batches.insert(batch_number, Batch { route, hints: sent, last, last_heard_at: cx.now, is_late: false });
+        // A new delivery supersedes the route's timed-out batches, so that they do not accumulate.
+        if self.batches.values().all(|other| other.route != route || other.is_late) {
+            self.batches.retain(|_, other| other.route != route);
+        }
+        let batch = Batch { route, hints: sent, bytes, sent_at: cx.now, last, last_heard_at: cx.now, is_late: false };
+        self.batches.insert(batch_number, batch);
         cx.out.set_background_timer(ACK_TIMEOUT, BackgroundTimer::HintRetry(batch_number));
         if to == owner {
             self.send(cx, (to, op), batch_number, hints);
         } else {
             self.offer(cx, (to, op), batch_number, hints);
         }
+        true
     }
 
     /// Returns whether a batch of the hints for `owner` is in flight or waits for the throttle.
@@ -211,19 +225,22 @@ impl Handoff {
         // An owner that has asked for its hints gets all of them, without the delays of Cassandra and Riak.
         let is_requested = self.callers.contains_key(&route.owner);
         let sendable_below = if is_requested { u64::MAX } else { self.sendable_watermark(cx, route.owner) };
-        let mut batch = cx.disk.hints.batch(route.owner, after, BATCH_HINTS_MAX, |hint_key| {
+        let mut batch = cx.disk.hints.batch(route.owner, after, window::max_batch_len(cx), |hint_key| {
             let is_due = hint_key.seq < sendable_below
                 && (is_requested || cx.is_range_idle(cx.shared.keys.segment(hint_key.key)));
             is_due && (route.to == route.owner || self.needs_delivery_to(cx, &placement.ring, hint_key, route.to))
         });
         throttle::limit_batch(cx, &mut batch);
+        window::limit_batch(cx, route, &mut batch);
         batch
     }
 
     /// Handles the acknowledgement of a batch: deletes the delivered hints, and continues with the route's next batch.
     pub fn on_ack(&mut self, cx: &mut Context, batch_number: u32) {
         // The acknowledgement may be a duplicate, or its batch was superseded or forgotten in a crash.
-        let Some(Batch { route, hints, last, .. }) = self.batches.remove(&batch_number) else { return };
+        let Some(batch) = self.batches.remove(&batch_number) else { return };
+        self.pace_sampled_hints(cx, &batch);
+        let Batch { route, hints, last, .. } = batch;
         let hints = if mutant::is(Mutant::DELETES_HINTS_BEYOND_BATCH) {
             cx.disk
                 .hints

@@ -9,6 +9,7 @@
 //! | `counters` | heartbeats that travel with gossip, as in Cassandra |
 //! | `ping` | pings, as in ScyllaDB and Garage |
 //! | `rumours` | gossiped suspicion, as in SWIM |
+//! | `steady_state` | the heartbeat history with which a run begins |
 //! | `detector_policy` | failure detection by a pluggable policy |
 //! | `quiescence` | pings that the simulator skips, for speed |
 
@@ -21,3 +22,4 @@ mod phi;
 pub(super) mod ping;
 pub(crate) mod quiescence;
 pub(super) mod rumours;
+mod steady_state;

@@ -40,6 +40,7 @@ pub struct Config {
     pub versioning: Versioning,
     pub coordination: Coordination,
     pub hints: Option<Hints>,
+    pub hints_in_flight: HintsInFlight,
     pub read_repair: Option<ReadRepair>,
     pub anti_entropy: Option<AntiEntropy>,
     /// The user's policy that finds the differing keys in place of Merkle trees.
@@ -100,8 +101,20 @@ impl Config {
         self.pending == PendingReplicaPolicy::Add || self.transfer.give_up_after.is_some()
     }
 
+    /// Whether a joining node takes each range only from the replica that loses it, as Cassandra's `RangeStreamer` and
+    /// ScyllaDB's `bootstrap_with_repair` do. Another replica may have missed a write that a quorum acknowledged.
+    pub(crate) fn has_strict_joins(&self) -> bool {
+        self.transfer.source_crash_fails_join && self.membership.commands != AdminCommandPolicy::Forced
+    }
+
     pub(crate) fn gossips_heartbeats(&self) -> bool {
         matches!(self.detector, Detector::Phi { heartbeats: HeartbeatMode::Gossiped, .. })
+    }
+
+    /// Whether all hints of a batch take a single storage access together.
+    pub(crate) fn stores_hints_at_once(&self) -> bool {
+        matches!(self.hints_in_flight, HintsInFlight::Concurrent { .. })
+            && self.storage.stage_workers(Stage::Writes).is_none()
     }
 
     /// Whether coordinators keep the hints.

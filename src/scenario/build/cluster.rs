@@ -88,6 +88,7 @@ impl Builder<'_> {
                 max_siblings: cluster.coordination.max_siblings.0,
             },
             hints: cluster.hints.as_on().copied(),
+            hints_in_flight: cluster.hints_in_flight,
             read_repair: cluster.read_repair.as_on().copied(),
             anti_entropy: cluster.anti_entropy.as_on().copied().or_else(|| self.scripted_anti_entropy()),
             reconciliation: self.resolve_plugin(&policies.reconciliations, cluster.reconciliation_policy()),
@@ -132,6 +133,7 @@ impl Builder<'_> {
             admits_clients_after: membership.admits_clients_after,
             drain_timeout: membership.drain_timeout,
             replacement_wait: membership.replacement_wait,
+            just_started: membership.just_started,
             redirects_hints: membership.redirects_hints,
             handoff_ticks: membership
                 .handoff_ticks

@@ -432,6 +432,8 @@ macro_rules! choice {
                     $crate::scenario::decode::Decode::encode(&match self.clone() {
                         $( self::$name::$variant { $($field),* } => $name::$variant($variant { $($field),* }), )+
                         $( self::$name::$apart { .. } => return serde_json::Value::Null, )?
+                        #[allow(unreachable_patterns, reason = "only a `non_exhaustive` enum needs this arm")]
+                        _ => unreachable!("each variant has a form"),
                     })
                 }
                 fn schema(defs: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {

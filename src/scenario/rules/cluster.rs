@@ -5,6 +5,7 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::{self, pluralize};
 use crate::network::Leg;
+use crate::protocol::config::HintsInFlight;
 use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
 use crate::scenario::analysis::guarantees::{has_writes, weakest_quorum};
@@ -358,6 +359,13 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     }
     if let Some(repair) = cluster.anti_entropy.as_on().filter(|repair| repair.depth > 24) {
         rules.fail("cluster.anti_entropy.depth", format!("must be at most 24, got {}", repair.depth));
+    }
+    match cluster.hints_in_flight {
+        HintsInFlight::Page { size } => rules.require_positive("cluster.hints_in_flight.page.size", size),
+        HintsInFlight::Concurrent { count } => {
+            rules.require_positive("cluster.hints_in_flight.concurrent.count", count)
+        }
+        _ => {}
     }
     let has_other_depth =
         cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth != defaults::<AntiEntropy>().depth);

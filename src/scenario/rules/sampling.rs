@@ -1,6 +1,7 @@
 //! Validates `sample`. Without it, warns that scripted membership changes do not move the full `cluster.data`.
 
 use super::RuleChecker;
+use crate::protocol::config::HintsInFlight;
 use crate::scenario::spec::*;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
@@ -36,6 +37,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         }
     }
     if spec.cluster.hints.as_on().is_some_and(|hints| hints.throttle.is_none())
+        && !matches!(spec.cluster.hints_in_flight, HintsInFlight::Concurrent { .. })
         && spec.script.iter().any(|step| step.action.is_fault())
     {
         rules.notice(

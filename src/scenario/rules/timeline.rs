@@ -136,6 +136,8 @@ struct NodeState {
     changed_by: Option<usize>,
     /// Whether the node's state depends on a random choice or an unknown time.
     uncertain: bool,
+    /// Whether the node has crashed, and may exit when it starts again because it finds no peer.
+    may_have_exited: bool,
 }
 
 /// Tracks the nodes through the script, to find a restart of a running node, a crash of a crashed node, a join of a
@@ -147,7 +149,13 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
     let mut states: Vec<NodeState> = name_table
         .nodes
         .iter()
-        .map(|node| NodeState { down: None, member: node.member, changed_by: None, uncertain: false })
+        .map(|node| NodeState {
+            down: None,
+            member: node.member,
+            changed_by: None,
+            uncertain: false,
+            may_have_exited: false,
+        })
         .collect();
     let mut order: Vec<(Span, usize)> = Vec::new();
     for (index, step) in spec.script.iter().enumerate() {
@@ -188,11 +196,13 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
                     states[node].down = Some((index, until));
+                    states[node].may_have_exited = spec.cluster.membership.commands == AdminCommandPolicy::Checked;
                 }
             }
             Action::Restart(NodesOnly { nodes }) => {
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
-                    if states[node].down.is_none() && !states[node].uncertain && spec.chaos.is_none() {
+                    let NodeState { down, uncertain, may_have_exited, .. } = states[node];
+                    if down.is_none() && !uncertain && !may_have_exited && spec.chaos.is_none() {
                         let message = format!(
                             "cannot restart node {:?} because it is already running",
                             name_table.nodes[node].name

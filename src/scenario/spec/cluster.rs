@@ -8,7 +8,7 @@ use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use super::reads::{ReadConfig, ReadsRepr};
 use crate::kernel::time::Span;
-use crate::protocol::config::{Counting, PendingReplicaPolicy, Quorum, StampClock};
+use crate::protocol::config::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
 use crate::ring::{Assignment, Boundary, HashKind, Spread};
 use crate::scenario::syntax::json::{Node, Value};
 use crate::scenario::values::containers::Mechanism;
@@ -45,6 +45,8 @@ object! {
         coordination: Coordination = {},
         /// Hinted handoff (Dynamo §4.6).
         hints: Mechanism<Hints> = "on",
+        /// How many hints a node sends to an owner before it waits for an acknowledgement.
+        hints_in_flight: HintsInFlight = "batch",
         /// Read repair (Dynamo §5).
         read_repair: Mechanism<ReadRepair> = "on",
         /// Anti-entropy repair with Merkle trees (Dynamo §4.7).

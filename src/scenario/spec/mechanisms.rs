@@ -9,9 +9,9 @@ use super::policy::{GossipPeers, NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
 use crate::protocol::config::{
     AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
-    HintRetention, Idle, InitialPeerStatus, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs, RemoteWriteMode,
-    RepairMode, ReplacedNodePolicy, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart, Unavailable,
-    WriteCoordinator,
+    HintRetention, HintsInFlight, Idle, InitialPeerStatus, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs,
+    RemoteWriteMode, RepairMode, ReplacedNodePolicy, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart,
+    Unavailable, WriteCoordinator,
 };
 pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
@@ -231,6 +231,24 @@ object! {
     }
 }
 
+choice! {
+    /// How many hints a node sends to an owner before it waits for an acknowledgement.
+    spells HintsInFlight {
+        /// One batch of 64 hints.
+        batch => Batch {},
+        /// As many batches as fit a page, as in Cassandra.
+        page => Page {
+            /// The size of a page.
+            size: u64 as Size = "512KiB",
+        },
+        /// A number of hints that the owner stores concurrently, as in ScyllaDB.
+        concurrent => Concurrent {
+            /// The number of hints. ScyllaDB allows 8 for each core.
+            count: u32 = 64,
+        },
+    }
+}
+
 object! {
     /// The coordinator of a read updates replicas that returned stale data.
     spells ReadRepair {
@@ -278,6 +296,8 @@ object! {
         redirects_hints: bool = true,
         /// Limits how many partition transfers of a membership change start at a time.
         handoff_ticks: Mechanism<HandoffTicks> = "off",
+        /// Whether the cluster has just started, so that failure detectors have no history of gossiped heartbeats.
+        just_started: bool = false,
     }
 }
 

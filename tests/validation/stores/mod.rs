@@ -20,6 +20,7 @@ mod reads;
 mod riak;
 mod riak_measured;
 mod seed_nodes;
+mod source_rules;
 mod vnodes;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};

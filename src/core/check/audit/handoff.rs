@@ -16,7 +16,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::admin::Task;
-use crate::protocol::config::{self, Deliver, Hints};
+use crate::protocol::config::{self, Deliver, Hints, HintsInFlight};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::NodeEvent;
 use crate::version::Version;
@@ -416,8 +416,17 @@ impl HandoffAudit {
         let is_waiting = self.batches.values().any(|batch| {
             has_same_route(batch) && !batch.has_timed_out && step.now < batch.last_activity_at + ACK_TIMEOUT
         });
-        require!(step, TimeoutsAreKept, !is_waiting || to == step.node_id, "resent hints to {name} before the timeout");
-        self.batches.retain(|_, batch| !has_same_route(batch));
+        let in_flight = || self.batches.values().filter(|batch| has_same_route(batch) && !batch.has_timed_out);
+        let page_size = page_size(step, owner, to);
+        let has_room = page_size.is_some_and(|size| {
+            let hints = in_flight().flat_map(|batch| &batch.hints);
+            hints.map(|(key, version)| version.wire_bytes() * step.node.hints().weight(*key)).sum::<u64>() < size
+        });
+        let may_send = !is_waiting || has_room || to == step.node_id;
+        require!(step, TimeoutsAreKept, may_send, "resent hints to {name} before the timeout");
+        if page_size.is_none() || in_flight().next().is_none() {
+            self.batches.retain(|_, batch| !has_same_route(batch));
+        }
         self.batches.insert(
             batch_id,
             Batch {
@@ -506,8 +515,12 @@ impl HandoffAudit {
                 receivers.into_iter().filter(|&to| to != step.node_id && step.trusts(to) && !step.is_catching_up())
             {
                 let mut batches = self.batches.values().filter(|batch| batch.owner == owner && batch.to == to);
-                let is_sent = batches.any(|batch| step.now <= batch.last_activity_at + ACK_TIMEOUT);
-                let is_sent_or_throttled = is_sent || self.throttle(step, to, config).is_busy(step.now);
+                // A timeout within a page stops the delivery until the next scan.
+                let is_stopped = page_size(step, owner, to).is_some() && !is_scan(step);
+                let is_sent = batches.any(|batch| is_stopped || step.now <= batch.last_activity_at + ACK_TIMEOUT);
+                let is_paced = step.config.sample > 1
+                    && matches!(step.protocol().hints_in_flight, HintsInFlight::Concurrent { .. });
+                let is_sent_or_throttled = is_sent || is_paced || self.throttle(step, to, config).is_busy(step.now);
                 require!(
                     step,
                     HintsAreHandedOver,
@@ -520,6 +533,14 @@ impl HandoffAudit {
                 self.scanned_at.insert(owner, step.now);
             }
         }
+    }
+}
+
+/// Returns how many bytes of hints may be in flight to `to`, if that is more than one batch.
+fn page_size(step: &AuditedStep<'_>, owner: NodeId, to: NodeId) -> Option<u64> {
+    match step.protocol().hints_in_flight {
+        HintsInFlight::Page { size } if to == owner => Some(size),
+        _ => None,
     }
 }
 

@@ -31,6 +31,7 @@ impl Judge<'_> {
         // Unwritten keys need only the replica equality check.
         self.replicas.reload_from_nodes(nodes, &self.truth.keys);
         self.violations.backlog = ending.backlog.or(self.were_clients_late().then_some(BacklogKind::Clients));
+        self.violations.has_failed_start = ending.has_failed_start;
         self.metrics.has_backlog = self.violations.backlog.is_some();
         self.metrics.may_still_converge = self.may_still_converge(ending);
         self.violations.backlog =

@@ -21,6 +21,8 @@ pub struct Violations {
     pub(super) opportunities: Opportunities,
     /// The kind of work still queued at the end.
     pub(in crate::check) backlog: Option<BacklogKind>,
+    /// Whether a restarted node was still down at the end, which the scenario alone does not show.
+    pub(in crate::check) has_failed_start: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -417,7 +417,7 @@ pub(super) fn record_refusal_hits(env: &mut Environment<'_>, op: &PendingOperati
     };
     let mut crashes = BTreeSet::new();
     for &node in &candidates {
-        if env.processes.is_down(node) && crashes.insert(env.processes.stopping_fault(node)) {
+        if env.processes.is_down(node) && crashes.insert(env.processes.stopping_faults(node).last()) {
             env.processes.record_missed_message(node);
         }
     }

@@ -4,6 +4,7 @@
 pub(super) mod processes;
 pub(super) mod reachability;
 pub(super) mod slow_disks;
+pub(super) mod startup;
 
 use std::collections::BTreeSet;
 
@@ -47,6 +48,8 @@ pub(super) struct Faults {
     active: BTreeSet<u32>,
     /// The nodes that have shut down after a disk error, each with the fault's step.
     stopped_disks: BTreeSet<(u32, NodeId)>,
+    /// When the starting nodes next look for a peer.
+    next_shadow_round_at: SimTime,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -263,6 +266,10 @@ impl Faults {
         })
     }
 
+    fn is_crash(&self, config: &RunConfig, fault_index: u32) -> bool {
+        matches!(step_fault(config, self.records[fault_index as usize].step), Fault::Crash { .. })
+    }
+
     /// Returns whether a fault is a pause, after which the process handles its deferred inputs.
     pub fn is_pause(&self, config: &RunConfig, fault_index: u32) -> bool {
         matches!(step_fault(config, self.records[fault_index as usize].step), Fault::Pause { .. })
@@ -286,17 +293,19 @@ impl Faults {
     /// Restarts crashed nodes on an administrator's command. Paused processes resume only when their pause ends.
     pub fn restart(&mut self, env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]) {
         for &node in nodes {
-            while env.processes.is_down(node)
-                && let Some(fault) = env.processes.stopping_fault(node)
-            {
-                resume(env, script, node, fault);
-                // A crash ends once all its nodes have restarted. A restart does not end a disk fault.
-                let is_crash = matches!(step_fault(env.config, self.records[fault as usize].step), Fault::Crash { .. });
-                if is_crash && !env.processes.any_stopped_by(fault) {
-                    self.end(env, script, fault);
+            if !env.processes.is_down(node) {
+                continue;
+            }
+            let stopping: Vec<u32> = env.processes.stopping_faults(node).collect();
+            for &fault in stopping.iter().rev() {
+                if startup::has_shadow_rounds(env) && self.is_crash(env.config, fault) {
+                    self.launch(env, script, node, fault);
+                } else {
+                    self.release(env, script, node, fault);
                 }
             }
         }
+        self.run_shadow_rounds(env, script);
         env.on_connections_changed(script);
     }
 

@@ -180,9 +180,9 @@ impl Processes {
         std::mem::take(&mut self.processes[node.index()].inbox)
     }
 
-    /// Returns the latest fault that stopped a process; `None` if it is running.
-    pub fn stopping_fault(&self, node: NodeId) -> Option<u32> {
-        self.processes[node.index()].outages.last().map(|outage| outage.fault)
+    /// Returns the faults that stop a process, oldest first.
+    pub fn stopping_faults(&self, node: NodeId) -> impl Iterator<Item = u32> {
+        self.processes[node.index()].outages.iter().map(|outage| outage.fault)
     }
 
     /// Returns whether a fault still stops any process.
@@ -239,6 +239,6 @@ mod tests {
         assert!(processes.is_down(NODE) && processes.any_stopped_by(1) && !processes.any_stopped_by(0));
         assert_eq!(processes.fault_hits(1, |_| 3), 4, "one missed message plus three skipped requests");
         assert_eq!(processes.remove_fault(NODE, 1, 3), Some(ProcessState::Down));
-        assert_eq!(processes.stopping_fault(NODE), None);
+        assert_eq!(processes.stopping_faults(NODE).count(), 0);
     }
 }

@@ -6,7 +6,6 @@
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::Input;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::AdminCommandPolicy;
 
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
@@ -59,7 +58,7 @@ fn crashed_source(env: &mut Environment<'_>, change: u32, joiner: NodeId) -> Opt
     let transition =
         placement.step.as_ref().filter(|transition| transition.changes == [change] && env.processes.is_up(joiner))?;
     // A forced join takes a range from any live replica, like Cassandra's with `consistent.rangemovement=false`.
-    let is_strict = env.config.node.membership.commands != AdminCommandPolicy::Forced;
+    let is_strict = env.config.node.has_strict_joins();
     let sources = env.nodes[joiner.index()].transfers().awaited_sources(env.now, joiner, transition, is_strict);
     sources.into_iter().find(|node| env.processes.is_down(*node) && !placement.leaving.contains(node))
 }

@@ -9,8 +9,8 @@ use crate::kernel::time::Span;
 use crate::protocol::config::AdminCommandPolicy;
 
 /// Cassandra's ring delay. A seed waits this long for another seed, and any other node twice as long.
-const RING_DELAY: Span = Span::from_secs(30);
-const CASSANDRA_RETRY_INTERVAL: Span = Span::from_secs(5);
+pub(crate) const RING_DELAY: Span = Span::from_secs(30);
+pub(crate) const CASSANDRA_RETRY_INTERVAL: Span = Span::from_secs(5);
 const SCYLLADB_RETRY_INTERVAL: Span = Span::from_secs(1);
 
 /// The result of one attempt to find the ring.
@@ -26,8 +26,24 @@ pub(crate) enum Discovery {
     Failed,
 }
 
-/// Attempts to discover the ring on behalf of `via`, which received a join command `elapsed` ago.
-pub(crate) fn discover(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery {
+/// Returns the node that must find the ring when `joiner` joins through `via`. In the paper any member can announce a
+/// join, but Cassandra and ScyllaDB join only by starting the new node.
+pub(crate) fn seeker(env: &Environment<'_>, joiner: NodeId, via: NodeId) -> NodeId {
+    if env.config.node.membership.commands == AdminCommandPolicy::Forced { via } else { joiner }
+}
+
+/// Attempts to discover the ring for a join that was issued at `via`, `elapsed` ago.
+pub(crate) fn discover(env: &Environment<'_>, joiner: NodeId, via: NodeId, elapsed: Span) -> Discovery {
+    let seeker = seeker(env, joiner, via);
+    match discover_from(env, seeker, elapsed) {
+        Discovery::Found(_) if env.processes.is_up(seeker) && env.processes.is_up(via) && knows_ring(env, via) => {
+            Discovery::Found(via)
+        }
+        discovery => discovery,
+    }
+}
+
+fn discover_from(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery {
     // If the node is down when the command is issued, the caller reports that it was not received.
     let is_up = env.processes.is_up(via);
     if knows_ring(env, via) || !is_up && elapsed == Span::ZERO {

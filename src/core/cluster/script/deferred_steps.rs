@@ -6,7 +6,7 @@
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
-use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt};
+use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt, seeker};
 use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
@@ -43,8 +43,8 @@ impl PendingStep {
         };
         match env.config.steps[self.step as usize].action {
             Action::Admin { command: Admin::Replace { .. }, .. } => remaining(membership.replacement_wait),
-            Action::Admin { command: Admin::Join(_), via } => {
-                match discover(env, via, env.now.since(self.started_at)) {
+            Action::Admin { command: Admin::Join(joiner), via } => {
+                match discover(env, joiner, via, env.now.since(self.started_at)) {
                     Discovery::RetryAfter(delay) => delay,
                     Discovery::Found(_) | Discovery::SeparateRing | Discovery::Failed => Span::ZERO,
                 }
@@ -66,8 +66,8 @@ impl Script {
         if delay == Span::ZERO {
             return false;
         }
-        if let Action::Admin { command: Admin::Join(_), via } = env.config.steps[step as usize].action {
-            record_failed_attempt(env, via);
+        if let Action::Admin { command: Admin::Join(joiner), via } = env.config.steps[step as usize].action {
+            record_failed_attempt(env, seeker(env, joiner, via));
         }
         let draining = pending.nodes_to_drain(env.config);
         if draining.is_empty() {

@@ -26,7 +26,7 @@ use super::event::Event;
 use super::outcome::{MoveResult, StepResult};
 use super::transcript::Transcript;
 use crate::cluster::intervals::windows::WindowTracker;
-use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt};
+use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt, seeker};
 use crate::cluster::script::recovery::RecoveryTracker;
 use crate::cluster::script::repairs::Repairs;
 use crate::cluster::script::step_expectations::check_operation_result;
@@ -358,21 +358,22 @@ impl Script {
         command: Admin,
         via: NodeId,
     ) -> Option<NodeId> {
-        match command {
-            Admin::Join(_) => {}
+        let joiner = match command {
+            Admin::Join(joiner) => joiner,
             Admin::Leave(_) => return Some(via),
             Admin::Replace { old, new } => return Some(replacement_announcer(env, old, new, via)),
-        }
-        let (announcer, result) = match discover(env, via, env.now.since(started_at)) {
+        };
+        let seeker = seeker(env, joiner, via);
+        let (announcer, result) = match discover(env, joiner, via, env.now.since(started_at)) {
             Discovery::Found(node) => return Some(node),
-            Discovery::SeparateRing => (Some(via), "created a separate ring"),
+            Discovery::SeparateRing => (Some(seeker), "created a separate ring"),
             Discovery::Failed => (None, "failed"),
             Discovery::RetryAfter(_) => unreachable!("the step is deferred until discovery ends"),
         };
-        record_failed_attempt(env, via);
+        record_failed_attempt(env, seeker);
         let names = &env.config.node_names;
         let cause =
-            format!("{} could not reach a seed node in the ring (`cluster.membership.seeds`)", names[via.index()]);
+            format!("{} could not reach a seed node in the ring (`cluster.membership.seeds`)", names[seeker.index()]);
         self.add_notice(env.config, step_index, &format!("{} {result}: {cause}", command.described(names)));
         announcer
     }

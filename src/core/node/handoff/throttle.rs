@@ -15,6 +15,7 @@ use crate::node::outputs::BackgroundTimer;
 use crate::store::HintKey;
 use crate::version::Version;
 
+use super::window::real_bytes;
 use super::{Handoff, HintRoute};
 
 #[derive(Debug, Default)]
@@ -32,6 +33,11 @@ pub(super) struct Throttle {
 }
 
 impl Throttle {
+    /// Returns the earliest time of the next batch to `to`.
+    pub fn free_at_mut(&mut self, cx: &Context, to: NodeId) -> &mut SimTime {
+        if shares_throttle(cx) { self.free_at_by_receiver.entry(to).or_default() } else { &mut self.free_at }
+    }
+
     pub fn has_batch_for(&self, owner: NodeId) -> bool {
         self.waiting.iter().any(|(route, _)| route.owner == owner)
     }
@@ -58,12 +64,8 @@ impl Handoff {
         hints: Box<Vec<(KeyId, Version)>>,
     ) {
         if let Some(rate) = rate(cx) {
-            let bytes: u64 = hints.iter().map(|(key, version)| version.wire_bytes() * cx.disk.hints.weight(*key)).sum();
-            let free_at = if shares_throttle(cx) {
-                self.throttle.free_at_by_receiver.entry(to).or_default()
-            } else {
-                &mut self.throttle.free_at
-            };
+            let bytes: u64 = hints.iter().map(|(key, version)| real_bytes(cx, *key, version)).sum();
+            let free_at = self.throttle.free_at_mut(cx, to);
             let charge = (bytes as f64 / rate * 1e9) as u64;
             cx.stats.hints_charge_max = cx.stats.hints_charge_max.max(charge);
             *free_at = cx.now.max(*free_at) + Span(charge);
@@ -114,7 +116,7 @@ pub(super) fn limit_batch(cx: &mut Context, batch: &mut Vec<(HintKey, Version)>)
     let Some(rate) = rate(cx) else { return };
     let mut bytes = 0.0;
     let fitting = batch.iter().take_while(|(hint_key, version)| {
-        bytes += (version.wire_bytes() * cx.disk.hints.weight(hint_key.key)) as f64;
+        bytes += real_bytes(cx, hint_key.key, version) as f64;
         bytes <= rate
     });
     let count = fitting.count().max(1);

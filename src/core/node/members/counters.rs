@@ -24,8 +24,10 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::members::detector::CounterIncrease;
+use crate::node::members::steady_state::mean_heartbeat_interval;
 use crate::node::message::Message;
 use crate::node::{Context, Memory};
+use crate::protocol::config::Detector;
 
 /// How long a node convicts no peer after a pause of its own (Cassandra's `max_local_pause_in_ms`).
 const GRACE_AFTER_PAUSE: Span = Span::from_secs(5);
@@ -96,6 +98,24 @@ fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeI
     live_peer.into_iter().chain(suspect).chain(seed).collect()
 }
 
+/// Gives an initial member the heartbeat history of a cluster that has run for long, unless the cluster is new.
+pub fn start(cx: &mut Context) {
+    let config = &cx.shared.config;
+    let Detector::Phi { window, heartbeat_every, longest_interval, .. } = config.detector else { return };
+    if config.membership.just_started || cx.disk.incarnation > 0 || !cx.shared.changes.is_initial_member(cx.id) {
+        return;
+    }
+    let nodes = (0..config.capacity.len() as u32).map(NodeId);
+    let members: Vec<NodeId> = nodes.filter(|&node| cx.shared.changes.is_initial_member(node)).collect();
+    let seeds = config.membership.seeds.len();
+    let longest = longest_interval.unwrap_or(Span::MAX);
+    let compute = || mean_heartbeat_interval(members.len(), seeds, heartbeat_every, longest);
+    let mean = *cx.shared.mean_heartbeat_interval.get_or_insert_with(compute);
+    for peer in members.into_iter().filter(|&peer| peer != cx.id) {
+        cx.memory.detector.assume_history(cx.now, peer, mean, window);
+    }
+}
+
 /// Increments this node's counter and sends its digest, if other nodes monitor this node. Returns whether this node
 /// may convict peers in this round.
 pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_monitored: bool) -> bool {
@@ -140,6 +160,7 @@ pub fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: 
 pub fn merge(cx: &mut Context, theirs: &[u64]) {
     let me = cx.id.index();
     let is_quiescent = cx.memory.detector.is_quiescent();
+    let is_new_cluster = cx.shared.config.membership.just_started;
     for (base, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
         let mine = &mut known(cx)[base..base + theirs.len()];
         // A bit mask replaces branches, because the CPU cannot predict which counters have increased.
@@ -162,7 +183,7 @@ pub fn merge(cx: &mut Context, theirs: &[u64]) {
             } else if previous != 0 {
                 (peer, CounterIncrease::Restarted)
             } else if runs_since_start(cx.id, cx.disk.incarnation) && runs_since_start(peer, incarnation) {
-                (peer, CounterIncrease::Initial)
+                (peer, if is_new_cluster { CounterIncrease::Initial } else { CounterIncrease::SameIncarnation })
             } else {
                 (peer, CounterIncrease::FirstContact)
             }

@@ -36,7 +36,7 @@ impl Rumour {
 /// How a peer's gossiped heartbeat counter has increased.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CounterIncrease {
-    /// The first counter that this process sees, if both processes were members when the run began.
+    /// The first counter that this process sees, if both processes were members when a new cluster began.
     Initial,
     /// The first counter that this process sees, after a restart or a join of either node.
     FirstContact,
@@ -177,6 +177,11 @@ impl Detector {
         (self.arrivals[peer.index()].get_or_insert_with(|| ArrivalHistory::new(now, peer.0)), &mut self.windows)
     }
 
+    /// Monitors `peer` as if it had sent a full window of heartbeats at intervals of `mean`, the last one `now`.
+    pub(crate) fn assume_history(&mut self, now: SimTime, peer: NodeId, mean: Span, window: u32) {
+        self.monitor(now, peer).0.assume_history(mean, window);
+    }
+
     /// Keeps the peer's current heartbeat interval out of the mean if the interval exceeds `longest`. Call before
     /// recording the heartbeat.
     pub(crate) fn skip_interval_above(&mut self, now: SimTime, peer: NodeId, longest: Span) {
@@ -215,7 +220,6 @@ impl Detector {
         for (peer, increase) in peers {
             // A new window starts with a long interval, so that two early heartbeats cannot cause a conviction.
             let first_interval = match increase {
-                // A run begins in a cluster that has been up for long, where the mean interval is the period.
                 CounterIncrease::Initial => Some(heartbeat_every),
                 CounterIncrease::FirstContact => Some(heartbeat_every * 2),
                 CounterIncrease::Restarted if !self.trusts(peer) => Some(heartbeat_every * 2),

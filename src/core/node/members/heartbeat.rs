@@ -142,6 +142,9 @@ pub fn start(cx: &mut Context) {
     {
         cx.out.set_background_timer(cx.initial_offset(PeriodicTask::Heartbeat, every), BackgroundTimer::Heartbeat);
     }
+    if cx.shared.config.gossips_heartbeats() {
+        counters::start(cx);
+    }
     ping::start(cx);
     if cx.disk.incarnation > 0
         && cx.shared.config.membership.after_restart == InitialPeerStatus::Suspects

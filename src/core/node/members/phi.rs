@@ -48,6 +48,8 @@ pub struct ArrivalHistory {
     count: u32,
     /// The index in the window for the next interval. In a full window the oldest interval is there.
     next: u32,
+    /// The assumed length of the intervals from before the run, which are not stored. Zero once all are overwritten.
+    assumed: u32,
     /// The sum of the intervals in the window, in units of [`UNIT_NS`].
     sum: u64,
     /// The time of the peer's last sign of life, from which its silence is measured.
@@ -62,7 +64,16 @@ impl ArrivalHistory {
     /// Creates an empty history for the peer that has `column` in [`IntervalWindows`]. The peer's silence is measured
     /// from `now`.
     pub fn new(now: SimTime, column: u32) -> ArrivalHistory {
-        ArrivalHistory { column, count: 0, next: 0, sum: 0, last_seen_at: now, heartbeat_at: now, incarnation: None }
+        ArrivalHistory {
+            column,
+            count: 0,
+            next: 0,
+            assumed: 0,
+            sum: 0,
+            last_seen_at: now,
+            heartbeat_at: now,
+            incarnation: None,
+        }
     }
 
     /// Records a heartbeat from the given incarnation of the peer, and keeps the last `window` intervals.
@@ -89,12 +100,20 @@ impl ArrivalHistory {
     #[cold]
     pub(crate) fn clear(&mut self, windows: &mut IntervalWindows) {
         // `push_interval` subtracts the entry that it overwrites from the sum.
-        for index in 0..self.count {
+        for index in 0..if self.assumed == 0 { self.count } else { self.next } {
             *windows.entry(self.column as usize, index as usize) = 0;
         }
         self.count = 0;
         self.next = 0;
+        self.assumed = 0;
         self.sum = 0;
+    }
+
+    /// Fills an empty window with `window` intervals of length `mean`.
+    pub(crate) fn assume_history(&mut self, mean: Span, window: u32) {
+        self.assumed = u32::try_from(mean.0 / UNIT_NS).unwrap_or(u32::MAX).max(1);
+        self.count = window;
+        self.sum = u64::from(self.assumed) * u64::from(window);
     }
 
     /// Keeps the current interval out of the window if it exceeds `longest`, so that a long partition does not delay
@@ -112,9 +131,13 @@ impl ArrivalHistory {
     pub(crate) fn push_interval(&mut self, interval: Span, window: u32, windows: &mut IntervalWindows) {
         let interval = u32::try_from(interval.0 / UNIT_NS).unwrap_or(u32::MAX);
         let oldest = std::mem::replace(windows.entry(self.column as usize, self.next as usize), interval);
-        self.sum = self.sum + u64::from(interval) - u64::from(oldest);
+        self.sum = self.sum + u64::from(interval) - u64::from(oldest) - u64::from(self.assumed);
         self.count = self.count.max(self.next + 1);
-        self.next = if self.next + 1 < window { self.next + 1 } else { 0 };
+        self.next += 1;
+        if self.next >= window {
+            self.next = 0;
+            self.assumed = 0;
+        }
     }
 
     /// Prefetches the memory to which the next interval will be written.

@@ -35,6 +35,9 @@ impl Context<'_> {
             JobWork::Request(Message::Read { key, .. }) => sum(&self.disk.local_versions(*key)),
             JobWork::Request(Message::Write { version, .. }) => version.size().into(),
             JobWork::Request(repair @ Message::Repair { .. }) => sum(repair.repaired()),
+            JobWork::Request(Message::Hints { hints, .. }) if self.memory.storage.stores_hints_at_once => {
+                hints.iter().map(|(_, version)| u64::from(version.size())).sum()
+            }
             JobWork::Request(Message::Hints { hints, .. }) => {
                 hints.get(access as usize).map_or(0, |(_, version)| version.size().into())
             }

@@ -16,7 +16,7 @@ use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 use crate::node::storage::lanes::Lanes;
-use crate::protocol::config::{Stage, Storage};
+use crate::protocol::config::{Config, Stage};
 use crate::version::Version;
 
 /// One task for storage.
@@ -56,9 +56,9 @@ impl JobWork {
     }
 
     /// The number of storage accesses that the job needs: one for each item of a batch, and at least one.
-    pub fn accesses(&self) -> u32 {
+    pub fn accesses(&self, stores_hints_at_once: bool) -> u32 {
         match self {
-            JobWork::Request(Message::Hints { hints, .. }) => hints.len().max(1) as u32,
+            JobWork::Request(Message::Hints { hints, .. }) if !stores_hints_at_once => hints.len().max(1) as u32,
             JobWork::Request(_) => 1,
             JobWork::Background { objects, .. } => (*objects).max(1),
         }
@@ -168,6 +168,8 @@ pub struct StorageQueue {
     /// The worker pools, indexed by [`Stage`]. Without stages, the first pool serves all jobs.
     pools: [Pool; 3],
     has_stages: bool,
+    /// Whether a batch of hints takes one access instead of one for each hint.
+    pub stores_hints_at_once: bool,
     /// The number of jobs that wait in all pools.
     waiting: usize,
     lanes: Option<Box<Lanes<Queued>>>,
@@ -189,6 +191,7 @@ impl StorageQueue {
             background_busy: 0,
             pools: [workers, None, None].map(Pool::new),
             has_stages: false,
+            stores_hints_at_once: false,
             waiting: 0,
             lanes: None,
             background_limit: slices,
@@ -198,11 +201,13 @@ impl StorageQueue {
     }
 
     /// Creates the empty queue of a node with this storage.
-    pub(crate) fn from_config(storage: &Storage, slices: Option<u32>) -> StorageQueue {
+    pub(crate) fn from_config(config: &Config, slices: Option<u32>) -> StorageQueue {
+        let storage = &config.storage;
         let workers_per_lane = if storage.workers_per_partition { storage.workers } else { None };
         StorageQueue {
             pools: Stage::ALL.map(|stage| Pool::new(storage.stage_workers(stage))),
             has_stages: storage.stages.is_some(),
+            stores_hints_at_once: config.stores_hints_at_once(),
             lanes: workers_per_lane.map(Lanes::new).map(Box::new),
             ..StorageQueue::new(None, slices)
         }
@@ -384,7 +389,7 @@ impl StorageQueue {
         self.pools[usize::from(queued.pool)].busy -= 1;
         self.leave_lane(&queued);
         queued.done += 1;
-        if queued.done == queued.job.work.accesses() {
+        if queued.done == queued.job.work.accesses(self.stores_hints_at_once) {
             return Some(FinishedJob { job: queued.job, queued_at: queued.queued_at, started_at: queued.started_at });
         }
         queued.queued_at = now;

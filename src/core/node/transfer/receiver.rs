@@ -17,7 +17,7 @@ use crate::node::transfer::message::{TransferMessage, keys_bytes, send};
 use crate::protocol::config::StreamSources;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
-use crate::ring::RingTransition;
+use crate::ring::{ChangeKind, RingTransition};
 use crate::version::Siblings;
 
 /// How long a receiver waits for an offer from a node that loses the segment, before it accepts another source.
@@ -203,6 +203,9 @@ impl Receiver {
             .filter(|(_, incoming)| !incoming.has_arrived && incoming.source.is_none() && incoming.due_at <= cx.now)
         {
             let has_no_loser = || step.segment_move(segment).is_none_or(|moved| moved.losers.is_empty());
+            if let Some(required) = required_sources(cx, step, segment) {
+                incoming.offers.retain(|(node, _)| required.contains(node));
+            }
             let Some(source) = incoming.best_offer(|| wait_expired || has_no_loser()) else { continue };
             incoming.source = Some(source);
             incoming.request = request;
@@ -289,10 +292,9 @@ impl Receiver {
     /// being removed while it is down.
     fn is_orphaned(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> bool {
         let can_send = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
-        is_replacement(cx, step)
-            || step
-                .segment_move(segment)
-                .is_some_and(|moved| !moved.losers.is_empty() && !moved.losers.iter().any(can_send))
+        let losers = step.segment_move(segment).map_or(&[][..], |moved| &moved.losers);
+        let has_no_sender = !losers.is_empty() && !losers.iter().any(can_send);
+        is_replacement(cx, step) || has_no_sender && required_sources(cx, step, segment).is_none()
     }
 
     /// Returns the owners of `segment` before `step` that are not suspected, silent or being removed, in ring order.
@@ -360,6 +362,16 @@ impl Receiver {
         }
         self.confirm(cx, step);
     }
+}
+
+/// Returns the only nodes that may send `segment` in a strict join: those that lose it, unless they are being removed.
+fn required_sources<'s>(cx: &Context, step: &'s RingTransition, segment: SegmentId) -> Option<&'s [NodeId]> {
+    let is_join = |&change: &u32| matches!(cx.shared.changes.get(change).kind, ChangeKind::Join(_));
+    if !cx.shared.config.has_strict_joins() || !step.changes.iter().all(is_join) {
+        return None;
+    }
+    let losers = &step.segment_move(segment)?.losers[..];
+    losers.iter().any(|&loser| !cx.shared.changes.is_removed(&cx.disk.view, loser)).then_some(losers)
 }
 
 fn is_replacement(cx: &Context, step: &RingTransition) -> bool {

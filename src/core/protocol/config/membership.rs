@@ -82,6 +82,8 @@ pub struct Membership {
     /// Whether the hints for a node that has left the ring go to the new owners. Otherwise they expire.
     pub redirects_hints: bool,
     pub handoff_ticks: Option<HandoffTicks>,
+    /// Whether the members have no history of gossiped heartbeats when the run begins.
+    pub just_started: bool,
 }
 
 /// The pace at which the partitions of a membership change begin to move.

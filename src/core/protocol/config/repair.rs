@@ -106,6 +106,18 @@ pub struct Hints {
     pub wait_at_most: Span,
 }
 
+/// How many hints a node sends to an owner before it waits for an acknowledgement.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum HintsInFlight {
+    /// One batch, whose hints the owner stores one after another.
+    Batch,
+    /// Further batches follow until `size` bytes are unacknowledged (a page of Cassandra's `HintsReader`).
+    Page { size: u64 },
+    /// `count` hints, which the owner stores at the same time if its workers are unlimited (ScyllaDB).
+    Concurrent { count: u32 },
+}
+
 /// Whether a read waits for its repairs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RepairMode {

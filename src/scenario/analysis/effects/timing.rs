@@ -201,6 +201,7 @@ impl<'a> Timing<'a> {
             membership: _,
             anti_entropy: _,
             hints: _,
+            hints_in_flight: _,
             nodes: _,
             // These determine which messages and accesses occur, but not how long each takes.
             spares: _,

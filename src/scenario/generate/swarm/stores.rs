@@ -248,6 +248,7 @@ fn sample_operational_settings(sampler: &mut FieldSampler) {
         ("cluster.membership.replacement_wait", json!(["1s"])),
         ("cluster.membership.redirects_hints", json!([false])),
         ("cluster.membership.handoff_ticks", json!([{ "every": "500ms", "partitions": 16 }])),
+        ("cluster.membership.just_started", json!([true])),
         ("cluster.storage.workers_per", json!(["partition"])),
         (
             "clients.users.routing",
@@ -274,6 +275,10 @@ fn sample_operational_settings(sampler: &mut FieldSampler) {
     }
     if is_enabled(sampler, "cluster.hints") {
         choices.extend([("cluster.hints.keeps", json!(["all"])), ("cluster.hints.deliver", json!([{ "idle": "2s" }]))]);
+        choices.push((
+            "cluster.hints_in_flight",
+            json!([{ "page": { "size": "200kB" } }, { "concurrent": { "count": 32 } }]),
+        ));
     }
     if is_enabled(sampler, "cluster.anti_entropy") {
         choices.push(("cluster.anti_entropy.pairs", json!(["all"])));

@@ -1,0 +1,79 @@
+//! How many hints a node sends to an owner before it waits for an acknowledgement ([`HintsInFlight`]).
+
+use crate::kernel::ids::KeyId;
+use crate::kernel::time::Span;
+use crate::node::Context;
+use crate::protocol::config::HintsInFlight;
+use crate::store::HintKey;
+use crate::version::Version;
+
+use super::{Batch, Handoff, HintRoute};
+
+/// The maximum number of hints in one message, unless all hints in flight travel together.
+const BATCH_HINTS_MAX: u32 = 64;
+
+impl Handoff {
+    /// Returns whether the route's unacknowledged batches leave room for another. `starts_over` is true for a scan.
+    pub(super) fn has_room(&self, cx: &Context, route: HintRoute, starts_over: bool) -> bool {
+        let unacknowledged = || self.batches.values().filter(|batch| batch.route == route);
+        let is_idle = unacknowledged().all(|batch| batch.is_late);
+        let Some(page_size) = page_size(cx, route) else { return is_idle };
+        // Cassandra waits for a whole page before it reads the next, but its rate limiter saves up the time of that wait.
+        // The page therefore limits the rate as a sliding window does. After a timeout it sends nothing new.
+        if unacknowledged().any(|batch| batch.is_late) {
+            is_idle && starts_over
+        } else {
+            unacknowledged().map(|batch| batch.bytes).sum::<u64>() < page_size
+        }
+    }
+
+    /// Holds back the next batch of a sampled run, if the acknowledged one represents more real hints than fit one round
+    /// trip.
+    pub(super) fn pace_sampled_hints(&mut self, cx: &Context, batch: &Batch) {
+        let HintsInFlight::Concurrent { count } = cx.shared.config.hints_in_flight else { return };
+        let real_hints: u64 = batch.hints.iter().map(|hint| cx.disk.hints.weight(hint.key)).sum();
+        if real_hints > u64::from(count) && !batch.is_late {
+            let further_round_trips = real_hints as f64 / f64::from(count) - 1.0;
+            let pause = Span((cx.now.since(batch.sent_at).0 as f64 * further_round_trips) as u64);
+            let free_at = self.throttle.free_at_mut(cx, batch.route.to);
+            *free_at = (*free_at).max(cx.now + pause.min(Span::MAX));
+        }
+    }
+}
+
+/// Returns the limit on a route's unacknowledged bytes, or `None` if it has one batch in flight at a time. Hints for a
+/// new owner are offered first, so they always travel one batch at a time.
+pub(super) fn page_size(cx: &Context, route: HintRoute) -> Option<u64> {
+    match cx.shared.config.hints_in_flight {
+        HintsInFlight::Page { size } if route.to == route.owner && route.to != cx.id => Some(size),
+        HintsInFlight::Page { .. } | HintsInFlight::Batch | HintsInFlight::Concurrent { .. } => None,
+    }
+}
+
+pub(super) fn max_batch_len(cx: &Context) -> u32 {
+    match cx.shared.config.hints_in_flight {
+        HintsInFlight::Concurrent { count } => count,
+        HintsInFlight::Batch | HintsInFlight::Page { .. } => BATCH_HINTS_MAX,
+    }
+}
+
+/// Ends a batch with the hint that fills the window, counting the real hints that each sampled one represents.
+pub(super) fn limit_batch(cx: &Context, route: HintRoute, batch: &mut Vec<(HintKey, Version)>) {
+    let (mut hints, mut bytes) = (0, 0);
+    let fills_window = |(hint_key, version): &(HintKey, Version)| {
+        hints += cx.disk.hints.weight(hint_key.key);
+        bytes += real_bytes(cx, hint_key.key, version);
+        match cx.shared.config.hints_in_flight {
+            HintsInFlight::Concurrent { count } => hints >= u64::from(count),
+            HintsInFlight::Batch | HintsInFlight::Page { .. } => page_size(cx, route).is_some_and(|size| bytes >= size),
+        }
+    };
+    if let Some(last) = batch.iter().position(fills_window) {
+        batch.truncate(last + 1);
+    }
+}
+
+/// Returns the bytes of all real hints that a simulated hint represents.
+pub(super) fn real_bytes(cx: &Context, key: KeyId, version: &Version) -> u64 {
+    version.wire_bytes() * cx.disk.hints.weight(key)
+}

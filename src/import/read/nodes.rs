@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, VecDeque};
 use crate::scenario::files::nodetool::parse_localized_number;
 use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use crate::scenario::input_error::InputError;
+use crate::scenario::text::excerpt;
 use crate::scenario::values::quantity::parse_unambiguous_count;
 
 /// The state of a node in the ring.
@@ -119,6 +120,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
             is_open = false;
         } else if let Some(columns) = parse_header(&words) {
             let location = paste.location(index);
+            check_headings(&words, &columns).map_err(|error| location.locate(error))?;
             let is_effective = line.text.to_lowercase().contains("effective");
             let table = NodeTable { location, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
             tables.push((columns, table));
@@ -241,6 +243,22 @@ fn parse_header(words: &[&str]) -> Option<Vec<Column>> {
         columns.insert(0, Column::Letters);
     }
     is_status.then_some(columns)
+}
+
+/// Rejects a heading that contains the name of a missing column. Its cells would be skipped as those of an unknown one.
+fn check_headings(words: &[&str], columns: &[Column]) -> Result<(), InputError> {
+    for name in ["Rack", "Load", "Tokens", "Owns"] {
+        let is_missing = parse_column(&name).is_some_and(|column| !columns.contains(&column));
+        let is_garbled = |word: &&&str| {
+            word.split(|symbol: char| !symbol.is_alphabetic()).any(|part| part.eq_ignore_ascii_case(name))
+        };
+        if let Some(word) = words.iter().find(is_garbled).filter(|_| is_missing) {
+            return Err(InputError::new("unrecognised heading")
+                .got(excerpt(word))
+                .hint(format!("write it as `{name}`")));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the column that a header word begins, or `None` if the word continues the previous one.

@@ -71,7 +71,7 @@ impl<'a> Paste<'a> {
 
 fn parse_line(raw: &str) -> Line {
     let sanitized = sanitize(raw);
-    let text = strip_prefixes(&sanitized);
+    let text = strip_line_break(strip_prefixes(&sanitized));
     let trimmed = text.trim();
     match split_prompt(trimmed) {
         Some((prompt, statement)) if prompt.contains("cqlsh") => {
@@ -83,12 +83,18 @@ fn parse_line(raw: &str) -> Line {
     }
 }
 
+/// Removes the mark with which Markdown or HTML forces a line break.
+fn strip_line_break(line: &str) -> &str {
+    let marks = ["\\", "<br>", "<br/>", "<br />", "<BR>"];
+    marks.iter().find_map(|mark| line.trim_end().strip_suffix(mark)).unwrap_or(line)
+}
+
 /// Strips colours, quote markers and log prefixes from a line.
 pub fn strip_decorations(raw: &str) -> Cow<'_, str> {
     if raw.is_ascii() && !raw.contains('\u{1b}') {
-        strip_prefixes(raw).into()
+        strip_line_break(strip_prefixes(raw)).into()
     } else {
-        strip_prefixes(&sanitize(raw)).to_string().into()
+        strip_line_break(strip_prefixes(&sanitize(raw))).to_string().into()
     }
 }
 

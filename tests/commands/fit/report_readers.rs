@@ -253,3 +253,35 @@ fn raw_ycsb_failures_are_limited_to_error_count() {
     // Of the 59 answers, 39 took 3 ms.
     assert_eq!(median_ms(&compare_report("", &text)), 3.0);
 }
+
+/// 3 % of the writes failed, so their P95 is not reliable either. No read failed.
+#[test]
+fn each_stress_run_keeps_its_own_errors_and_mean() {
+    let text = read_fixture("stress-two-runs.txt");
+    let (writes, reads) = text.split_at(text.find("$ cassandra-stress read").unwrap());
+    let series = |text: &str| compare_report("", text)["series"].as_array().unwrap().clone();
+    let measured = |series: &Json| {
+        let quantiles = series["quantiles"].as_array().unwrap().iter().map(|row| row["quantile"].clone());
+        (series["op"].to_string(), Vec::from_iter(quantiles), series["mean"]["measured_ms"].clone())
+    };
+    let apart = [series(reads), series(writes)].concat();
+    for together in [series(&text), series(&format!("{reads}\n{writes}"))] {
+        let mut together = Vec::from_iter(together.iter().map(measured));
+        together.sort_by(|left, right| left.0.cmp(&right.0));
+        assert_eq!(together, Vec::from_iter(apart.iter().map(measured)));
+    }
+    assert!(highest_quantiles(&compare_report("", &text))["put"].as_f64() < Some(0.97));
+}
+
+#[test]
+fn latencies_of_failed_requests_are_not_recommended() {
+    let notes = compare_report("", &read_fixture("ycsb-failed.txt")).to_string();
+    assert!(notes.contains("READ-FAILED") && !notes.contains("tag:TAG"), "{notes}");
+}
+
+#[test]
+fn rows_without_latency_are_counted() {
+    let rows: String = (0..200).map(|row| format!("read,1.{row:03}\n")).collect();
+    let notes = compare_report("", &format!("op,latency_ms\n{rows}read,\nread,NaN\nread,n/a\n")).to_string();
+    crate::common::assert_terms(&notes, &["3 rows", "line 202"]);
+}

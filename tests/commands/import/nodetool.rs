@@ -105,3 +105,15 @@ fn local_levels_warn_if_replication_ignores_data_centres() {
         assert!(!dir.assert_exit(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");
     }
 }
+
+#[test]
+fn forced_line_breaks_are_ignored_and_garbled_headings_refused() {
+    let clean = fixture("status-stopped.txt");
+    for mark in ["\\", "<br>", " <br />"] {
+        assert_eq!(racks(&clean.replace('\n', &format!("{mark}\n"))), racks(&clean), "{mark}");
+    }
+    for heading in ["Rack*", "**Rack**", "RACK"] {
+        let error = try_import(&[&clean.replace("Rack", heading)], |_| {}).err().unwrap();
+        assert_has_all(&error.to_string(), &[heading, "`Rack`"]);
+    }
+}

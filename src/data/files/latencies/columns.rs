@@ -152,6 +152,8 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
             sheet.check_width(&row, columns.width, columns.width).and_then(|()| columns.add(&row, &mut series_map))
         {
             errors.add(row.line, reason);
+        } else if columns.has_samples && columns.values.iter().all(|(column, _)| is_missing(row.cell(column.index))) {
+            skipped.entry("no latency".into()).or_insert((row.line, 0)).1 += 1;
         }
     }
     for (key, series) in series_map.iter_mut().filter(|(_, series)| !series.samples.is_empty()) {

@@ -1,6 +1,6 @@
 //! Parses cassandra-stress output: `Latency 99th percentile : 2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;
@@ -26,16 +26,18 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     }
     let mut report = Report::default();
     let mut errors = FileErrors::default();
-    let mut totals = Totals::default();
+    let mut runs = Runs::default();
     for (number, line) in content_lines(text) {
         // A log may prefix each line with a timestamp.
         let line =
             line.trim().strip_prefix('[').and_then(|rest| rest.split_once("] ")).map_or(&*line, |(_, rest)| rest);
         report.parse_level_option(&line.split_whitespace().collect::<Vec<_>>(), "cl", number);
-        totals.count_timeout(line);
+        runs.pending_timeouts.count(line);
         let (key, value) = line.split_once(':').unwrap_or((line, ""));
         let key = key.to_lowercase();
-        let result = match key.split_whitespace().collect::<Vec<_>>()[..] {
+        let words: Vec<&str> = key.split_whitespace().collect();
+        let totals = runs.totals_for(&words);
+        let result = match words[..] {
             ["consistency", "level"] => {
                 report.level = normalize_level(value.trim());
                 if report.level.is_none() {
@@ -85,40 +87,100 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
             }
         };
         result.unwrap_or_else(|error| errors.add(number, error));
+        runs.current.operations_end = report.operations.len();
     }
-    for (name, series) in &mut report.operations {
+    let runs = runs.finish();
+    for (index, (name, series)) in report.operations.iter_mut().enumerate() {
         series.kind = parse_op_kind(name);
-        totals.apply_to(name, series);
+        let run = runs.iter().find(|run| index < run.operations_end).expect("each operation belongs to a run");
+        run.apply_to(name, series);
     }
     errors.into_result(Some(report))
 }
 
-/// The statistics in the output other than percentiles.
+/// The lines of a run's summary of which a repetition begins the next run.
+const SUMMARY_KEYS: [&[&str]; 6] = [
+    &["op", "rate"],
+    &["latency", "mean"],
+    &["latency", "median"],
+    &["total", "partitions"],
+    &["total", "errors"],
+    &["total", "operation", "time"],
+];
+
+/// Separates the runs of a file, which usually holds one for writes and then one for reads.
+#[derive(Default)]
+struct Runs {
+    finished: Vec<Totals>,
+    current: Totals,
+    /// Which of [`SUMMARY_KEYS`] the current run has printed.
+    seen: BTreeSet<usize>,
+    /// The timeouts since the last line of a summary. They belong to the next summary, if there is one.
+    pending_timeouts: Timeouts,
+}
+
+impl Runs {
+    /// Returns the totals of the run that prints a line with this key.
+    fn totals_for(&mut self, key: &[&str]) -> &mut Totals {
+        if let Some(position) = SUMMARY_KEYS.iter().position(|known| *known == key) {
+            if !self.seen.insert(position) {
+                self.seen = BTreeSet::from([position]);
+                self.finished.push(std::mem::take(&mut self.current));
+            }
+            self.current.timeouts.take_from(&mut self.pending_timeouts);
+        }
+        &mut self.current
+    }
+
+    fn finish(mut self) -> Vec<Totals> {
+        self.current.timeouts.take_from(&mut self.pending_timeouts);
+        self.finished.push(self.current);
+        self.finished
+    }
+}
+
+/// The number of timeout exceptions in the log, by kind. cassandra-stress retries a request that times out, and reports
+/// it as one slow success.
+#[derive(Default)]
+struct Timeouts {
+    reads: u64,
+    writes: u64,
+    clients: u64,
+}
+
+impl Timeouts {
+    fn count(&mut self, line: &str) {
+        // A stack trace names its exception several times, but only once with a colon at the start of a line.
+        let Some((class, _)) = line.split_once(':').filter(|(class, _)| !class.starts_with("Caused by")) else {
+            return;
+        };
+        self.reads += u64::from(class.ends_with("ReadTimeoutException"));
+        self.writes += u64::from(class.ends_with("WriteTimeoutException"));
+        self.clients += u64::from(class.ends_with("OperationTimedOutException"));
+    }
+
+    fn take_from(&mut self, other: &mut Timeouts) {
+        let Timeouts { reads, writes, clients } = std::mem::take(other);
+        self.reads += reads;
+        self.writes += writes;
+        self.clients += clients;
+    }
+}
+
+/// The statistics of one run other than percentiles.
 #[derive(Default)]
 struct Totals {
+    /// The number of operations that this run and earlier ones have reported.
+    operations_end: usize,
     means: Vec<(String, Span)>,
     rates: BTreeMap<String, u64>,
     partitions: BTreeMap<String, u64>,
     errors: BTreeMap<String, u64>,
     seconds: Option<u64>,
-    /// The number of timeout exceptions in the log, by kind. cassandra-stress retries a request that times out, and
-    /// reports it as one slow success.
-    read_timeouts: u64,
-    write_timeouts: u64,
-    client_timeouts: u64,
+    timeouts: Timeouts,
 }
 
 impl Totals {
-    fn count_timeout(&mut self, line: &str) {
-        // A stack trace names its exception several times, but only once with a colon at the start of a line.
-        let Some((class, _)) = line.split_once(':').filter(|(class, _)| !class.starts_with("Caused by")) else {
-            return;
-        };
-        self.read_timeouts += u64::from(class.ends_with("ReadTimeoutException"));
-        self.write_timeouts += u64::from(class.ends_with("WriteTimeoutException"));
-        self.client_timeouts += u64::from(class.ends_with("OperationTimedOutException"));
-    }
-
     fn apply_to(&self, name: &str, series: &mut RawSeries) {
         let count_in = |counts: &BTreeMap<String, u64>| counts.get(name).or(counts.get("")).copied();
         series.mean = self.means.iter().find(|(operation, _)| operation == name).map(|(_, mean)| *mean);
@@ -130,11 +192,11 @@ impl Totals {
         let successes = count_in(&self.partitions).max(sent.map(|sent| sent.saturating_sub(errors)));
         series.max_count = successes.filter(|count| *count > 0);
 
-        let timeouts = self.client_timeouts
+        let timeouts = self.timeouts.clients
             + match series.kind {
-                Some(OpKind::Get) => self.read_timeouts,
-                Some(OpKind::Put | OpKind::Update | OpKind::Delete) => self.write_timeouts,
-                None => self.read_timeouts + self.write_timeouts,
+                Some(OpKind::Get) => self.timeouts.reads,
+                Some(OpKind::Put | OpKind::Update | OpKind::Delete) => self.timeouts.writes,
+                None => self.timeouts.reads + self.timeouts.writes,
             };
         series.failure_rate = successes.map_or(0.0, |successes| failure_fraction(successes, errors.max(timeouts)));
         let has_timeout_length = |row: &QuantileRow| row.fraction < 1.0 && row.value >= WRITE_TIMEOUT;

@@ -300,11 +300,15 @@ impl SeriesCollector<'_> {
                 || name.strip_prefix("raw").is_some_and(|rest| has(&format!("co-fixed{rest}")))
                 || name.strip_suffix("-st").is_some_and(|stem| has(&format!("{stem}-rt")))
         };
-        let is_only_operation = operations.iter().filter(|(name, _)| !is_partial(name)).count() == 1;
+        let times_failures = |name: &str| keywords::strip_failure_suffix(name).is_some();
+        let is_only_operation =
+            operations.iter().filter(|(name, _)| !is_partial(name) && !times_failures(name)).count() == 1;
 
         let mut selected = Vec::new();
         for &(name, kind) in operations {
-            let skip_reason = if is_partial(name) {
+            let skip_reason = if times_failures(name) {
+                Some("it measures failed requests")
+            } else if is_partial(name) {
                 Some("it measures only part of the latency")
             } else if kind.is_none() && !is_only_operation {
                 Some("its operation type is unknown (use `get,tag:TAG=FILE` to read it as get latencies)")

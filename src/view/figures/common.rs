@@ -144,7 +144,7 @@ pub fn pluralize_op(op: &str) -> String {
     format!("{}s", op.replace('_', "-"))
 }
 
-fn parse_metric(column: &str) -> Option<Metric> {
+pub(super) fn parse_metric(column: &str) -> Option<Metric> {
     let column = column.strip_prefix(POOLED_PREFIX).unwrap_or(column);
     Metric::from_column(column).or_else(|| Metric::from_path(column))
 }

@@ -1,6 +1,9 @@
 //! Converts figure labels from their earlier wording, so that existing `--rename` and `--style` rules keep working.
 
-use super::common::uppercase_first;
+use super::common::{parse_metric, uppercase_first};
+
+/// The name and an earlier label of each metric whose label has changed, as `scripts/released_labels.py` writes them.
+const RELEASED_LABELS: &str = include_str!("released_labels.tsv");
 
 /// Pairs of an earlier phrase and the current one. They are phrases rather than whole labels, because figures add
 /// statistics, units and qualifiers. The longest match wins, so a row can override a more general one, or map a phrase
@@ -9,42 +12,26 @@ const PHRASES: &[(&str, &str)] = &[
     // Terms that occur in many labels.
     ("copies", "replicas"),
     ("share", "fraction"),
-    // Metric labels.
+    // Parts of metric labels.
     ("agreement of views", "ring view agreement"),
     ("copies at the ack", "replica count at ack"),
-    ("copies sent needlessly", "redundant replicas sent"),
     ("copies with a new owner", "total replicas moved"),
-    ("deleted items that came back to stay", "permanently resurrected items"),
-    ("deleted items that returned", "resurrected items"),
-    ("effects of faults", "times a fault took effect"),
-    ("failures in faults", "failures during faults"),
-    ("fewest copies", "minimum replica count"),
     ("for a move", "for transfers"),
     ("from sending", "from send time"),
     ("just after their fault", "just after a fault"),
     ("keys behind", "keys out of sync"),
-    ("keys sent although equal", "sent keys already in sync"),
-    ("keys sent needlessly", "redundant keys sent"),
-    ("lowest agreement of views", "minimum ring view agreement"),
-    ("most hints held", "peak hints per node"),
     ("outages of gets a year", "get outages per year"),
     ("outages of puts a year", "put outages per year"),
-    ("real operations per simulated one", "sampling factor"),
-    ("refreshes of a stale ring", "stale ring refreshes"),
     ("rings", "distinct ring views"),
     ("rounds until every node knows", "rounds to converge"),
-    ("shadowed writes among the lost ones", "lost writes that were shadowed"),
     ("size of the siblings of a read", "sibling size per read"),
     ("that know the last change", "with the latest ring view"),
-    ("time until every node knows", "gossip convergence time"),
     ("until N copies", "to full replication"),
-    ("utilization of admission", "admission slot utilization"),
     ("who is up", "node liveness"),
     ("widening for atomicity", "delta-atomicity staleness"),
     ("writes below N copies", "under-replicated writes"),
     // Column headings of topics.
     ("begun after their fault", "suspicions after a fault"),
-    ("copies moved", "fraction of replicas moved"),
     ("of copies moved", "of replicas moved"),
     ("/ copies moved", "/ replicas moved"),
     ("keys not needed", "redundant keys sent"),
@@ -87,14 +74,24 @@ const PHRASES: &[(&str, &str)] = &[
     ("without and with", "with and without"),
 ];
 
+/// Returns [`PHRASES`], and the released labels of the metrics whose names have no variable part.
+fn all_phrases() -> Vec<(&'static str, String)> {
+    let released = RELEASED_LABELS.lines().filter_map(|row| {
+        let (name, earlier) = row.split_once('\t')?;
+        Some((earlier, parse_metric(name)?.figure_label()))
+    });
+    PHRASES.iter().map(|&(earlier, current)| (earlier, current.to_string())).chain(released).collect()
+}
+
 /// Replaces the earlier phrases in `label` with the current ones. This may also change a label that is still current,
 /// or a name from the scenario, so callers must try `label` itself first.
 pub(super) fn to_current_wording(label: &str) -> String {
+    let phrases = all_phrases();
     let mut converted = String::new();
     let mut offset = 0;
     while let Some(next) = label[offset..].chars().next() {
-        let matches = PHRASES.iter().filter(|(earlier, _)| has_phrase_at(label, offset, earlier));
-        let Some(&(earlier, current)) = matches.max_by_key(|(earlier, _)| earlier.len()) else {
+        let matches = phrases.iter().filter(|(earlier, _)| has_phrase_at(label, offset, earlier));
+        let Some((earlier, current)) = matches.max_by_key(|(earlier, _)| earlier.len()) else {
             converted.push(next);
             offset += next.len_utf8();
             continue;
@@ -124,8 +121,8 @@ fn is_inside_word(label: &str, offset: usize) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::to_current_wording;
-    use crate::view::figures::common::metric_label;
+    use super::{RELEASED_LABELS, to_current_wording};
+    use crate::view::figures::common::{metric_label, metric_name, uppercase_first};
     use crate::view::figures::edits::parse_rename_rule;
 
     #[test]
@@ -138,6 +135,15 @@ mod tests {
             ("Mean size of the siblings of a read (bytes)", "siblings.bytes.mean"),
         ] {
             assert_eq!(to_current_wording(earlier), metric_label(path));
+        }
+    }
+
+    #[test]
+    fn every_released_label_converts_to_the_current_one() {
+        for (name, earlier) in RELEASED_LABELS.lines().map(|row| row.split_once('\t').unwrap()) {
+            let name = if earlier.contains("{op}") { name.replacen("{}", "get", 1) } else { name.into() };
+            let earlier = earlier.replace("{stat}", "mean").replace("{op}", "get");
+            assert_eq!(to_current_wording(&uppercase_first(&earlier)), metric_name(&name.replace("{}", "mean")).0);
         }
     }
 

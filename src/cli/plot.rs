@@ -13,6 +13,9 @@ pub(super) struct PlotArguments {
     /// Output directory, or a file like fig.pdf or table.tex [default: `figures` next to the results]
     #[arg(short, long, value_name = "DIR|FILE")]
     out: Option<PathBuf>,
+    /// Overwrite the output file even if it is of another kind
+    #[arg(long, requires = "out")]
+    force: bool,
     /// File format
     #[arg(long, value_enum, default_value_t = ImageFormat::Both)]
     format: ImageFormat,
@@ -126,8 +129,15 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, CliError> {
         y_axis: arguments.y_axis.clone(),
         references: arguments.reference.iter().map(InputFile::load).collect::<Result<_, _>>()?,
     };
-    let options =
-        PlotOptions { out: out.clone(), figures, scope, edits, format: *format, layout: layout_args.layout(*height) };
+    let options = PlotOptions {
+        out: out.clone(),
+        figures,
+        scope,
+        edits,
+        format: *format,
+        layout: layout_args.layout(*height),
+        overwrite: arguments.force,
+    };
     let plots = plot_all(results.iter().flatten(), &options)?;
     for note in &plots.notes {
         print_message(note);

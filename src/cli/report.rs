@@ -13,6 +13,9 @@ pub(super) struct ReportArguments {
     /// Output file [default: next to the results]
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Overwrite the output file even if it is of another kind
+    #[arg(long, requires = "out")]
+    force: bool,
     /// Also simulate a single run again and write its playback page, linked from the report
     #[arg(long)]
     playback: bool,
@@ -44,7 +47,6 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, CliError> {
     }
     if let Some(out) = &arguments.out {
         crate::check_overwrite(out, &directories)?;
-        crate::check_not_scenario(out)?;
         all_results.iter().try_for_each(|results| results.check_output(out))?;
     }
     if arguments.playback && all_results.iter().all(Results::is_sweep) {
@@ -62,6 +64,9 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, CliError> {
         if let Some(link) = link {
             pages.push((path.with_file_name(link), results.playback_with(load::memory_limit(), load::policies())?));
         }
+    }
+    if arguments.out.is_some() && !arguments.force {
+        pages.iter().try_for_each(|(path, html)| crate::check_same_kind(path, html.as_bytes()))?;
     }
     pages.iter().try_fold(EXIT_OK, |_, (path, html)| {
         write_or_replace_default(arguments.out.as_deref().filter(|out| out == path), path, html)

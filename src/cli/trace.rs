@@ -132,8 +132,20 @@ struct ExportArguments {
     /// NAME-SEED.html
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Overwrite the output file even if it is of another kind
+    #[arg(long, requires = "out")]
+    force: bool,
     #[command(flatten)]
     layout_args: LayoutArguments,
+}
+
+impl ExportArguments {
+    fn check_replaceable(&self, bytes: &[u8]) -> Result<(), crate::Error> {
+        match &self.out {
+            Some(out) if !self.force => crate::check_same_kind(out, bytes),
+            _ => Ok(()),
+        }
+    }
 }
 
 impl RunSelector {
@@ -217,7 +229,6 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
     let scenario = selector.scenario()?;
     if let Some(out) = &export.out {
         scenario.check_output(out)?;
-        crate::check_not_scenario(out)?;
     }
     let name = scenario.source().name();
     let trace = scenario.trace()?.between(*from, *to)?.background(*all);
@@ -242,7 +253,11 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, CliError> {
     }
     match (format, &export.out) {
         (TraceFormat::Text | TraceFormat::Json, _) => print_lines(&trace, format == TraceFormat::Json, name),
-        (_, Some(path)) => write_and_print_path(path, trace.export(format, &layout)?),
+        (_, Some(path)) => {
+            let bytes = trace.export(format, &layout)?;
+            export.check_replaceable(&bytes)?;
+            write_and_print_path(path, bytes)
+        }
         (_, None) => print_data(&trace.export(format, &layout)?),
     }
 }
@@ -281,8 +296,8 @@ fn write_playback_page(arguments: &TraceArguments) -> Result<u8, CliError> {
     let scenario = selector.scenario()?;
     if let Some(out) = &export.out {
         scenario.check_output(out)?;
-        crate::check_not_scenario(out)?;
     }
     let page = scenario.playback(&PlaybackOptions { from: *from, to: *to, key: key.first().cloned() })?;
+    export.check_replaceable(page.html.as_bytes())?;
     write_or_replace_default(export.out.as_deref(), page.file_name.as_ref(), &page.html)
 }

@@ -7,6 +7,7 @@ mod common_mistakes;
 mod escaping;
 mod exit_status_and_streams;
 mod help;
+mod output_kinds;
 mod signals;
 mod suite_failures;
 mod suites;

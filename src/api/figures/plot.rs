@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::output_paths;
-use crate::api::files::overwrite_guard::check_overwrite;
+use crate::api::files::overwrite_guard::{check_overwrite, check_same_kind};
 use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, write_file};
 use crate::plot::Drawing;
 use crate::results::files::{NewFile, create_directory, output_error, replace};
@@ -92,6 +92,8 @@ pub struct PlotOptions {
     pub scope: FigureScope,
     /// Changes to labels and axes, and reference curves to add.
     pub edits: FigureEdits,
+    /// Whether a figure may replace another kind of file in `out`.
+    pub overwrite: bool,
 }
 
 impl PlotOptions {
@@ -205,6 +207,12 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
                 let name = format!("{prefix}{}.{extension}", figure.name());
                 let path = file.map_or_else(|| directory.join(name), Path::to_path_buf);
                 check_overwrite(&path, &references)?;
+                if options.out.is_some() {
+                    results.check_output(&path)?;
+                    if !options.overwrite {
+                        check_same_kind(&path, &bytes)?;
+                    }
+                }
                 new_files.push(NewFile { path, bytes });
             }
             if layout.or(&figure.layout).no_title {

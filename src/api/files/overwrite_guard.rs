@@ -1,5 +1,7 @@
 //! Prevents a command from overwriting its input files, a scenario, or finished results.
 
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::input_file::data_file_hash;
@@ -18,14 +20,35 @@ pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Res
     check_not_input(output, inputs)
 }
 
-/// Fails if `output` holds a scenario. Results do not record their scenario's path, so only the content can identify
-/// it.
-#[cfg(feature = "cli")]
-pub(crate) fn check_not_scenario(output: &Path) -> Result<(), Error> {
-    if crate::scenario::source::file_kind::looks_like_scenario(output) {
-        return Err(overwrite_error(output, "looks like a scenario file"));
+/// Fails if `output` holds another kind of file than `bytes`. Such a file is probably the user's, and not the output of
+/// an earlier command.
+pub(crate) fn check_same_kind(output: &Path, bytes: &[u8]) -> Result<(), Error> {
+    const MAX_SIGNATURE_BYTES: u64 = 65_536;
+    if !output.is_file() {
+        return Ok(());
     }
-    Ok(())
+    let mut existing = Vec::new();
+    let read = File::open(output).and_then(|file| file.take(MAX_SIGNATURE_BYTES).read_to_end(&mut existing));
+    if read.is_ok() && (existing.is_empty() || signature(&existing).eq_ignore_ascii_case(signature(bytes))) {
+        return Ok(());
+    }
+    let message = "is another kind of file; choose a different output path, or use --force to overwrite it";
+    Err(Error::for_file(&output.to_string_lossy())(message))
+}
+
+/// Returns the start of a file, as far as it identifies the kind: the header of a CSV table, and otherwise the first
+/// word, such as `<svg`, `%PDF` or `sequenceDiagram`.
+fn signature(bytes: &[u8]) -> &[u8] {
+    let line = bytes.split(|&byte| byte == b'\n').next().unwrap_or_default().trim_ascii();
+    let is_in_word = |byte: &u8| byte.is_ascii_alphabetic();
+    if line.contains(&b',') && line.first().is_some_and(|byte| is_in_word(byte) || *byte == b'"') {
+        return line;
+    }
+    if line.starts_with(b"|") {
+        return b"|";
+    }
+    let punctuation = line.iter().take_while(|byte| !is_in_word(byte)).count();
+    &line[..punctuation + line[punctuation..].iter().take_while(|byte| is_in_word(byte)).count()]
 }
 
 fn check_not_input(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
@@ -59,7 +82,6 @@ fn check_not_data_file(output: &Path, data: &DataHashes) -> Result<(), Error> {
     Ok(())
 }
 
-#[cfg(feature = "cli")]
 impl crate::api::Results {
     /// Fails if writing `output` could destroy a data file of the stored scenario.
     pub(crate) fn check_output(&self, output: &Path) -> Result<(), Error> {

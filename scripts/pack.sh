@@ -29,8 +29,6 @@ if [[ -n ${RELEASE_TAG:-} && $host == *linux-gnu ]]; then
 fi
 cp README.md CHANGELOG.md LICENSE-* src/plot/DejaVuSans-LICENSE.txt "$work/$name/"
 python3 scripts/licences.py "$host" "$work/$name/THIRD-PARTY-LICENSES.txt"
-# The standard library is linked in too, but cargo's metadata does not list it.
-cp "$(rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html" "$work/$name/RUST-STD-LICENSES.html"
 tar -C "$work" -czf "$work/$name.tar.gz" "$name"
 
 tar -C "$work/empty" -xzf "$work/$name.tar.gz"

@@ -19,9 +19,13 @@ scripts/cross.sh $wasm build --quiet --profile "$profile" --package dynamo-sim-w
 # Tests have packages of their own.
 [ "${1:-}" = --check ] && more= || more=--omit=dev
 (cd wasm/page && npm ci --silent $more)
-node wasm/page/build.mjs "target/$wasm/$profile/dynamo_sim_wasm.wasm" target/playground.html target/live-cluster.js
+python3 scripts/licences.py $wasm target/playground-licences.txt dynamo-sim-wasm
+node wasm/page/build.mjs "target/$wasm/$profile/dynamo_sim_wasm.wasm" target/playground.html target/live-cluster.js target/playground-licences.txt
 echo "target/playground.html: $(($(wc -c <target/playground.html) / 1000)) kB"
 if [ "${1:-}" = --check ]; then
+  for notice in "serde_json v" "@codemirror/view v" "Rust Standard Library"; do
+    grep -qF "$notice" target/playground.html && grep -qF "$notice" target/live-cluster.js || { echo "no licence notice for $notice" >&2; exit 1; }
+  done
   mkdir -p target/playground
   [ -n "${DYNAMO_SIM:-}" ] || cargo build --release --quiet
   export DYNAMO_SIM=${DYNAMO_SIM:-target/release/dynamo-sim}

@@ -6,7 +6,9 @@ cd "$(dirname "$0")/.."
 cargo build --release --quiet
 here=$PWD/target/python
 python3 -m venv "$here"
+python3 scripts/licences.py "$(rustc -vV | sed -n 's/^host: //p')" python/LICENSE-THIRD-PARTY.txt dynamo-sim-python
 MATURIN_PEP517_ARGS="--profile ${PYTHON_PROFILE:-release}" "$here/bin/pip" install --quiet --disable-pip-version-check './python[test]'
+grep -q '^pyo3 v' "$here"/lib/python*/site-packages/dynamo_sim-*.dist-info/licenses/LICENSE-THIRD-PARTY.txt
 empty=$(mktemp -d)
 trap 'rm -rf "$empty"' EXIT
 (cd "$empty" && "$here/bin/dynamo-sim" run quickstart --quiet)

@@ -1,11 +1,11 @@
 // Puts module, scripts and style into one page, and into one script that embeds live clusters in other pages.
-// Usage: node build.mjs MODULE PAGE SCRIPT
+// Usage: node build.mjs MODULE PAGE SCRIPT NOTICES
 import { readFileSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { simulator } from "./simulator.js";
 
-const [, , module, out, embedOut] = process.argv;
+const [, , module, out, embedOut, noticesFile] = process.argv;
 const here = (name) => new URL(name, import.meta.url).pathname;
 const read = (name) => readFileSync(here(name), "utf8");
 const bundle = async (name) => {
@@ -34,7 +34,10 @@ const ask = await simulator(await WebAssembly.compile(bytes), () => {});
 const data = { ...ask({ do: "begin" }), worker: await bundle("worker.js") };
 const packed = gzipSync(bytes, { level: 9 }).toString("base64");
 
-const playground = await page({ title: "dynamo-sim playground", style: read("playground.css"), body: read("body.html"), data, entry: "main.js" });
+const notices = ["../../LICENSE-MIT", "../../src/plot/DejaVuSans-LICENSE.txt"].map(read).concat(readFileSync(noticesFile, "utf8")).join("\n\n");
+const licences = `<details><summary>Licences</summary><pre style="white-space: pre-wrap">${notices.replaceAll("&", "&amp;").replaceAll("<", "&lt;")}</pre></details>`;
+
+const playground = await page({ title: "dynamo-sim playground", style: read("playground.css"), body: read("body.html").replace("</footer>", (end) => licences + end), data, entry: "main.js" });
 const policy = "script-src 'unsafe-inline'";
 writeFileSync(out, playground
   .replace(/<\/body>\s*<\/html>\s*$/, (end) => `<script type="text/plain" id="module">${packed}</script>\n${end}`)
@@ -42,4 +45,4 @@ writeFileSync(out, playground
 
 const frame = { title: "Live cluster", style: read("cluster/embedded.css"), body: '<div id="cluster"></div>', data: { program: data.program }, entry: "cluster/embedded.js" };
 const embedded = { page: await page(frame), worker: data.worker, module: packed };
-writeFileSync(embedOut, `(() => {\nconst EMBEDDED = ${JSON.stringify(embedded)};\n${await bundle("embed.js")}})();\n`);
+writeFileSync(embedOut, `/*!\n${notices.replaceAll("*/", "* /").replaceAll("</", "< /")}\n*/\n(() => {\nconst EMBEDDED = ${JSON.stringify(embedded)};\n${await bundle("embed.js")}})();\n`);

@@ -5,6 +5,7 @@ import itertools
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from math import inf
+from itertools import pairwise
 from typing import NamedTuple
 
 Measures = dict[str, float]
@@ -96,10 +97,21 @@ def of_nodes(history: History, victims: list[str]) -> Measures:
     span("up", verdicts("trusted", end - 2), end)
     found["hints"], found["hints_delivered"] = history.total("hint_stored"), history.total("hint_delivered")
     span("replay", [at for at in history.times("hint_delivered") if at > end - 2], end)
+    if deliveries := [event for event in history.events if event.what == "hint_delivered" and event.at > end - 2]:
+        found["replay_bulk_s"] = bulk_seconds(deliveries)
     if arrivals := history.times("range_arrived"):
         found["stream_wait_s"], found["stream_s"] = arrivals[0] - command, arrivals[-1] - arrivals[0]
         found["stream_MB"] = history.total("range_arrived") / 1e6
     return found
+
+
+def bulk_seconds(deliveries: list[Event]) -> float:
+    """The longest time that a holder spent delivering hints. Pauses over 2 s are waits for a scan, and do not count."""
+    by_holder: dict[str, list[float]] = {}
+    for event in deliveries:
+        by_holder.setdefault(event.node, []).append(event.at)
+    gaps = ([later - earlier for earlier, later in pairwise(sorted(times))] for times in by_holder.values())
+    return max(sum(gap for gap in of_holder if gap <= 2) for of_holder in gaps)
 
 
 def of_clients(history: History, victims: list[str]) -> Measures:

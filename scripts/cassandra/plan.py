@@ -19,7 +19,7 @@ FOLLOWED = """duration script clients cluster.nodes cluster.regions cluster.ring
     cluster.coordination.timeout.get cluster.coordination.timeout.put cluster.storage.workers network.loss""".split()
 DESCRIBING = """$schema name about claims warmup settle seed windows measure expect cluster.data cluster.storage.read
     cluster.storage.write cluster.membership.admits_clients_after network.between_regions network.within_region
-    network.client""".split()
+    network.client cluster.membership.just_started""".split()
 OF_GROUP = """name count location start stop arrival.open keys.uniform keys.zipf keys.hot key_prefix mix.get mix.put
     value_size r w timeout hedge""".split()
 OF_NODE = "name region rack member".split()

@@ -32,6 +32,7 @@ class Experiment:
 
     def __init__(self, file: str, version: str) -> None:
         scenario = simulator.expand(file)
+        scenario["cluster"]["membership"]["just_started"] = True
         plan.refuse_the_rest(scenario, simulator.preset(version))
         delays.refuse_the_rest(scenario, version)
         if "tokens" not in scenario["cluster"]["ring"]:

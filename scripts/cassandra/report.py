@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from statistics import mean
 from string import Template
 
+import delays
 import figure
 import plan
 import simulator
@@ -139,6 +140,18 @@ def extent(values: list[float]) -> str:
     return " to ".join(dict.fromkeys([number(min(values)), number(max(values))]))
 
 
+def hint_replay_rows(name: str) -> list[Row]:
+    """Compares the delivery of hints in an experiment with injected delays."""
+    scenario = delays.as_simulated(plan.with_tokens(simulator.expand(str(DATA / "scenarios" / f"{name}.json"))))
+    real = [json.loads(line)["real"] for line in (DATA / "measured" / f"{name}.jsonl").read_text().splitlines()]
+    prediction = DATA / "predicted" / f"{name}.json"
+    predicted = json.loads(prediction.read_text())["predicted"] if prediction.exists() else []
+    simulated = [measures(simulator.simulate(scenario, seed=1), plan.victims(scenario))]
+    labels = {"hints": "hints", "replay_bulk_s": "time spent delivering, s"}
+    sides = real, predicted, simulated
+    return [Row(name, key, label, *([run[key] for run in runs] for runs in sides)) for key, label in labels.items()]
+
+
 class Page:
     def __init__(self, every: int = 1) -> None:
         """With `every`, it simulates only one in so many experiments."""
@@ -147,6 +160,8 @@ class Page:
         self.experiments = {name: Experiment(name) for name in names[::every]}
         self.skipped = set(names) - self.experiments.keys()
         self.rows = [row for experiment in self.experiments.values() for row in experiment.rows()]
+        self.hint_replay = [row for name in self.index["hint_replay"] if every == 1 for row in hint_replay_rows(name)]
+        self.skipped |= set(self.index["hint_replay"] if every > 1 else [])
         self.causes = {place: n for n, miss in enumerate(self.index["misses"], 1) for place in miss["rows"]}
         self.causes = {place: n for place, n in self.causes.items() if place.split()[0] not in self.skipped}
 
@@ -161,7 +176,7 @@ class Page:
 
     def faults(self) -> list[str]:
         """Misses that have no named cause, and named misses that are none."""
-        rows = self.rows if self.skipped else [*self.rows, self.last_hint()]
+        rows = self.rows if self.skipped else [*self.rows, *self.hint_replay, self.last_hint()]
         missed = {f"{row.experiment} {row.measure}": row for row in rows if not row.agrees()}
         found = [
             f"{place}: real {extent(row.real)}, simulated {extent(row.simulated)}, and no miss of that name is listed"
@@ -180,12 +195,23 @@ class Page:
                 simulated = extent(row.simulated)
                 if row.measure == "replay_last_s" and len(row.simulated) > 1:
                     simulated = f"{number(mean(row.simulated))} ({simulated})"
-                if not row.agrees():
-                    simulated = f"**{simulated}** †{self.causes.get(f'{row.experiment} {row.measure}', '')}"
-                label = row.label + " ●" * self.is_corrected(row)
-                cells = [title, label, "; ".join(map(number, row.real)), extent(row.predicted), simulated]
-                lines.append(f"| {' | '.join(cells)} |")
+                lines.append(self.line(title, row, simulated))
                 title = ""
+        return "\n".join(lines)
+
+    def line(self, title: str, row: Row, simulated: str) -> str:
+        if not row.agrees():
+            simulated = f"**{simulated}** †{self.causes.get(f'{row.experiment} {row.measure}', '')}"
+        label = row.label + " ●" * self.is_corrected(row)
+        predicted = extent(row.predicted) if row.predicted else ""
+        return f"| {' | '.join([title, label, '; '.join(map(number, row.real)), predicted, simulated])} |"
+
+    def hint_replay_table(self) -> str:
+        lines = [self.table([])]
+        for row in self.hint_replay:
+            file = f"scenarios/{row.experiment}.json"
+            link = f"[{json.loads((DATA / file).read_text())['about']}](../../tests/data/cassandra/{file})"
+            lines.append(self.line(link if row.measure == "hints" else "", row, extent(row.simulated)))
         return "\n".join(lines)
 
     def text(self, latency: LatencyReport) -> str:
@@ -201,6 +227,7 @@ class Page:
             forgotten=extent([run["all_failed"] for run in rival]),
             last_hint_real=number(last_hint.real[0]),
             last_hint_simulated=number(last_hint.simulated[0]),
+            hint_replay=self.hint_replay_table(),
             known=self.table(self.index["known"]),
             predicted=self.table(self.index["predicted"]),
             independent=self.table(self.index["independent"]),

@@ -70,7 +70,8 @@ fn delivery_seconds(scenario: &Json) -> f64 {
 fn hints_cross_a_long_link_at_the_rate_of_the_throttle_or_window() {
     let mut scenario = with(fixture("far-hints"), "duration", "100s");
     scenario["clients"][0] = with(with(scenario["clients"][0].clone(), "rate", "50/s"), "value_size", "1kB");
-    scenario["expect"] = json!(["hints_are_handed_over", "limits_are_kept", "timeouts_are_kept"]);
+    scenario["expect"] =
+        json!(["hints_are_handed_over", "limits_are_kept", "timeouts_are_kept", "batches_delete_what_they_carried"]);
     let unthrottled = with(scenario.clone(), "cluster.hints", json!({ "throttle": "unlimited" }));
     // 3 MB take 2.9 s at 1 MiB/s. They fill six pages, the last of which leaves five round trips after the first.
     // ScyllaDB sends 64 hints in each of 47 round trips.

@@ -1,7 +1,10 @@
 //! Checks hint delivery (Dynamo §4.6) and range transfer (§4.9). After a batch is acknowledged, its sender may delete
 //! only the copies that the batch carried, and only if an owner has them.
 //!
-//! A deleted hint is compared with the last batch sent, and a deleted key with its most recent handovers.
+//! A deleted hint is compared with the last batch sent, or with all hints sent if several batches travel at once. A
+//! deleted key is compared with its most recent handovers.
+
+use std::collections::BTreeMap;
 
 use smallvec::SmallVec;
 
@@ -10,6 +13,7 @@ use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
+use crate::protocol::config::{Config, HintsInFlight};
 use crate::store::merkle::entry_hash;
 use crate::version::siblings::versions_hash;
 use crate::version::{Dot, Version, WriteId};
@@ -25,18 +29,35 @@ fn hint_id(key: KeyId, version: &Version) -> HintId {
     (key, version.dot(), version.write())
 }
 
-/// The most recent batches. Grows with the number of nodes and moved keys, not with run length.
+/// The most recent batches. Grows with the number of nodes, moved keys and resent hints.
 #[derive(Default)]
 pub(super) struct SentBatches {
-    /// The batch in flight, by stand-in and owner.
-    hints: Map<(NodeId, NodeId), Vec<HintId>>,
+    /// How often each hint in flight has been sent, by stand-in and owner.
+    hints: Map<(NodeId, NodeId), BTreeMap<HintId, u32>>,
     /// Hashes of the version sets most recently sent or shown to owners, by node and key.
     handed_over: Map<(NodeId, KeyId), SmallVec<[u64; 4]>>,
 }
 
 impl SentBatches {
-    pub fn record_hints_sent(&mut self, node: NodeId, owner: NodeId, hints: &[(KeyId, Version)]) {
-        self.hints.insert((node, owner), hints.iter().map(|(key, version)| hint_id(*key, version)).collect());
+    /// Records a batch, which supersedes the previous one unless `config` sends pages.
+    pub fn record_hints_sent(&mut self, config: &Config, node: NodeId, owner: NodeId, hints: &[(KeyId, Version)]) {
+        let sent = self.hints.entry((node, owner)).or_default();
+        if !matches!(config.hints_in_flight, HintsInFlight::Page { .. }) {
+            sent.clear();
+        }
+        for (key, version) in hints {
+            *sent.entry(hint_id(*key, version)).or_default() += 1;
+        }
+    }
+
+    /// Forgets one sending of a hint. Returns false if there was none.
+    fn take_sent_hint(&mut self, node: NodeId, owner: NodeId, hint: HintId) -> bool {
+        let Some(sent) = self.hints.get_mut(&(node, owner)) else { return false };
+        let Some(count) = sent.remove(&hint) else { return false };
+        if count > 1 {
+            sent.insert(hint, count - 1);
+        }
+        true
     }
 
     pub fn record_handover(&mut self, node: NodeId, keys: &[(KeyId, u64)]) {
@@ -83,8 +104,7 @@ impl Judge<'_> {
                 || nodes.iter().any(|node| node.answers_for(segment) && has_version(node.id()))
         };
         // A hint redirected to several owners was sent in several batches.
-        let was_in_batch = redirected
-            || self.batches.hints.get(&(node, owner)).is_some_and(|sent| sent.contains(&hint_id(key, version)));
+        let was_in_batch = redirected || self.batches.take_sent_hint(node, owner, hint_id(key, version));
         if owner_has_version && was_in_batch {
             return;
         }

@@ -156,8 +156,8 @@ const GAPS: &[Gap] = &[
         Trigger::Run(|_, run| {
             timeout_count(run, MetricOp::Put) > 0.0 && metric_value(run, Metric::StorageUtilization) >= 0.95
         }),
-        "a coordinator queues its local write again if it expires, and hints arrive in batches; the model does \
-         neither, and fewer writes fail under overload (at 110 % load, 36 % in the model and 48 % in a real cluster)",
+        "a coordinator queues its local write again if it expires; the model does not, and fewer writes fail under \
+         overload (at 110 % load, 41 % in the model and 48 % in a real cluster)",
     ),
     gap(
         CASSANDRA,

@@ -135,6 +135,8 @@ pub struct RunEnd {
     pub moves: Vec<MoveResult>,
     /// The steps whose joins failed. Their entries in `moves` have no end time, although no data is still moving.
     pub failed_joins: Vec<u32>,
+    /// The crash steps that should have ended, but whose node found no peer when it restarted.
+    pub(crate) failed_starts: Vec<u32>,
     /// The recoveries from faults and membership changes, in the order in which the recoveries began.
     pub recoveries: Vec<RecoveryResult>,
     /// The final statistics of each node, indexed by node.

@@ -418,6 +418,11 @@ impl<'a> MetricContext<'a> {
             Metric::FaultsFailures => {
                 optional_number(run().recorder.fault_failures.failures_for_step(scope.step).map(|failed| failed as f64))
             }
+            Metric::SyncTime | Metric::RecoveryTime | Metric::RecoveredAfter
+                if end().failed_starts.iter().any(|&step| self.includes_step(step)) =>
+            {
+                MetricValue::Never.into()
+            }
             Metric::RecoveredAfter => self.recovered_after().into(),
             Metric::FaultsUnhit => {
                 let unhit = end().faults.iter().filter(|fault| fault.hits == 0).count();

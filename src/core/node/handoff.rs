@@ -231,7 +231,7 @@ impl Handoff {
             is_due && (route.to == route.owner || self.needs_delivery_to(cx, &placement.ring, hint_key, route.to))
         });
         throttle::limit_batch(cx, &mut batch);
-        window::limit_batch(cx, route, &mut batch);
+        self.fit_into_window(cx, route, &mut batch);
         batch
     }
 

@@ -103,7 +103,9 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     let mut stray = None;
     for index in 0..paste.lines.len() {
         let line = &paste.lines[index];
-        let words = split_words(&line.text);
+        // In Markdown, a final backslash forces a line break.
+        let text = line.text.trim_end_matches('\\');
+        let words = split_words(text);
         let open = if is_open { tables.last_mut() } else { None };
         let not_a_row = |index: usize| {
             paste.location(index).error("invalid row in the nodetool output").hint("correct or remove the line")
@@ -115,7 +117,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
             is_open = false;
             data_centre.clear();
             continue;
-        } else if let Some(name) = data_centre_heading(&line.text) {
+        } else if let Some(name) = data_centre_heading(text) {
             data_centre = strip_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" ");
             is_open = false;
         } else if let Some(columns) = parse_header(&words) {
@@ -133,7 +135,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
                 _ if is_row(&words, columns) => {
                     stray.map_or(Ok(()), |stray| Err(not_a_row(stray)))?;
                     let row = NodeRow { line: index + 1, data_centre: data_centre.clone(), ..NodeRow::default() };
-                    let row = parse_row(row, &line.text, &words, columns);
+                    let row = parse_row(row, text, &words, columns);
                     table.rows.push(row.map_err(|error| paste.location(index).locate(error))?);
                 }
                 _ if stray.is_none() && resembles_row(&words) => return Err(not_a_row(index)),

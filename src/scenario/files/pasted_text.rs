@@ -70,8 +70,10 @@ impl<'a> Paste<'a> {
 }
 
 fn parse_line(raw: &str) -> Line {
-    let sanitized = sanitize(raw);
-    let text = strip_line_break(strip_prefixes(&sanitized));
+    let sanitized = strip_markup(sanitize(raw));
+    // A final backslash stays, because it continues the line in a properties file.
+    let text = strip_prefixes(&sanitized);
+    let text = if text.trim_end().ends_with('\\') { text } else { strip_line_break(text) };
     let trimmed = text.trim();
     match split_prompt(trimmed) {
         Some((prompt, statement)) if prompt.contains("cqlsh") => {
@@ -81,6 +83,13 @@ fn parse_line(raw: &str) -> Line {
         None if trimmed.starts_with("```") => Line { text: String::new(), kind: LineKind::Prompt },
         None => Line { text: text.trim_end().into(), kind: LineKind::Unused },
     }
+}
+
+/// Removes the tags of a code block in HTML, a closing fence after the last cell, and Markdown's escape of underscores.
+fn strip_markup(line: String) -> String {
+    let unfenced = line.trim_end().strip_suffix("```").filter(|rest| !rest.contains('`') && !rest.trim().is_empty());
+    let line = unfenced.unwrap_or(&line).replace("\\_", "_");
+    ["<pre>", "</pre>", "<code>", "</code>"].iter().fold(line, |line, tag| line.replace(tag, ""))
 }
 
 /// Removes the mark with which Markdown or HTML forces a line break.

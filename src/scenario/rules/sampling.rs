@@ -37,7 +37,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         }
     }
     if spec.cluster.hints.as_on().is_some_and(|hints| hints.throttle.is_none())
-        && !matches!(spec.cluster.hints_in_flight, HintsInFlight::Concurrent { .. })
+        && spec.cluster.hints_in_flight == HintsInFlight::Batch
         && spec.script.iter().any(|step| step.action.is_fault())
     {
         rules.notice(

@@ -12,26 +12,43 @@ const PHRASES: &[(&str, &str)] = &[
     // Terms that occur in many labels.
     ("copies", "replicas"),
     ("share", "fraction"),
-    // Parts of metric labels.
+    // Metric labels.
     ("agreement of views", "ring view agreement"),
     ("copies at the ack", "replica count at ack"),
+    ("copies sent needlessly", "redundant replicas sent"),
     ("copies with a new owner", "total replicas moved"),
+    ("deleted items that came back to stay", "permanently resurrected items"),
+    ("deleted items that returned", "resurrected items"),
+    ("detect a crash", "detect an outage"),
+    ("effects of faults", "times a fault took effect"),
+    ("failures in faults", "failures during faults"),
+    ("fewest copies", "minimum replica count"),
     ("for a move", "for transfers"),
     ("from sending", "from send time"),
     ("just after their fault", "just after a fault"),
     ("keys behind", "keys out of sync"),
+    ("keys sent although equal", "sent keys already in sync"),
+    ("keys sent needlessly", "redundant keys sent"),
+    ("lowest agreement of views", "minimum ring view agreement"),
+    ("most hints held", "peak hints per node"),
     ("outages of gets a year", "get outages per year"),
     ("outages of puts a year", "put outages per year"),
+    ("real operations per simulated one", "sampling factor"),
+    ("refreshes of a stale ring", "stale ring refreshes"),
     ("rings", "distinct ring views"),
     ("rounds until every node knows", "rounds to converge"),
+    ("shadowed writes among the lost ones", "lost writes that were shadowed"),
     ("size of the siblings of a read", "sibling size per read"),
     ("that know the last change", "with the latest ring view"),
+    ("time until every node knows", "gossip convergence time"),
     ("until N copies", "to full replication"),
+    ("utilization of admission", "admission slot utilization"),
     ("who is up", "node liveness"),
     ("widening for atomicity", "delta-atomicity staleness"),
     ("writes below N copies", "under-replicated writes"),
     // Column headings of topics.
     ("begun after their fault", "suspicions after a fault"),
+    ("copies moved", "fraction of replicas moved"),
     ("of copies moved", "of replicas moved"),
     ("/ copies moved", "/ replicas moved"),
     ("keys not needed", "redundant keys sent"),
@@ -74,24 +91,14 @@ const PHRASES: &[(&str, &str)] = &[
     ("without and with", "with and without"),
 ];
 
-/// Returns [`PHRASES`], and the released labels of the metrics whose names have no variable part.
-fn all_phrases() -> Vec<(&'static str, String)> {
-    let released = RELEASED_LABELS.lines().filter_map(|row| {
-        let (name, earlier) = row.split_once('\t')?;
-        Some((earlier, parse_metric(name)?.figure_label()))
-    });
-    PHRASES.iter().map(|&(earlier, current)| (earlier, current.to_string())).chain(released).collect()
-}
-
 /// Replaces the earlier phrases in `label` with the current ones. This may also change a label that is still current,
 /// or a name from the scenario, so callers must try `label` itself first.
 pub(super) fn to_current_wording(label: &str) -> String {
-    let phrases = all_phrases();
     let mut converted = String::new();
     let mut offset = 0;
     while let Some(next) = label[offset..].chars().next() {
-        let matches = phrases.iter().filter(|(earlier, _)| has_phrase_at(label, offset, earlier));
-        let Some((earlier, current)) = matches.max_by_key(|(earlier, _)| earlier.len()) else {
+        let matches = PHRASES.iter().filter(|(earlier, _)| has_phrase_at(label, offset, earlier));
+        let Some(&(earlier, current)) = matches.max_by_key(|(earlier, _)| earlier.len()) else {
             converted.push(next);
             offset += next.len_utf8();
             continue;
@@ -108,6 +115,15 @@ pub(super) fn to_current_wording(label: &str) -> String {
     converted
 }
 
+/// Returns what `label` is called now, for each metric whose released label it begins with. Releases have given one
+/// label to different metrics. Metrics whose names have a variable part are left to [`PHRASES`].
+pub(super) fn from_released_label(label: &str) -> impl Iterator<Item = String> {
+    RELEASED_LABELS.lines().filter_map(move |row| {
+        let (name, earlier) = row.split_once('\t').filter(|(_, earlier)| has_phrase_at(label, 0, earlier))?;
+        Some(uppercase_first(&parse_metric(name)?.figure_label()) + &to_current_wording(&label[earlier.len()..]))
+    })
+}
+
 /// Returns whether `phrase` occurs as whole words at byte `offset`. Case is ignored, as it is by `--style`.
 fn has_phrase_at(label: &str, offset: usize, phrase: &str) -> bool {
     let end = offset + phrase.len();
@@ -122,7 +138,7 @@ fn is_inside_word(label: &str, offset: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{RELEASED_LABELS, to_current_wording};
-    use crate::view::figures::common::{metric_label, metric_name, uppercase_first};
+    use crate::view::figures::common::{metric_label, uppercase_first};
     use crate::view::figures::edits::parse_rename_rule;
 
     #[test]
@@ -139,11 +155,13 @@ mod tests {
     }
 
     #[test]
-    fn every_released_label_converts_to_the_current_one() {
+    fn rename_accepts_every_released_label() {
         for (name, earlier) in RELEASED_LABELS.lines().map(|row| row.split_once('\t').unwrap()) {
             let name = if earlier.contains("{op}") { name.replacen("{}", "get", 1) } else { name.into() };
-            let earlier = earlier.replace("{stat}", "mean").replace("{op}", "get");
-            assert_eq!(to_current_wording(&uppercase_first(&earlier)), metric_name(&name.replace("{}", "mean")).0);
+            let earlier = uppercase_first(&earlier.replace("{stat}", "mean").replace("{op}", "get"));
+            let column = super::parse_metric(&name.replace("{}", "mean")).expect(&name).column();
+            let rule = parse_rename_rule(&format!("{earlier}=Mine"), &[metric_label(&column)]);
+            assert_eq!(rule.map(|(old, _)| old), Some(metric_label(&column)), "{earlier}");
         }
     }
 

@@ -1,6 +1,6 @@
 //! Applies the user's edits to a figure: labels, line styles, and axis scales and limits.
 
-use super::earlier_labels::to_current_wording;
+use super::earlier_labels::{from_released_label, to_current_wording};
 use super::metric_labels::{RELATIVE_TO, possible_labels};
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Scale};
@@ -52,7 +52,8 @@ pub fn parse_rename_rule(rule: &str, labels: &[String]) -> Option<(String, Strin
         let candidates = label_variants(old)
             .into_iter()
             .chain(possible_labels(old.split(" (").next().unwrap_or(old)))
-            .chain(label_variants(&to_current_wording(old)));
+            .chain(label_variants(&to_current_wording(old)))
+            .chain(from_released_label(old).flat_map(|label| label_variants(&label)));
         let mut candidates = candidates.flat_map(|label| [label.clone(), strip_failures_qualifier(&label)]);
         let label = candidates.find(|old| labels.iter().any(|label| contains_part(label, old)))?;
         let mentions_unit = old.contains('(') || new.contains(['(', '[']);
@@ -89,6 +90,7 @@ pub fn restyle(drawing: &mut Drawing, change: &StyleOverride) -> bool {
     let candidates = [possible_labels(&change.label), vec![change.label.clone()]].concat();
     restyle_matching(drawing, change, &candidates)
         || restyle_matching(drawing, change, &[to_current_wording(&change.label)])
+        || restyle_matching(drawing, change, &Vec::from_iter(from_released_label(&change.label)))
 }
 
 /// Restyles the lines whose name, or a part of it, is one of `candidates`. Returns whether any matched.

@@ -284,4 +284,7 @@ fn rows_without_latency_are_counted() {
     let rows: String = (0..200).map(|row| format!("read,1.{row:03}\n")).collect();
     let notes = compare_report("", &format!("op,latency_ms\n{rows}read,\nread,NaN\nread,n/a\n")).to_string();
     crate::common::assert_terms(&notes, &["3 rows", "line 202"]);
+    let rows = rows.replace("read,", "2.5,");
+    let notes = compare_report("", &format!("get_ms,put_ms\n{rows},2.1\n,2.2\n")).to_string();
+    crate::common::assert_terms(&notes, &["2 rows", "line 202"]);
 }

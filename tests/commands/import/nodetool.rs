@@ -112,6 +112,9 @@ fn forced_line_breaks_are_ignored_and_garbled_headings_refused() {
     for mark in ["\\", "<br>", " <br />"] {
         assert_eq!(racks(&clean.replace('\n', &format!("{mark}\n"))), racks(&clean), "{mark}");
     }
+    for (open, close) in [("<pre>", "</pre>"), ("<pre><code>", "</code></pre>"), ("```\n", "```")] {
+        assert_eq!(racks(&format!("{open}{}{close}", clean.trim_end())), racks(&clean), "{close}");
+    }
     for heading in ["Rack*", "**Rack**", "RACK"] {
         let error = try_import(&[&clean.replace("Rack", heading)], |_| {}).err().unwrap();
         assert_has_all(&error.to_string(), &[heading, "`Rack`"]);

@@ -115,6 +115,7 @@ fn report_and_trace_do_not_overwrite_scenarios() {
         for _ in 0..2 {
             folder.run_ok(&format!("{command} -o export.json"));
         }
+        std::fs::remove_file(folder.join("export.json")).unwrap();
     }
 }
 

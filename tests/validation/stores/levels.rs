@@ -86,8 +86,8 @@ fn simulate_with_pending_replica(faults: &[Json], operation: Json) -> Execution 
         (json!({ "name": "P", "rack": "b", "member": false }), json!({ "name": "X", "capacity": 0 }));
     let nodes = json!([in_rack("A"), in_rack("B"), in_rack("C"), coordinator, pending]);
     let tokens = json!({ "tokens": { "A": [10], "B": [20], "C": [30] } });
-    let cluster =
-        json!({ "nodes": nodes, "ring": tokens, "detector": "perfect", "replication": { "n": { "per_region": 3 } } });
+    let cluster = json!({ "nodes": nodes, "ring": tokens, "detector": "perfect", "replication": { "n": { "per_region": 3 } },
+        "membership": { "seeds": ["X"] } });
     let cut = json!({ "at": "0s", "cut": { "between": ["P", ["A", "B", "C"]] } });
     let join = json!({ "at": "0s", "join": { "node": "P", "via": "X" } });
     simulate(with(one_region(), "cluster", cluster), &[&[cut, join], faults, &[operation]].concat())

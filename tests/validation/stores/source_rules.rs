@@ -99,6 +99,18 @@ fn sampled_run_drains_hints_as_fast_as_full_run() {
     }
 }
 
+/// A page ends with the third hint of 200 kB, so about 1,200 of them take 400 round trips of 150 ms.
+#[test]
+fn sampled_hints_larger_than_a_page_take_their_round_trips() {
+    let mut scenario = with(fixture("far-hints"), "cluster.hints", json!({ "throttle": "unlimited" }));
+    scenario["clients"][0] = with(with(scenario["clients"][0].clone(), "rate", "20/s"), "value_size", "200kB");
+    for sample in [1, 2, 10] {
+        let scenario = with(scenario.clone(), "sample", sample);
+        let per_round_trip = metric(&scenario, 1, "hints.delivered") * 0.15 / delivery_seconds(&scenario);
+        assert!((per_round_trip - 3.0).abs() < 0.1, "sample {sample}: {per_round_trip}");
+    }
+}
+
 #[test]
 fn short_cuts_convict_a_node_only_in_a_new_cluster() {
     let convicting_seeds = |is_new: bool| {
@@ -171,6 +183,10 @@ fn node_that_exits_makes_eventual_properties_inconclusive() {
     let run = run(&scenario, 1);
     assert_ne!(run.status(), Status::Violated, "{}", run.text(100));
     assert_terms(&run.notices().join("\n"), &["n3", "`restart`"]);
+    for metric in ["recovered.after", "sync.time", "recovery.time"] {
+        let bounded = with(with(scenario.clone(), "settle", "0s"), "expect", json!([format!("{metric} < 1h")]));
+        assert_ne!(self::run(&bounded, 1).status(), Status::Passed, "{metric}");
+    }
 }
 
 #[test]
@@ -178,7 +194,9 @@ fn join_fails_without_a_seed_wherever_the_command_is_issued() {
     for via in [Json::Null, json!("x"), json!("e1")] {
         let mut scenario = fixture("cut-seed");
         scenario["script"][1]["join"]["via"] = via;
-        assert_terms(&run(&scenario, 1).notices().join("\n"), &["x", "failed", "seed"]);
+        let failed = run(&with(scenario.clone(), "expect", json!(["movement.time < 1h"])), 1);
+        assert_terms(&failed.notices().join("\n"), &["x", "failed", "seed"]);
+        assert_eq!(failed.status(), Status::Violated);
         scenario["script"][0]["for"] = json!("8s");
         // The attempt at 11 s succeeds, and streaming begins 30 s later.
         assert!((40_000.0..50_000.0).contains(&metric(&scenario, 1, "movement.time")));

@@ -270,7 +270,8 @@ impl HandoffAudit {
         let mut owners = step.node.hints().owners();
         owners.retain(|&owner| {
             let is_in_flight = self.batches.values().any(|batch| batch.owner == owner && !batch.has_timed_out);
-            let may_be_queued = self.throttle(step, owner, config).is_busy(step.now) || step.is_catching_up();
+            let may_be_queued =
+                may_be_paced(step) || self.throttle(step, owner, config).is_busy(step.now) || step.is_catching_up();
             step.has_left(owner) || step.trusts(owner) && !is_in_flight && !may_be_queued
         });
         owners
@@ -518,9 +519,8 @@ impl HandoffAudit {
                 // A timeout within a page stops the delivery until the next scan.
                 let is_stopped = page_size(step, owner, to).is_some() && !is_scan(step);
                 let is_sent = batches.any(|batch| is_stopped || step.now <= batch.last_activity_at + ACK_TIMEOUT);
-                let is_paced = step.config.sample > 1
-                    && matches!(step.protocol().hints_in_flight, HintsInFlight::Concurrent { .. });
-                let is_sent_or_throttled = is_sent || is_paced || self.throttle(step, to, config).is_busy(step.now);
+                let is_sent_or_throttled =
+                    is_sent || may_be_paced(step) || self.throttle(step, to, config).is_busy(step.now);
                 require!(
                     step,
                     HintsAreHandedOver,
@@ -534,6 +534,11 @@ impl HandoffAudit {
             }
         }
     }
+}
+
+/// Returns whether a batch may wait because the previous one represented the hints of several round trips.
+fn may_be_paced(step: &AuditedStep<'_>) -> bool {
+    step.config.sample > 1 && step.protocol().hints_in_flight != HintsInFlight::Batch
 }
 
 /// Returns how many bytes of hints may be in flight to `to`, if that is more than one batch.

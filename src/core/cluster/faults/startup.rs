@@ -99,6 +99,11 @@ impl Faults {
         }
     }
 
+    /// Returns the steps of the crashes whose nodes have not passed their shadow round.
+    pub fn failed_starts(&self, env: &Environment<'_>) -> Vec<u32> {
+        env.startups.values().map(|startup| self.records[startup.fault as usize].step).collect()
+    }
+
     fn explain(&self, env: &Environment<'_>, script: &mut Script, node: NodeId, fault: u32, outcome: &str) {
         let name = &env.config.node_names[node.index()];
         let notice =

@@ -367,7 +367,12 @@ impl Script {
         let (announcer, result) = match discover(env, joiner, via, env.now.since(started_at)) {
             Discovery::Found(node) => return Some(node),
             Discovery::SeparateRing => (Some(seeker), "created a separate ring"),
-            Discovery::Failed => (None, "failed"),
+            Discovery::Failed => {
+                // The move gets no end time, like that of a join whose source crashes.
+                self.moves.push(MoveResult { step: step_index, from: started_at, ..MoveResult::default() });
+                self.failed_joins.push(step_index);
+                (None, "failed")
+            }
             Discovery::RetryAfter(_) => unreachable!("the step is deferred until discovery ends"),
         };
         record_failed_attempt(env, seeker);

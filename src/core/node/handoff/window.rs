@@ -27,13 +27,38 @@ impl Handoff {
         }
     }
 
+    /// Ends a batch with the hint that fills the window, counting the real hints that each sampled one represents.
+    pub(super) fn fit_into_window(&self, cx: &Context, route: HintRoute, batch: &mut Vec<(HintKey, Version)>) {
+        let in_flight = self.batches.values().filter(|other| other.route == route && !other.is_late);
+        let mut bytes: u64 = in_flight.map(|other| other.bytes).sum();
+        let mut hints = 0;
+        let fills_window = |(hint_key, version): &(HintKey, Version)| {
+            hints += cx.disk.hints.weight(hint_key.key);
+            bytes += real_bytes(cx, hint_key.key, version);
+            match cx.shared.config.hints_in_flight {
+                HintsInFlight::Concurrent { count } => hints >= u64::from(count),
+                HintsInFlight::Batch | HintsInFlight::Page { .. } => {
+                    page_size(cx, route).is_some_and(|size| bytes >= size)
+                }
+            }
+        };
+        if let Some(last) = batch.iter().position(fills_window) {
+            batch.truncate(last + 1);
+        }
+    }
+
     /// Holds back the next batch of a sampled run, if the acknowledged one represents more real hints than fit one round
     /// trip.
     pub(super) fn pace_sampled_hints(&mut self, cx: &Context, batch: &Batch) {
-        let HintsInFlight::Concurrent { count } = cx.shared.config.hints_in_flight else { return };
         let real_hints: u64 = batch.hints.iter().map(|hint| cx.disk.hints.weight(hint.key)).sum();
-        if real_hints > u64::from(count) && !batch.is_late {
-            let further_round_trips = real_hints as f64 / f64::from(count) - 1.0;
+        let per_round_trip = match cx.shared.config.hints_in_flight {
+            HintsInFlight::Batch => return,
+            HintsInFlight::Page { size } => size.div_ceil((batch.bytes / real_hints.max(1)).max(1)),
+            HintsInFlight::Concurrent { count } => count.into(),
+        };
+        let is_sampled = real_hints > batch.hints.len() as u64;
+        if is_sampled && real_hints > per_round_trip && !batch.is_late {
+            let further_round_trips = real_hints as f64 / per_round_trip as f64 - 1.0;
             let pause = Span((cx.now.since(batch.sent_at).0 as f64 * further_round_trips) as u64);
             let free_at = self.throttle.free_at_mut(cx, batch.route.to);
             *free_at = (*free_at).max(cx.now + pause.min(Span::MAX));
@@ -54,22 +79,6 @@ pub(super) fn max_batch_len(cx: &Context) -> u32 {
     match cx.shared.config.hints_in_flight {
         HintsInFlight::Concurrent { count } => count,
         HintsInFlight::Batch | HintsInFlight::Page { .. } => BATCH_HINTS_MAX,
-    }
-}
-
-/// Ends a batch with the hint that fills the window, counting the real hints that each sampled one represents.
-pub(super) fn limit_batch(cx: &Context, route: HintRoute, batch: &mut Vec<(HintKey, Version)>) {
-    let (mut hints, mut bytes) = (0, 0);
-    let fills_window = |(hint_key, version): &(HintKey, Version)| {
-        hints += cx.disk.hints.weight(hint_key.key);
-        bytes += real_bytes(cx, hint_key.key, version);
-        match cx.shared.config.hints_in_flight {
-            HintsInFlight::Concurrent { count } => hints >= u64::from(count),
-            HintsInFlight::Batch | HintsInFlight::Page { .. } => page_size(cx, route).is_some_and(|size| bytes >= size),
-        }
-    };
-    if let Some(last) = batch.iter().position(fills_window) {
-        batch.truncate(last + 1);
     }
 }
 

@@ -168,6 +168,7 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     });
     let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).collect();
     notices.extend(columns.replication_notice(&sheet));
+    notices.extend(columns.blank_cell_notice(&sheet));
     notices.extend(sheet.notices);
     if columns.time.is_some() || sheet.headings.iter().any(|heading| ycsb_name_in_heading(&heading.text).is_some()) {
         series_map.values_mut().for_each(reduce_to_medians);
@@ -406,6 +407,24 @@ impl Columns {
             .into_iter()
             .chain([self.read_quorum, self.write_quorum])
             .flatten()
+    }
+
+    /// Returns a notice about the samples that are missing from a table with several latency columns. If few rows are
+    /// complete, each row is one request, and its other cells are meant to be blank.
+    fn blank_cell_notice(&self, sheet: &Sheet<'_>) -> Option<String> {
+        if !self.has_samples || self.values.len() < 2 {
+            return None;
+        }
+        let (mut complete, mut incomplete) = (0, Vec::new());
+        for row in sheet.rows().filter(|row| self.is_included(row, &sheet.headings)) {
+            match self.values.iter().filter(|(column, _)| is_missing(row.cell(column.index))).count() {
+                0 => complete += 1,
+                blank if blank < self.values.len() => incomplete.push(row.line),
+                _ => {}
+            }
+        }
+        let first = incomplete.first().filter(|_| complete >= incomplete.len())?;
+        Some(format!("a latency is missing in {}, starting at line {first}", pluralize(incomplete.len(), "row")))
     }
 
     /// Returns a notice that lists the columns that are used and those that are ignored.

@@ -1,10 +1,11 @@
 //! How a membership change enters the view of the first node: by an administrator's command (Dynamo §4.8.1), or when a
 //! pending replica has received its ranges.
 
+use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::{GossipMode, JoinMode};
+use crate::protocol::config::{AdminCommandPolicy, GossipMode, JoinMode};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{ChangeKind, MemberStatus, RingTransition};
 
@@ -25,8 +26,15 @@ impl Gossip {
             Admin::Join(_) | Admin::Leave(_) | Admin::Replace { .. } => return false,
         };
         cx.out.report(|| NodeEvent::CommandAnnounced { command });
+        let mut recipients = Vec::from_iter(newcomer);
+        // ScyllaDB commits a change through Raft, so its members do not wait for gossip to learn of it.
+        if cx.shared.config.membership.commands == AdminCommandPolicy::Queued {
+            recipients
+                .extend((0..cx.shared.geography.regions.len() as u32).map(NodeId).filter(|node| is_member(*node)));
+        }
         self.announce(cx, kind);
-        if let Some(node) = newcomer.filter(|node| *node != cx.id) {
+        recipients.retain(|node| *node != cx.id);
+        for node in recipients {
             let view = cx.disk.view.clone();
             send(cx, node, GossipMessage::Tell { view, entries: 1, mode: GossipMode::PushPull, together: false });
         }

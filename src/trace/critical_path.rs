@@ -30,7 +30,10 @@ impl Trace<'_> {
             // Message lines already show the network delays.
             let is_network = matches!(
                 segment.component,
-                Component::ClientNetwork | Component::LocalNetwork | Component::CrossRegionNetwork
+                Component::ClientNetwork
+                    | Component::LocalNetwork
+                    | Component::CrossRegionNetwork
+                    | Component::SecondRound
             );
             if !is_network {
                 lines.push((tags("critical_wait"), self.segment_content(segment)));

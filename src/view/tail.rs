@@ -54,6 +54,12 @@ pub(super) fn band_name(band: &LatencyBand) -> String {
     if band.slowest < 1.0 { format!("slowest {}", percent(band.slowest)) } else { "all".into() }
 }
 
+/// Returns the true name of a band that holds far more than its nominal share, because many latencies are tied.
+pub(super) fn tied_band_name(breakdown: &LatencyBreakdown, band: &LatencyBand) -> Option<String> {
+    let share = band.operations as f64 / breakdown.succeeded as f64;
+    (share > 2.0 * band.slowest).then(|| band_name(&LatencyBand { slowest: share, ..band.clone() }))
+}
+
 /// Describes a window with a leading space, or returns an empty string for the whole run.
 pub(super) fn window_suffix(window: &str) -> String {
     if window == "all" { String::new() } else { format!(" {}", describe_window(window)) }

@@ -229,7 +229,7 @@ impl Codec {
         let findings =
             findings.iter().map(|json| self.decode_finding(json, layout.schema.format)).collect::<Option<_>>()?;
         let (answers, facts) = match layout.schema.format {
-            Format::Fourteen | Format::Fifteen | Format::Sixteen | Format::Seventeen => {
+            format if format >= Format::Fourteen => {
                 (layout.answers(&self.checks.queries, answers, &row)?, layout.facts(&self.checks, json)?)
             }
             _ => formats_to_13::decode_answers_and_facts(layout, &self.checks, answers, &row)?,
@@ -301,7 +301,7 @@ pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
         if layout.schema.format == Format::Nine {
             timeline.notice_kinds = kinds_from_legacy_text(&timeline.notices);
         }
-        if !matches!(layout.schema.format, Format::Fourteen | Format::Fifteen | Format::Sixteen | Format::Seventeen) {
+        if layout.schema.format < Format::Fourteen {
             timeline.ineffective_faults = ineffective_faults_from_legacy_text(&timeline.notices);
         }
         if layout.schema.format as u32 <= Format::Sixteen as u32 {

@@ -17,7 +17,7 @@ use crate::results::provenance::{
 
 /// The released journal formats. A format also fixes how distributions are stored: the histogram cells, and the
 /// numbering of operations and outcomes.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Debug)]
 pub(super) enum Format {
     /// Lines name their metrics and have no checksum.
     One = 1,
@@ -47,6 +47,8 @@ pub(super) enum Format {
     Sixteen = 16,
     /// Adds an optional latency breakdown, and notice subjects.
     Seventeen = 17,
+    /// Adds a coordinator's pause and a second read round to the latency breakdown.
+    Eighteen = 18,
 }
 
 /// The names of the values in a journal's lines, in storage order.
@@ -69,7 +71,7 @@ impl Schema {
     /// Returns the schema that this build writes. It names the answers, facts and findings if `checks` is given.
     pub fn current(checks: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Seventeen,
+            format: Format::Eighteen,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: stored_window_metrics().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
@@ -192,7 +194,7 @@ impl HeaderLine {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=17 => {
+            format @ 6..=18 => {
                 let schema = parse_named_schema(
                     json,
                     [
@@ -208,6 +210,7 @@ impl HeaderLine {
                         Format::Fifteen,
                         Format::Sixteen,
                         Format::Seventeen,
+                        Format::Eighteen,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NotAJournal)?

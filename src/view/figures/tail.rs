@@ -13,7 +13,7 @@ use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, 
 use crate::scenario::input_error::InputError;
 use crate::view::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
-    window_suffix,
+    tied_band_name, window_suffix,
 };
 
 /// The figure's name. It is not `tail`, because scenarios use that name for figures of their own.
@@ -129,7 +129,8 @@ fn bar(breakdown: &LatencyBreakdown, band_index: usize, components: &[LatencyCom
     let mut bar = StackedBar::default();
     if let Some(band) = breakdown.bands.get(band_index) {
         bar.values = components.iter().map(|&component| band.component_ms(component)).collect();
-        bar.label = compact_number(band.mean_ms);
+        let tied = tied_band_name(breakdown, band).map(|name| format!(" ({name})"));
+        bar.label = compact_number(band.mean_ms) + &tied.unwrap_or_default();
     } else if breakdown.succeeded > breakdown.failed {
         bar.label = "too few".into();
     }
@@ -151,14 +152,14 @@ fn component_style(component: LatencyComponent) -> Style {
         LatencyComponent::DiskService => (orange, false),
         LatencyComponent::ClientWait => (sky, true),
         LatencyComponent::ClientRetry => (green, true),
-        LatencyComponent::Retransmission => (blue, true),
         LatencyComponent::HedgeDelay => (pink, true),
         LatencyComponent::AdmissionQueue => (red, true),
         LatencyComponent::Cpu => (orange, true),
+        LatencyComponent::Retransmission | LatencyComponent::SecondRound => (blue, true),
         LatencyComponent::Pause => (black, true),
         _ => (black, false),
     };
     let mut style = Style::from_index(color);
-    style.0[1] = usize::from(is_hatched);
+    style.0[1] = if component == LatencyComponent::SecondRound { 2 } else { usize::from(is_hatched) };
     style
 }

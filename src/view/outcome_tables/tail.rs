@@ -9,11 +9,13 @@ use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::plot::apart;
 use crate::results::outcomes::ALL_CLIENTS;
-use crate::results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
+use crate::results::summary::latency_breakdown::{
+    ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary,
+};
 use crate::results::summary::{SingleRunSummary, SweepSummary};
 use crate::view::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
-    window_suffix,
+    tied_band_name, window_suffix,
 };
 
 /// A node is named if it accounts for more than this fraction of a component.
@@ -66,7 +68,10 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
     };
 
     table.sheet = bands_sheet(breakdown, slowest);
-    table.below.extend(describe_largest_components(slowest, &noun));
+    table.below.extend(describe_largest_components(slowest, &true_band_name(breakdown, slowest), &noun));
+    if slowest.component_ms(LatencyComponent::CoordinatorPause) > slowest.mean_ms / 2.0 {
+        table.below.push("A paused coordinator cannot hedge or time out. A client's `hedge` avoids this wait.".into());
+    }
     if breakdown.bands.len() == 1 {
         table.below.push(format!("A tail breakdown requires at least 100 successful {noun}s."));
     }
@@ -90,6 +95,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
     if bands.len() > 2 {
         bands.remove(1);
     }
+    bands.dedup_by_key(|band| band.operations);
     let mut components = ranked_components(bands.iter().copied());
     sort::by(&mut components, |left, right| slowest.component_ms(*right).total_cmp(&slowest.component_ms(*left)));
 
@@ -105,7 +111,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
         let mut cells = vec![with_commas(band.operations)];
         cells.extend(components.iter().map(|&component| format_ms(band.component_ms(component), decimals)));
         cells.push(format_ms(band.mean_ms, decimals));
-        sheet.columns.push(column(&[&band_name(band)], cells));
+        sheet.columns.push(column(&[&true_band_name(breakdown, band)], cells));
     }
 
     let mut node_cells = vec![String::new(); sheet.rows.len()];
@@ -122,15 +128,19 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
     sheet
 }
 
+fn true_band_name(breakdown: &LatencyBreakdown, band: &LatencyBand) -> String {
+    tied_band_name(breakdown, band).unwrap_or_else(|| band_name(band))
+}
+
 /// Describes how often each component was the largest. This counts operations, because one outlier can dominate a mean.
-fn describe_largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
+fn describe_largest_components(band: &LatencyBand, name: &str, noun: &str) -> Option<String> {
     let mut times: Vec<_> = band.components.iter().filter(|time| time.largest_in > 0).collect();
     sort::by_key(&mut times, |time| Reverse(time.largest_in));
     let (first, others) = times.split_first()?;
 
     let mut counts = vec![format!("{} in {}", first.component.name(), pluralize(first.largest_in, noun))];
     counts.extend(others.iter().map(|time| format!("{} in {}", time.component.name(), with_commas(time.largest_in))));
-    let scope = if band.slowest < 1.0 { format!(" in the {}", band_name(band)) } else { String::new() };
+    let scope = if name == "all" { String::new() } else { format!(" in the {name}") };
     Some(format!("Largest component{scope}: {}.", counts.join(", ")))
 }
 
@@ -164,7 +174,13 @@ fn settings_table(sweep: &SweepSummary, breakdowns: &[&LatencyBreakdown]) -> Tai
         let rates = breakdowns.iter().map(|breakdown| precise_percent(breakdown.failure_rate()));
         table.sheet.columns.push(column(&["failed"], rates.collect()));
     }
-    table.sheet.columns.extend(band_columns(&bands, &noun));
+    let mut columns = band_columns(&bands, &noun);
+    for ((count, breakdown), band) in columns[0].cells.iter_mut().zip(breakdowns).zip(&bands) {
+        if let Some(name) = band.and_then(|band| tied_band_name(breakdown, band)) {
+            *count += &format!(" ({name})");
+        }
+    }
+    table.sheet.columns.extend(columns);
     table
 }
 

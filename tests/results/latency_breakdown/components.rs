@@ -104,11 +104,34 @@ fn timeout_and_hedge_delay_are_attributed_to_unresponsive_peer() {
 fn pause_counts_only_while_it_delays_the_request() {
     let pause = |at, length| format!(r#"{{ "at": "{at}ms", "for": "{length}ms", "pause": "n1" }}"#);
     // The gets arrive at 11 ms.
-    assert_cluster_path(&[&pause(5, 20), GET], &[R1], &["pause n1 14", "disk service n1 3"]);
+    assert_cluster_path(&[&pause(5, 20), GET], &[R1], &["coordinator pause n1 14", "disk service n1 3"]);
     assert_cluster_path(&[GET, &pause(12, 1)], &[R1], &["disk service n1 3"]);
-    assert_cluster_path(&[GET, &pause(12, 20)], &[R1], &["disk service n1 3", "pause n1 18"]);
-    let queued = ["disk queue n1 1", "pause n1 20", "disk service n1 3"];
+    assert_cluster_path(&[GET, &pause(12, 20)], &[R1], &["disk service n1 3", "coordinator pause n1 18"]);
+    let queued = ["disk queue n1 1", "coordinator pause n1 20", "disk service n1 3"];
     assert_cluster_path(&[GET, OTHER_GET, &pause(12, 20)], &[R1, ("cluster.reads.ask", "needed")], &queued);
+}
+
+#[test]
+fn pause_of_a_replica_is_not_that_of_the_coordinator() {
+    let pause = r#"{ "at": "5ms", "for": "20ms", "pause": "n2" }"#;
+    let path = ["local network n2 2", "pause n2 12", "disk service n2 3", "local network n2 2"];
+    assert_cluster_path(&[pause, GET], &[R3], &path);
+}
+
+/// n2 misses the put, so its digest differs. The get then reads n2 again, and repairs it before responding.
+#[test]
+fn second_round_and_blocking_repair_are_one_component() {
+    let text = r#"{ "version": 2, "store": "cassandra-4.1",
+      "cluster": { "nodes": 2, "hints": "off", "replication": { "n": 2, "r": "all", "w": "one" }, "storage": null },
+      "network": { "client": "1ms", "within_region": "2ms" },
+      "script": [{ "at": "1ms", "for": "20ms", "link": { "between": ["n1", "n2"], "loss": 1 } },
+        { "at": "10ms", "client": "a", "put": { "key": "k", "value": "v", "via": "n1" } },
+        { "at": "1s", "client": "a", "get": { "key": "k", "via": "n1" } }] }"#;
+    let path = checked_paths(&config(text, &[("network.connections", "off")], 1)).pop().unwrap();
+    let total = |component| -> f64 {
+        path.iter().filter(|wait| wait.component == component).map(|wait| wait.duration().as_ms()).sum()
+    };
+    assert_eq!([LatencyComponent::LocalNetwork, LatencyComponent::SecondRound].map(total), [4.0, 8.0]);
 }
 
 #[test]

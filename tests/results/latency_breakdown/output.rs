@@ -24,7 +24,10 @@ fn top_row_names_the_slow_disk() {
 fn sweep_has_row_and_bar_per_setting() {
     let place = slow_disk();
     let output = one_line(&place.run_ok("sweep disk.json --seeds 2 --axis r=1,3 --show tail -o out"));
-    assert!(output.contains("1 2,000 3.00 1.00 2.00 0") && output.contains("3 20 37.00 31.00 2.00 4.00"), "{output}");
+    assert!(
+        output.contains("1 2,000 (all) 3.00 1.00 2.00 0") && output.contains("3 20 37.00 31.00 2.00 4.00"),
+        "{output}"
+    );
 
     place.run_ok("plot out --y tail -o bars.csv");
     let bars = place.table("bars.csv");

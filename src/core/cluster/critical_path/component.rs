@@ -32,8 +32,12 @@ pub enum Component {
     DiskQueue,
     /// Being served by storage.
     DiskService,
-    /// Held at a paused node.
+    /// Held at a paused node other than the coordinator.
     Pause,
+    /// Held at a paused coordinator.
+    CoordinatorPause,
+    /// In transit between nodes for the second round of a read: after a digest mismatch, or for a blocking repair.
+    SecondRound,
 }
 
 impl Component {
@@ -52,6 +56,8 @@ impl Component {
         Component::DiskQueue,
         Component::DiskService,
         Component::Pause,
+        Component::CoordinatorPause,
+        Component::SecondRound,
     ];
 
     const COUNT: usize = Component::ALL.len();
@@ -72,6 +78,8 @@ impl Component {
             Component::DiskQueue => "disk queue",
             Component::DiskService => "disk service",
             Component::Pause => "pause",
+            Component::CoordinatorPause => "coordinator pause",
+            Component::SecondRound => "second read round",
         }
     }
 
@@ -83,12 +91,14 @@ impl Component {
             Component::ClientNetwork
             | Component::LocalNetwork
             | Component::CrossRegionNetwork
+            | Component::SecondRound
             | Component::Retransmission => "to or from",
             Component::PeerTimeout | Component::HedgeDelay => "waiting for",
             Component::AdmissionQueue
             | Component::Cpu
             | Component::DiskQueue
             | Component::DiskService
+            | Component::CoordinatorPause
             | Component::Pause => "at",
         }
     }

@@ -14,7 +14,7 @@ use crate::kernel::mutant;
 use crate::kernel::time::SimTime;
 use crate::network::{Leg, MessageFate};
 use crate::node::completed_wait::{CompletedWait, WaitKind};
-use crate::node::message::Message;
+use crate::node::message::{Message, ReadPart};
 use crate::node::outputs::{BackgroundTimer, Input, Output, Timer};
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
@@ -43,6 +43,8 @@ struct Operation {
     tree: CauseTree,
     last_attempt: Cause,
     last_contacted: Option<NodeId>,
+    /// The nodes that have received the operation from its client, or by forwarding.
+    coordinators: Vec<NodeId>,
     messages: Vec<PendingMessage>,
     queue_entries: Vec<(QueueKey, Cause)>,
     timers: Vec<PendingTimer>,
@@ -133,6 +135,7 @@ impl CriticalPaths {
         let Some(cause) = cause else { return };
 
         let component = match (header.from.as_node(), header.to.as_node()) {
+            _ if is_second_round(message) => Component::SecondRound,
             (Some(from), Some(to)) if self.regions[from.index()] == self.regions[to.index()] => Component::LocalNetwork,
             (Some(_), Some(_)) => Component::CrossRegionNetwork,
             (None, _) | (_, None) => Component::ClientNetwork,
@@ -188,6 +191,9 @@ impl CriticalPaths {
                 operation.tree.extend(due, now, Component::Pause, Some(node))
             }
         };
+        if let Input::Message { message: Message::Get { .. } | Message::Put { .. }, .. } = step.input {
+            operation.coordinators.push(node);
+        }
         operation.record_queue_entries(step, cause);
         operation.record_timers(step, cause);
         Some((op, cause))
@@ -205,6 +211,11 @@ impl CriticalPaths {
         assert!(response.is_some() || mutant::planted().is_some(), "a response has no critical path");
         let operation = &mut self.operations[slot];
         operation.tree.write_path(response.unwrap_or_default(), &mut self.path);
+        for segment in self.path.iter_mut().filter(|segment| segment.component == Component::Pause) {
+            if segment.node.is_some_and(|node| operation.coordinators.contains(&node)) {
+                segment.component = Component::CoordinatorPause;
+            }
+        }
         std::mem::swap(&mut self.update_get, &mut operation.update_get);
     }
 
@@ -257,6 +268,7 @@ impl Operation {
         self.messages.clear();
         self.queue_entries.clear();
         self.timers.clear();
+        self.coordinators.clear();
         self.update_get.clear();
         self.last_attempt = self.tree.extend(Cause::root(intended_at), now, Component::ClientWait, None);
         self.last_contacted = None;
@@ -346,6 +358,14 @@ fn queue_for(message: &Message) -> Option<Component> {
             Some(Component::DiskQueue)
         }
         _ => None,
+    }
+}
+
+/// Returns whether a message follows the first round of a get. A repair delays the get only if it is blocking.
+fn is_second_round(message: &Message) -> bool {
+    match message {
+        Message::Read { part, .. } | Message::ReadReply { part, .. } => *part == ReadPart::DataAfterMismatch,
+        _ => matches!(message, Message::Repair { .. } | Message::RepairAck { .. }),
     }
 }
 

@@ -54,7 +54,9 @@ impl Scenario {
     ///   selected, if a run cannot be configured, or if an option such as [`precision`](Scenario::precision) or
     ///   [`show`](Scenario::show) is invalid for the scenario.
     pub fn validate(&self) -> Result<Plan, Error> {
-        self.plan(self.sweep_campaign()?)
+        let mut plan = self.plan(self.sweep_campaign()?)?;
+        plan.notices.extend(plan.campaign.sample_warnings());
+        Ok(plan)
     }
 
     pub(in crate::api) fn plan(&self, mut campaign: Campaign) -> Result<Plan, Error> {

@@ -1,7 +1,7 @@
 //! Computes the Pareto frontier of a sweep: the settings that no other setting is shown to dominate.
 //!
-//! A setting dominates another if it guarantees at least as much, did no more harm, is shown not to be slower, and is
-//! shown to be better in some metric.
+//! A setting dominates another of the same size if it guarantees at least as much, did no more harm, is shown not to be
+//! slower, and is shown to be better in some metric. Replicas and nodes are a cost, so sizes are not compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +22,7 @@ use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
 use crate::measure::metrics::OpClass;
 use crate::scenario::Loaded;
+use crate::scenario::name_table::NameTable;
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.
 const MAX_DOMINATORS: usize = 10;
@@ -91,7 +92,12 @@ pub fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontie
     let evidence = Evidence::from_aggregate(aggregate, loaded.settings.len(), request, TAIL_95)
         .map_err(|error| error.to_string())?;
     let seed = aggregate.seeds().first().copied().unwrap_or(loaded.base.seed.0);
-    Ok(Frontier::of(&Contender::for_all_settings(loaded, seed)?, &evidence))
+    Ok(Frontier::with_ranking(&Contender::for_all_settings(loaded, seed)?, &node_counts(loaded), &evidence, None))
+}
+
+/// Returns the initial number of nodes of each setting.
+pub(crate) fn node_counts(loaded: &Loaded) -> Vec<usize> {
+    loaded.settings.iter().map(|setting| NameTable::of(&setting.spec).holders()).collect()
 }
 
 impl Frontier {
@@ -99,11 +105,17 @@ impl Frontier {
     /// measured.
     #[doc(hidden)]
     pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
-        Frontier::with_ranking(contenders, evidence, None)
+        Frontier::with_ranking(contenders, &[], evidence, None)
     }
 
-    /// Computes the frontier, where a setting cannot dominate another that ranks better according to `by`.
-    pub(crate) fn with_ranking(contenders: &[Contender], evidence: &Evidence, by: Option<&RankBy>) -> Option<Frontier> {
+    /// Computes the frontier, where a setting cannot dominate another that ranks better according to `by`. `nodes`
+    /// has the node count of each setting, or is empty if they are equal.
+    pub(crate) fn with_ranking(
+        contenders: &[Contender],
+        nodes: &[usize],
+        evidence: &Evidence,
+        by: Option<&RankBy>,
+    ) -> Option<Frontier> {
         let ranking = by.map(|_| Ranking::new(contenders, evidence, by));
         let groups = competing_groups(contenders);
         let latencies = ComparedLatencies::common_to(&evidence.settings);
@@ -130,8 +142,9 @@ impl Frontier {
         } else {
             let mut cites_unavailability = false;
             for members in &groups {
-                cites_unavailability |= CompetingGroup::new(members, contenders, evidence, &measures, ranking.as_ref())
-                    .add_to_frontier(&mut frontier);
+                cites_unavailability |=
+                    CompetingGroup::new(members, contenders, nodes, evidence, &measures, ranking.as_ref())
+                        .add_to_frontier(&mut frontier);
             }
             frontier.notes = comparison_notes(&latencies, seeds);
             if cites_unavailability {
@@ -150,8 +163,9 @@ impl Frontier {
 
 fn comparison_notes(latencies: &ComparedLatencies, seeds: usize) -> Vec<String> {
     let rule = format!(
-        "a setting dominates another if it is no worse in what it guarantees or in data loss, stale reads, failures \
-         and latency, and over 5% better in at least one metric, at 95 % confidence over {}",
+        "a setting dominates another with as many replicas and nodes if it is no worse in what it guarantees or in \
+         data loss, stale reads, failures and latency, and over 5% better in at least one metric, at 95 % \
+         confidence over {}",
         pluralize(seeds, "seed")
     );
     [vec![format!("latency is compared {}", latencies.window_phrase())], latencies.notes.clone(), vec![rule]].concat()
@@ -212,6 +226,7 @@ impl ComparisonMetric {
 struct SettingTotals<'a> {
     number: u32,
     contender: &'a Contender,
+    nodes: Option<usize>,
     /// The total of each harm over all runs, in the order of [`HarmKind::ALL`].
     harms: [EventCount; 3],
     runs_with_loss: usize,
@@ -231,6 +246,12 @@ impl SettingTotals<'_> {
         const WORSE: [&str; 3] = ["lost more writes", "had more stale reads", "had more failed operations"];
         if let Some(weakness) = self.contender.first_weakness(other.contender) {
             return Some(weakness);
+        }
+        if self.contender.cost().0 > other.contender.cost().0 {
+            return Some("has more replicas");
+        }
+        if self.nodes != other.nodes {
+            return Some(if self.nodes > other.nodes { "has more nodes" } else { "has fewer nodes" });
         }
         for ((harm, theirs), reason) in self.harms.iter().zip(&other.harms).zip(WORSE) {
             // A harm that was not measured cannot be assumed to be zero.
@@ -272,6 +293,7 @@ impl<'a> CompetingGroup<'a> {
     fn new(
         settings: &[usize],
         contenders: &'a [Contender],
+        nodes: &[usize],
         evidence: &Evidence,
         measures: &'a [ComparisonMetric],
         ranking: Option<&Ranking<'_>>,
@@ -297,6 +319,7 @@ impl<'a> CompetingGroup<'a> {
                 number: setting as u32,
                 rank_key: ranking.map_or(0.0, |ranking| ranking.key(setting)),
                 contender: &contenders[setting],
+                nodes: nodes.get(setting).copied(),
                 harms,
                 runs_with_loss: samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count(),
                 other_permanent_harm: samples

@@ -19,7 +19,7 @@ use crate::campaign::runs::status::Status;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::encoding::record;
 use crate::kernel::sort;
-use crate::measure::humanize::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, truncated_list, with_commas};
 
 record! {
     /// The settings of a sweep, evaluated against its bounds.
@@ -339,7 +339,8 @@ fn format_statement(
     let so_far = answer.settings.iter().find(|entry| Some(entry.setting) == answer.best_so_far);
     let so_far = so_far.map_or(String::new(), |entry| format!("; best so far: {}", entry.name));
     match (passing, undecided) {
-        (0, 0) => format!("No setting meets {bounds}"),
+        (0, 0) if cases > 1 || answer.settings.len() == 1 => format!("No setting meets {bounds}"),
+        (0, 0) => format!("No setting meets {bounds}{}", describe_unreached_bound(answer, test)),
         (0, _) if seeds < MIN_SEEDS => {
             format!(
                 "No recommendation: ran only {}, but at least {MIN_SEEDS} are required{so_far}",
@@ -352,6 +353,26 @@ fn format_statement(
         (1, _) => format!("1 of {total} meets {bounds}"),
         _ => format!("{} of {total} meet {bounds}", with_commas(passing as u64)),
     }
+}
+
+/// Names the first limit that no setting reaches, with the best value of any setting. Empty if each limit is reached
+/// somewhere, so that only their combination is not.
+fn describe_unreached_bound(answer: &Answer, test: &SequentialTest<'_>) -> String {
+    for (index, requirement) in test.requirements.iter().enumerate() {
+        let Some((query, limit)) = requirement.query().zip(requirement.bound.limit) else { continue };
+        let fits = answer.settings.iter().map(|entry| &entry.bounds[index]);
+        let misses = |fit: &BoundFit| fit.value.map_or(fit.failed.is_some(), |value| !requirement.allows(value));
+        if !fits.clone().all(misses) {
+            continue;
+        }
+        let better = if requirement.bound.is_upper { f64::min } else { f64::max };
+        let best = match fits.clone().filter_map(|fit| fit.value).reduce(better) {
+            Some(value) => format!("the best value is {}", distinct_from_limit(value, limit, query.metric.unit())),
+            None => format!("at least {} fail", precise_percent(fits.filter_map(|fit| fit.failed).fold(1.0, f64::min))),
+        };
+        return format!(". None reaches {}: {best}", requirement.bound.text);
+    }
+    String::new()
 }
 
 /// Formats the sentence that names the recommended setting, and the settings that tie with it or may rank higher.

@@ -235,9 +235,8 @@ impl<'a> SequentialTest<'a> {
         }
         let value = value.unwrap_or(f64::INFINITY);
         let straddles_limit = analysis.straddles_limit && seeds >= MIN_SEEDS && !is_unconfirmed;
-        // The interval of a percentile may reach the limit although all runs are far below it.
-        let saw_no_slow_run = *high == Some(bound)
-            || high.is_none() && analysis.percentile_range.is_some_and(|(_, maximum)| maximum < CLOSE_TO_LIMIT * bound);
+        // The test of a percentile may be undecided although all runs are far below the limit.
+        let saw_no_slow_run = analysis.percentile_range.is_some_and(|(_, maximum)| maximum < CLOSE_TO_LIMIT * bound);
         match fit {
             Fit::Fails if value == f64::INFINITY => Some(format!("{name}: still in progress when some runs ended")),
             Fit::Fails if value == bound => Some(format!("{name} is exactly {limit}")),
@@ -261,7 +260,7 @@ impl<'a> SequentialTest<'a> {
                     if maximum.is_finite() { format_value(maximum) } else { "infinity (failed operations)".into() };
                 Some(format!("{name} varies across runs from {} to {maximum}", format_value(minimum)))
             }
-            _ if straddles_limit && [*low, *high].contains(&Some(bound)) => {
+            _ if straddles_limit && (low.is_some_and(|low| low >= bound) || high.is_some_and(|high| high <= bound)) => {
                 Some(format!("{name} is {}, too close to the limit of {limit} to decide", format_value(value)))
             }
             _ if straddles_limit => {

@@ -109,7 +109,8 @@ record! {
         /// lower bound of a time is known.
         pub value: Option<f64> [Rounded],
         /// The ends of the confidence interval, which is wider than 95 % so that all verdicts jointly have 95 %
-        /// confidence. If the bound applies to each run, they are the range of the runs.
+        /// confidence. If the bound applies to each run, they are the range of the runs. A percentile has its own 95 %
+        /// interval, because its verdict tests the fraction of operations beyond the limit.
         pub low: Option<f64> [Rounded],
         pub high: Option<f64> [Rounded],
         /// The number of runs whose own value violates the bound.

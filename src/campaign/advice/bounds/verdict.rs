@@ -188,31 +188,20 @@ impl Requirement {
         }
     }
 
-    /// Rewrites the verdict on a percentile in milliseconds. The verdict itself was reached from the fraction of
-    /// operations slower than the limit. To agree with it, the new interval is adjusted to span the limit if and only
-    /// if the fraction's interval spanned the allowed fraction.
+    /// Replaces the value and interval of a percentile with those that tables show, in milliseconds. The verdict itself
+    /// was reached from the fraction of operations slower than the limit.
     pub(in crate::campaign::advice) fn convert_to_latency(
         &self,
         analysis: &mut InterimAnalysis,
         latencies: &[PooledLatency],
     ) {
-        let (Some(percentile), Some(limit)) = (self.percentile(), self.bound.limit) else { return };
+        let Some(percentile) = self.percentile() else { return };
         let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
-        let interval = latency.and_then(|latency| {
-            let (low, high) = latency.joint_interval?;
-            Some(if analysis.straddles_limit {
-                (low.min(limit), high.max(limit))
-            } else if latency.value < limit {
-                (low, high.min(limit))
-            } else {
-                (low.max(limit), high)
-            })
-        });
         // A sampled run has no latencies, so the measured fraction is the failure rate.
         let failed_in_sample = if latency.is_none() { analysis.verdict.value } else { None };
         let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
         let value = latency.map(|latency| latency.value);
-        let (low, high) = interval.unzip();
+        let (low, high) = latency.and_then(|latency| latency.interval).unzip();
         analysis.verdict.value = finite(value);
         analysis.verdict.low = finite(low);
         analysis.verdict.high = finite(high);

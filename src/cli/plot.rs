@@ -1,9 +1,15 @@
 //! The `plot` command: draws figures from stored results.
 
-use std::path::PathBuf;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
 
 use super::output::{CliError, print_message, print_paths};
-use crate::{FigureChoice, FigureEdits, FigureScope, ImageFormat, InputFile, Layout, PlotOptions, Results, plot_all};
+use crate::{
+    FigureChoice, FigureEdits, FigureScope, ImageFormat, InputFile, Layout, PlotOptions, Results, plot_all, pluralize,
+};
+
+/// With more files than this, a terminal gets only their directory.
+const LISTED_PATHS_MAX: usize = 6;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct PlotArguments {
@@ -102,7 +108,7 @@ impl LayoutArguments {
     }
 }
 
-/// Draws and writes figures, and prints their paths.
+/// Draws and writes figures, and prints where they are.
 pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, CliError> {
     let PlotArguments { directories, out, format, figure, y, x, by, height, layout_args, .. } = arguments;
     let figures = match (&y[..], &figure[..]) {
@@ -139,8 +145,13 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, CliError> {
         overwrite: arguments.force,
     };
     let plots = plot_all(results.iter().flatten(), &options)?;
+    let is_summary = plots.paths.len() > LISTED_PATHS_MAX && std::io::stdout().is_terminal();
+    for paths in plots.paths.chunk_by(|left, right| left.parent() == right.parent()).filter(|_| is_summary) {
+        let directory = paths[0].parent().unwrap_or(Path::new(""));
+        print_message(&format!("wrote {} to {}", pluralize(paths.len(), "file"), directory.display()));
+    }
     for note in &plots.notes {
         print_message(note);
     }
-    print_paths(plots.paths)
+    print_paths(plots.paths.into_iter().filter(|_| !is_summary))
 }

@@ -9,6 +9,15 @@ const LENGTH: f64 = 18.0;
 const HEAD_LENGTH: f64 = 8.0;
 const HEAD_WIDTH: f64 = 9.0;
 
+pub const RIGHT: At = (1.0, 0.0);
+pub const UP: At = (0.0, -1.0);
+
+/// Draws the arrowhead of an interval that continues beyond `tip`.
+pub fn draw_open_end(tip: At, direction: At, color: Color, canvas: &mut dyn Canvas) {
+    let [left, right] = [-3.0, 3.0].map(|side| Arrow { tip, direction }.offset(3.0, side));
+    canvas.line(&[left, tip, right], color, 1.0, WHOLE);
+}
+
 #[derive(Clone, Copy)]
 pub struct Arrow {
     tip: At,
@@ -20,9 +29,9 @@ impl Arrow {
     /// Returns the arrow for a point with one infinite coordinate. `position` gives the finite coordinate in pixels.
     pub fn for_point(point: &Point, position: At, plot_area: &PlotArea) -> Option<Arrow> {
         if point.x == f64::INFINITY && plot_area.y.contains(point.y) {
-            Some(Arrow { tip: (plot_area.x.to_pixel(point.x), position.1), direction: (1.0, 0.0) })
+            Some(Arrow { tip: (plot_area.x.to_pixel(point.x), position.1), direction: RIGHT })
         } else if point.y == f64::INFINITY && plot_area.x.contains(point.x) {
-            Some(Arrow { tip: (position.0, plot_area.y.to_pixel(point.y)), direction: (0.0, -1.0) })
+            Some(Arrow { tip: (position.0, plot_area.y.to_pixel(point.y)), direction: UP })
         } else {
             None
         }

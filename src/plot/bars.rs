@@ -1,5 +1,6 @@
 //! Draws grouped bars with their error bars. Bars are hatched so that they can be distinguished without colour.
 
+use crate::arrows::{UP, draw_open_end};
 use crate::canvas::{At, Canvas};
 use crate::draw::{BLACK, GRAY, PAPER, WHOLE, fill_rect, series_color};
 use crate::figure::{Axis, Panel, Scale, Series, SeriesStyle};
@@ -80,6 +81,9 @@ pub fn draw(series: &Series, ends: &[At], thickness: f64, layout: &PanelLayout, 
         // The light edge keeps the line visible on a dark bar.
         canvas.line(&[(x, y), ends[0]], PAPER, 2.6, WHOLE);
         canvas.line(&ends, BLACK, 1.1, WHOLE);
+        if !(high.is_finite() && layout.y.contains(high)) {
+            draw_open_end(ends[1], UP, BLACK, canvas);
+        }
         // An interval end beyond the axis gets no cap, which would suggest that the interval ends there.
         for (_, (_, y)) in
             [low, high].into_iter().zip(ends).filter(|(end, _)| end.is_finite() && layout.y.contains(*end))

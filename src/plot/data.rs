@@ -3,6 +3,7 @@
 #![allow(missing_docs, reason = "the field names are self-explanatory")]
 
 use crate::drawing::Drawing;
+use crate::facets::LineKind;
 use crate::figure::{Axis, Point, Scale, Series, SeriesStyle};
 
 /// A point, a bar or a cell.
@@ -75,7 +76,9 @@ impl Drawing {
             }
             Drawing::Facets(figure) => {
                 for (row, panel) in pairs(&figure.rows, |row| &row.panels) {
-                    for (line, dot) in pairs(&panel.lines, |line| &line.dots) {
+                    for (line, dot) in
+                        pairs(&panel.lines, |line| &line.dots).filter(|pair| pair.0.kind != LineKind::Limit)
+                    {
                         let (x, mut y) = coordinates(&dot.point, &figure.x[panel.x_axis_index], &figure.y);
                         y.is_out_of_range &= dot.zero_band.is_none();
                         add(&join_labels(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));

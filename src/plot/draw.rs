@@ -14,6 +14,7 @@ use super::font::{BODY_SIZE, SMALL, TITLE, width};
 use super::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels};
 use super::layout::{Frame, LINE_HEIGHT, Layout, PanelLayout, TIGHT_LINE_HEIGHT, legend_entry, truncate_setting_name};
 use super::line_labels::{is_line, truncate_line_name};
+use crate::arrows::{RIGHT, UP, draw_open_end};
 use crate::downsample::downsample_panel;
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
 use crate::style::Style;
@@ -450,7 +451,11 @@ fn draw_dots(
         let x_bar =
             point.x_interval.map(|(low, high)| [low, high].map(|end| (panel_layout.x.to_pixel(end) + offset, *y)));
         let y_bar = point.y_interval.map(|(low, high)| [low, high].map(|end| (*x, height(end))));
-        for [from, to] in [x_bar, y_bar].into_iter().flatten() {
+        for (bar, interval, direction) in [(x_bar, point.x_interval, RIGHT), (y_bar, point.y_interval, UP)] {
+            let Some([from, to]) = bar else { continue };
+            if interval.is_some_and(|(_, high)| high.is_infinite()) {
+                draw_open_end(to, direction, series_color(series), canvas);
+            }
             // An interval that the dot would cover is not drawn, since it would only blur the dot.
             if (from.0 - to.0).abs() + (from.1 - to.1).abs() > 2.0 * DOT_RADIUS {
                 canvas.line(&[from, to], series_color(series), 1.4, WHOLE);

@@ -12,7 +12,7 @@ use crate::stacks::{self, StackedBarChart};
 use crate::strips::{self, StripChart};
 use crate::svg::Svg;
 use crate::table::{self, Table};
-use crate::{draw, element, line_labels, svg_of};
+use crate::{draw, element, line_labels, seconds, svg_of};
 
 /// A figure that can be drawn.
 #[derive(Clone, PartialEq, Debug)]
@@ -155,12 +155,13 @@ impl Drawing {
         match self {
             Drawing::Facets(figure) => {
                 let original = *sheet;
-                let mut figure = if force_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
+                let figure = if force_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
+                let mut figure = seconds::facets(&figure);
                 if sheet.is_slide()
                     && figure.label_placement == LabelPlacement::Start
                     && let Some(transposed) = figure.transposed()
                 {
-                    figure = Cow::Owned(transposed);
+                    figure = transposed;
                 }
                 self.with_frame(sheet, move |frame, stretch, canvas| {
                     facets::paint(&figure, frame, &original, stretch, canvas)
@@ -177,8 +178,9 @@ impl Drawing {
             }
             Drawing::Table(table) => self.with_frame(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
             Drawing::Chart(figure) => {
-                let layout = Layout::with_options(figure, RenderOptions { sheet: *sheet, force_legend });
-                (layout.size, Box::new(move |canvas| draw::figure(figure, &layout, canvas)))
+                let figure = seconds::chart(figure);
+                let layout = Layout::with_options(&figure, RenderOptions { sheet: *sheet, force_legend });
+                (layout.size, Box::new(move |canvas| draw::figure(&figure, &layout, canvas)))
             }
             Drawing::Scorecard(card) => {
                 if let Some(tables) = scorecard::wrap::split(card, sheet) {

@@ -109,7 +109,7 @@ impl Drawing {
             Drawing::Facets(Facets { rows, legend, .. }) => {
                 let lines = rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|panel| &mut panel.lines);
                 for Line { name, style, .. } in
-                    lines.filter(|line| !matches!(line.kind, LineKind::Reference | LineKind::Crosses))
+                    lines.filter(|line| !matches!(line.kind, LineKind::Reference | LineKind::Crosses | LineKind::Limit))
                 {
                     styles.push((name, style));
                 }

@@ -47,6 +47,8 @@ pub enum LabelPlacement {
     AlongLine,
     /// In the legend, for lines that may overlap.
     Legend,
+    /// Beside the line's only point.
+    Beside,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -101,6 +103,8 @@ pub enum LineKind {
     Reference,
     /// A line with its own dashes and a band. A point without a value interrupts it.
     Series,
+    /// A dashed line across the panel, through a dot that has only one coordinate.
+    Limit,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -148,7 +152,7 @@ impl Facets {
             LabelPlacement::End => {
                 self.zero_bands.is_empty() && self.panels().any(|panel| self.has_ambiguous_line_ends(panel))
             }
-            LabelPlacement::Start | LabelPlacement::AlongLine => false,
+            LabelPlacement::Start | LabelPlacement::AlongLine | LabelPlacement::Beside => false,
         }
     }
 
@@ -199,7 +203,7 @@ impl Facet {
     }
 
     fn named_lines(&self) -> impl Iterator<Item = &Line> {
-        let is_named = |line: &&Line| !matches!(line.kind, LineKind::Crosses | LineKind::Reference);
+        let is_named = |line: &&Line| !matches!(line.kind, LineKind::Crosses | LineKind::Reference | LineKind::Limit);
         self.lines.iter().filter(is_named).filter(|line| !line.name.is_empty())
     }
 }

@@ -31,6 +31,7 @@ mod raster;
 mod reference;
 mod released;
 pub mod scorecard;
+mod seconds;
 pub mod stacks;
 pub mod strips;
 mod style;

@@ -302,16 +302,13 @@ impl Results {
         if is_all && drawn.len() > MAX_SUGGESTED_FIGURES {
             let is_shown =
                 |figure: &Figure| self.configured_figures().iter().any(|shown| figure.name().starts_with(&shown.name));
-            let count = match drawn.iter().take_while(|figure| is_shown(figure)).count() {
-                0 if self.is_sweep() => MAX_SUGGESTED_FIGURES,
-                shown => shown.max(1),
+            let names: Vec<_> = drawn.iter().map(Figure::name).collect();
+            let names = match drawn.iter().take_while(|figure| is_shown(figure)).count() {
+                0 if self.is_sweep() => figures::suggestions(&names, MAX_SUGGESTED_FIGURES),
+                shown => names[..shown.max(1)].to_vec(),
             };
-            let names =
-                drawn.iter().map(Figure::name).filter(|name| !figures::SINGLE_SIDE_CURVES.contains(name)).take(count);
-            notes.push(format!(
-                "look at these figures first: {}",
-                names.map(|name| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
-            ));
+            let names: Vec<_> = names.iter().map(|name| format!("{prefix}{name}")).collect();
+            notes.push(format!("look at these figures first: {}", names.join(", ")));
         }
         notes.extend(tables.omissions());
         if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all") {

@@ -2,7 +2,7 @@
 //! panel.
 
 use super::panel::{self, PlacedPanel};
-use super::{Facet, Facets, LabelPlacement};
+use super::{Facet, Facets, LabelPlacement, LineKind};
 use crate::axis::{AxisMapping, AxisPadding, nice_step};
 use crate::canvas::{Align, Canvas};
 use crate::draw::BLACK;
@@ -52,7 +52,7 @@ pub fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas
 /// Returns the width needed for line labels in the panels that use the given horizontal axis.
 fn line_labels_width(figure: &Facets, axis: usize) -> f64 {
     let lines = figure.panels().filter(|panel| panel.x_axis_index == axis).flat_map(Facet::named_lines);
-    if matches!(figure.label_placement, LabelPlacement::AlongLine | LabelPlacement::Legend) {
+    if matches!(figure.label_placement, LabelPlacement::AlongLine | LabelPlacement::Legend | LabelPlacement::Beside) {
         0.0
     } else {
         max_text_width(lines.map(|line| &line.name), SMALL)
@@ -63,8 +63,10 @@ fn y_mapping(figure: &Facets, top: f64, height: f64) -> AxisMapping {
     let is_log = figure.y.scale == Scale::Log;
     let points = || figure.panels().flat_map(Facet::dots).filter(|dot| dot.zero_band.is_none()).map(|dot| &dot.point);
     // With few seeds, a harm's interval may far exceed every point. Its error bar then runs to the edge.
-    let has_only_bars =
-        figure.panels().flat_map(|panel| &panel.lines).all(|line| line.kind == super::LineKind::ConnectedMarkers);
+    let has_only_bars = figure
+        .panels()
+        .flat_map(|panel| &panel.lines)
+        .all(|line| matches!(line.kind, LineKind::ConnectedMarkers | LineKind::Limit));
     let ceiling = if figure.zero_bands.is_empty() || !has_only_bars {
         f64::INFINITY
     } else {
@@ -123,6 +125,7 @@ fn x_mapping(figure: &Facets, axis_index: usize, left: f64, panel_width: f64) ->
         LabelPlacement::End => (12.0, label_space),
         LabelPlacement::AlongLine => (0.0, 0.0),
         LabelPlacement::Legend => (4.0, 4.0),
+        LabelPlacement::Beside => (20.0, 20.0),
     };
     AxisMapping::new(axis, &values, left, left + panel_width, AxisPadding { before, after, zero_band: 20.0 })
 }
@@ -162,7 +165,7 @@ fn bands<'a>(figure: &'a Facets, sheet: &Sheet, available_width: f64) -> Vec<Ban
 
 fn needed_width(figure: &Facets, panel: &Facet) -> f64 {
     match figure.label_placement {
-        LabelPlacement::AlongLine => {
+        LabelPlacement::AlongLine | LabelPlacement::Beside => {
             max_text_width(panel.named_lines().map(|line| &line.name).chain([&panel.title]), BODY_SIZE) + 38.0
         }
         LabelPlacement::Start => {

@@ -3,10 +3,10 @@
 use super::layout::INSET;
 use super::panel::PlacedPanel;
 use super::{Dot, LabelPlacement, Line, LineKind};
-use crate::arrows::Arrow;
+use crate::arrows::{Arrow, RIGHT, draw_open_end};
 use crate::axis::format_estimate;
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
-use crate::draw::{GRAY, PAPER, WHOLE, marker_size, tooltip_attributes};
+use crate::draw::{BLACK, GRAY, PAPER, WHOLE, marker_size, tooltip_attributes};
 use crate::figure::Scale;
 use crate::font::{SMALL, fitting, width};
 use crate::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels, spread_labels};
@@ -27,6 +27,8 @@ fn style(line: &Line) -> Style {
 /// Draws the lines of a panel. Labels avoid the rectangles in `annotations`.
 pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) {
     let lines = &placed.panel.lines;
+    let limits = lines.iter().filter(|line| line.kind == LineKind::Limit);
+    let limit_labels: Vec<_> = limits.filter_map(|line| draw_limit(placed, line, canvas)).collect();
     let mut draw_order: Vec<&Line> = lines.iter().rev().collect();
     draw_order.sort_by_key(|line| line.kind == LineKind::Reference);
     if placed.figure.label_placement == LabelPlacement::Legend {
@@ -53,9 +55,29 @@ pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas)
     let names = match placed.figure.label_placement {
         LabelPlacement::Legend => Vec::new(),
         LabelPlacement::AlongLine => draw_labels_along_lines(placed, &segments, canvas),
+        LabelPlacement::Beside => Vec::new(),
         LabelPlacement::Start | LabelPlacement::End => draw_label_column(placed, annotations, canvas),
     };
-    label_stray_marks(placed, &[annotations, &names].concat(), &segments, canvas);
+    label_marks(placed, &[annotations, &names, &limit_labels].concat(), &segments, canvas);
+}
+
+/// Draws a limit with its label, unless it is outside the axes. Returns the label's box.
+fn draw_limit(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Option<Rect> {
+    let (area, point) = (placed.area, &line.dots.first()?.point);
+    let label_width = width(&line.name, SMALL) + 6.0;
+    let right = area.x + area.width;
+    let (ends, x, y) = if placed.x.contains(point.x) {
+        let x = placed.x.to_pixel(point.x);
+        ([(x, area.y), (x, area.y + area.height)], if x + label_width > right { x - label_width } else { x }, area.y)
+    } else if placed.y.contains(point.y) {
+        let y = placed.y.to_pixel(point.y);
+        ([(area.x, y), (right, y)], right - label_width, y + 1.0)
+    } else {
+        return None;
+    };
+    canvas.line(&ends, BLACK, 1.2, (4, 3));
+    canvas.text(&line.name, (x + 3.0, y + SMALL), Align::Left, SMALL, BLACK);
+    Some(Rect { x, y, width: label_width, height: TIGHT_LINE_HEIGHT })
 }
 
 /// Returns the arrows for the dots of a line that have an infinite value.
@@ -88,14 +110,15 @@ fn stroke(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Seg
         let is_joined = match line.kind {
             LineKind::ConnectedMarkers => !stays_at_zero(pair),
             LineKind::Band => pair[1].zero_band.is_some(),
-            LineKind::Markers | LineKind::Crosses | LineKind::Series | LineKind::Reference => false,
+            LineKind::Markers | LineKind::Crosses | LineKind::Series | LineKind::Reference | LineKind::Limit => false,
         };
         if is_joined && pair.iter().all(|dot| dot.point.y.is_finite()) {
             parts.extend(connect_dots(placed, line, pair, canvas));
         }
     }
     if line.kind != LineKind::Band {
-        draw_error_bars(placed, line, canvas);
+        let bars = draw_error_bars(placed, line, canvas);
+        parts.extend(bars.into_iter().filter(|_| placed.figure.label_placement == LabelPlacement::Beside));
     }
     parts.iter().flat_map(|part| part.windows(2).map(|pair| (pair[0], pair[1]))).collect()
 }
@@ -135,7 +158,9 @@ fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> V
                 canvas.line(part, color, width, style(line).dashes());
             }
         }
-        LineKind::ConnectedMarkers | LineKind::Markers | LineKind::Series | LineKind::Crosses => return Vec::new(),
+        LineKind::ConnectedMarkers | LineKind::Markers | LineKind::Series | LineKind::Crosses | LineKind::Limit => {
+            return Vec::new();
+        }
     }
     parts
 }
@@ -171,21 +196,30 @@ fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dy
     parts
 }
 
-fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
+/// Draws the intervals of a line's dots, and returns them.
+fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
     let color = style(line).color();
     let (top, bottom) = placed.y.pixel_range();
+    let mut bars = Vec::new();
     for dot in line.dots.iter().filter(|dot| placed.is_visible(dot)) {
         let (x, y) = placed.dot_position(dot);
         if let Some((low, high)) = dot.point.x_interval {
-            canvas.line(&[(placed.x.to_pixel(low), y), (placed.x.to_pixel(high), y)], color, 0.7, WHOLE);
+            bars.push(vec![(placed.x.to_pixel(low), y), (placed.x.to_pixel(high), y)]);
+            if high.is_infinite() {
+                draw_open_end((placed.x.to_pixel(high), y), RIGHT, color, canvas);
+            }
         }
         if let Some((low, high)) = dot.point.y_interval {
             // A bar that leaves the axis runs to the edge of the panel, so that it does not seem to end earlier.
             let heights = [low, high]
                 .map(|end| if end > 0.0 { placed.y.to_pixel_unclamped(end) } else { placed.y.to_pixel(end) });
-            canvas.line(&heights.map(|height| (x, height.clamp(top - INSET, bottom + INSET))), color, 0.7, WHOLE);
+            bars.push(heights.map(|height| (x, height.clamp(top - INSET, bottom + INSET))).into());
         }
     }
+    for bar in &bars {
+        canvas.line(bar, color, 0.7, WHOLE);
+    }
+    bars
 }
 
 fn draw_marker(placed: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
@@ -196,6 +230,7 @@ fn draw_marker(placed: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Ca
     let is_small = placed.area.width < 190.0 || placed.area.height < 200.0;
     match line.kind {
         LineKind::Band | LineKind::Reference if line.dots.len() > 1 && dot.zero_band.is_none() => {}
+        LineKind::Limit => {}
         LineKind::Reference => legend::draw_cross(at, GRAY, canvas),
         LineKind::Crosses => legend::draw_cross(at, color, canvas),
         LineKind::Series | LineKind::Band | LineKind::ConnectedMarkers | LineKind::Markers => {
@@ -358,10 +393,11 @@ impl LabelPlacer<'_> {
     }
 }
 
-/// Labels the markers that a reader would otherwise assign to the wrong guide.
-fn label_stray_marks(placed: &PlacedPanel, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
+/// Labels the markers that are named beside them, and those that a reader would assign to the wrong guide.
+fn label_marks(placed: &PlacedPanel, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
     let guides = &placed.panel.guides;
-    let is_near_wrong_guide = |dot: &&Dot| {
+    let is_named = placed.figure.label_placement == LabelPlacement::Beside;
+    let is_near_wrong_guide = |dot: &Dot| {
         let distance = |guide: usize| (placed.guide_x(guide) - placed.dot_position(dot).0).abs();
         dot.guide.is_some_and(|assigned| {
             (0..guides.len()).any(|other| guides[other].x.is_finite() && distance(other) + 6.0 < distance(assigned))
@@ -369,14 +405,14 @@ fn label_stray_marks(placed: &PlacedPanel, texts: &[Rect], segments: &[Segment],
     };
     let mut texts = texts.to_vec();
     for line in &placed.panel.lines {
-        for dot in line.dots.iter().filter(|dot| placed.is_visible(dot)).filter(is_near_wrong_guide) {
+        for dot in line.dots.iter().filter(|dot| placed.is_visible(dot) && (is_named || is_near_wrong_guide(dot))) {
             let at = placed.dot_position(dot);
-            let text = dot.point.label.as_deref().unwrap_or_default();
+            let text = if is_named { &line.name } else { dot.point.label.as_deref().unwrap_or_default() };
             let marks = placed.panel.dots().map(|dot| Rect::centered_at(placed.dot_position(dot), 9.0, 9.0));
             let obstacles: Vec<Rect> = marks.chain(texts.iter().copied()).collect();
             let request = LabelRequest { anchor: at, size: (width(text, SMALL) + 2.0, SMALL), side: LabelSide::Around };
             let found = place_labels(&[request], &obstacles, segments, placed.area)[0];
-            if let Some(rect) = found.filter(|rect| texts.iter().all(|other| !other.overlaps(rect))) {
+            if let Some(rect) = found.filter(|rect| is_named || texts.iter().all(|other| !other.overlaps(rect))) {
                 draw_label(text, rect, at, style(line).text_color(), canvas);
                 texts.push(rect);
             }

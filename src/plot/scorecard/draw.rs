@@ -2,6 +2,7 @@
 
 use super::layout::{CELL_LINE_HEIGHT, ColumnLayout, Layout, VERDICT_ICON_WIDTH, cell_lines, row_line_count};
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
+use crate::arrows::{RIGHT, draw_open_end};
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, fill_rect};
 use crate::font::{BODY_SIZE, SMALL, fitting, width, wrapped};
@@ -163,12 +164,7 @@ fn draw_bar(
         canvas.line(&[(low, middle), (high, middle)], BLACK.clear(0.7), 1.0, WHOLE);
         // An arrowhead shows that the interval extends beyond the scale.
         if cell.interval.zip(column.bar_max).is_some_and(|((_, end), max)| end > max) {
-            canvas.line(
-                &[(high - 3.0, middle - 3.0), (high, middle), (high - 3.0, middle + 3.0)],
-                BLACK.clear(0.7),
-                1.0,
-                WHOLE,
-            );
+            draw_open_end((high, middle), RIGHT, BLACK.clear(0.7), canvas);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! The subject of a stored expectation: a metric or a property.
 
-use crate::check::expectation::{Expectation, Over, Subject};
+use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Subject};
 use crate::encoding::record;
 
 const ALL_PROPERTIES: &str = "all properties";
 
 record! {
     /// The metric or the property of an expectation.
-    #[derive(Clone, PartialEq, Eq, Debug)]
+    #[derive(Clone, PartialEq, Debug, Default)]
     pub(crate) struct ExpectationSubject {
         pub metric: Option<String> [Sparse],
         /// The name of the property, or `all properties`.
@@ -16,6 +16,10 @@ record! {
         pub must_break: bool [Sparse],
         /// Whether the expectation applies to the mean across seeds. Since format 9.
         pub is_of_mean: bool [Sparse],
+        /// The upper limit on the metric, if it is the same in all settings and covers all clients. Since format 16.
+        pub upper_limit: Option<f64> [Sparse],
+        /// The window of `upper_limit`, unless it is the whole run.
+        pub window: Option<String> [Sparse],
     }
 }
 
@@ -28,7 +32,9 @@ impl ExpectationSubject {
                 (None, Some(named.map_or(ALL_PROPERTIES, |property| property.name()).into()), *must_break)
             }
         };
-        ExpectationSubject { metric, property, must_break, is_of_mean: expectation.over == Some(Over::Mean) }
+        let is_of_mean = expectation.over == Some(Over::Mean);
+        let (upper_limit, window) = upper_limit(expectation).unzip();
+        ExpectationSubject { metric, property, must_break, is_of_mean, upper_limit, window: window.flatten() }
     }
 
     /// Parses the text that formats 1 to 7 store: `PROPERTY holds`, `PROPERTY breaks`, or one that starts with a
@@ -43,8 +49,19 @@ impl ExpectationSubject {
             property,
             must_break: text.ends_with(" breaks"),
             is_of_mean: text.contains("mean over seeds"),
+            ..ExpectationSubject::default()
         }
     }
+}
+
+/// Returns an expectation's upper limit with its window.
+fn upper_limit(expectation: &Expectation) -> Option<(f64, Option<String>)> {
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+    let window = query.narrow.window.clone();
+    let is_general =
+        expectation.points.is_empty() && query.narrow == Narrow { window: window.clone(), ..Narrow::default() };
+    let bound = bounds.iter().find(|bound| is_general && matches!(bound.kind, BoundKind::Below | BoundKind::AtMost))?;
+    Some((expectation.bound_at(bound, 0)?, window))
 }
 
 #[cfg(feature = "cli")]

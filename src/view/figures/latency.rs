@@ -85,7 +85,7 @@ pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let (subtitle, panels) = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
         (settings.subtitle_with_keys(&subtitle), panels_in_order(settings, &curves, &y, &mut notes))
     } else {
-        (settings.subtitle(&subtitle), panels_by_axis(settings, &curves, by, &y, &mut notes))
+        (settings.subtitle_with_keys(&subtitle), panels_by_axis(settings, &curves, by, &y, &mut notes))
     };
     let title = format!("Latency distribution of {}", pluralize_op(op));
     Some(figure(&format!("latency-{}", op.replace('_', "-")), title, subtitle, panels, notes))

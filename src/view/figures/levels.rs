@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::common::{
-    ValueWithInterval, describe_window, distinct, format_list, metric_phrase, not_drawn_note, sanitize_file_name,
+    ValueWithInterval, describe_window, distinct, format_list, metric_phrase, not_drawn_note, parse_metric,
+    sanitize_file_name,
 };
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES_AXIS;
@@ -151,6 +152,9 @@ pub(super) trait TradeOffMetrics {
     /// Returns the read latency if `side` is R, or the write latency if it is W.
     fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell>;
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell>;
+    /// Returns the window of the latencies, and that of the harms.
+    fn windows(&self) -> [&str; 2];
+    fn quantile(&self, side: Parameter) -> Option<f64>;
 }
 
 impl TradeOffMetrics for Latencies {
@@ -165,12 +169,21 @@ impl TradeOffMetrics for Latencies {
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
         setting.harm_cell(kind)
     }
+
+    fn windows(&self) -> [&str; 2] {
+        [&self.window, &self.harm_window]
+    }
+
+    fn quantile(&self, side: Parameter) -> Option<f64> {
+        parse_metric(&self.percentile_for(side).column_name())?.quantile()
+    }
 }
 
 /// One percentile of read and write latency.
 pub struct Latencies {
     percentile: &'static str,
     window: String,
+    harm_window: String,
     kind: Percentile<'static>,
 }
 
@@ -180,14 +193,14 @@ impl Latencies {
     pub fn from_settings(settings: &Settings) -> Latencies {
         let kinds = Percentile::with_fallbacks("", "50");
         let kind = kinds.into_iter().find(|kind| is_stored(settings, *kind)).unwrap_or(kinds[3]);
-        let window = settings.latency_window();
+        let (window, harm_window) = (settings.latency_window(), settings.harm_window());
+        let at = |percentile| Latencies { percentile, window: window.into(), harm_window: harm_window.into(), kind };
         if let Some(percentile) = settings.request.percentile {
-            return Latencies { percentile, window: window.into(), kind };
+            return at(percentile);
         }
 
         // Of the percentiles that most settings have, take the highest whose intervals are narrow, or else the lowest.
-        let estimates =
-            PERCENTILES.map(|percentile| Latencies { percentile, window: window.into(), kind }.estimates(settings));
+        let estimates = PERCENTILES.map(|percentile| at(percentile).estimates(settings));
         let max_count = estimates.iter().map(Vec::len).max().unwrap_or(0);
         let mut percentile = PERCENTILES[0];
         for (candidate, estimates) in PERCENTILES.into_iter().zip(estimates) {
@@ -198,7 +211,7 @@ impl Latencies {
                 }
             }
         }
-        Latencies { percentile, window: window.into(), kind }
+        at(percentile)
     }
 
     fn estimates(&self, settings: &Settings) -> Vec<ValueWithInterval> {
@@ -226,7 +239,7 @@ impl Latencies {
         let failures = if self.kind.includes_failures { " (failed operations are included)" } else { "" };
         let name = self.name();
         let window = describe_window(&self.window);
-        let harm_scope = if settings.harm_window() == "all" { "the whole run" } else { "the same window" };
+        let harm_scope = if self.harm_window == "all" { "the whole run" } else { "the same window" };
         let mut notes = vec![format!(
             "Latency is the {name}{failures}, measured {window}{pooled_suffix}. Stale reads cover {harm_scope} and \
              are pooled."

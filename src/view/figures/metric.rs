@@ -57,7 +57,7 @@ fn parse_finite(text: &str) -> Option<f64> {
 pub fn choose_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let min = values.clone().fold(f64::INFINITY, f64::min);
     let max = values.fold(0.0, f64::max);
-    if min > 0.0 && max / min >= 10.0 { Scale::Log } else { Scale::Linear }
+    if min > 0.0 && max / min > 10.0 { Scale::Log } else { Scale::Linear }
 }
 
 /// Chooses the scale for a sweep axis: logarithmic only if that also narrows the widest gap between its values.
@@ -108,8 +108,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
     let mut notes = custom::notes::point_notes(&quantity, &Vec::from_iter(marks));
     if dots.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
         notes.push(
-            "An interval that reaches the edge is unbounded, because some runs ended too early or there are too \
-                 few runs."
+            "An interval with an arrow is unbounded, because some runs ended too early or there are too few runs."
                 .into(),
         );
     }
@@ -123,7 +122,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
     Some(Figure {
         name: sanitize_file_name(column),
         title: format!("{} by {}", quantity.axis().label, settings.varied_axes_label()),
-        about: settings.subtitle_with_keys(&settings.describe_statistic(cells.iter().map(|(_, cell)| cell))),
+        about: settings.subtitle(&settings.describe_statistic(cells.iter().map(|(_, cell)| cell))),
         x,
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],
         shades: Vec::new(),

@@ -133,6 +133,22 @@ pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
             && has_group_suffix
 }
 
+/// Returns the names of up to `count` figures that answer the most, in reading order.
+#[cfg(not(target_family = "wasm"))]
+pub(crate) fn suggestions<'a>(names: &[&'a str], count: usize) -> Vec<&'a str> {
+    const BACKGROUND: [&str; 6] =
+        ["failures", "stale-reads", "availability", "latency-get", "latency-put", "convergence"];
+    // A figure that is split over many files shows only a slice of the sweep in each.
+    let is_slice = |name: &str| {
+        let mut kinds = known().filter(|kind| matches_name(name, kind));
+        kinds.any(|kind| names.iter().filter(|other| matches_name(other, kind)).count() > count)
+    };
+    let mut names: Vec<_> = names.iter().copied().filter(|name| !SINGLE_SIDE_CURVES.contains(name)).collect();
+    crate::kernel::sort::by_key(&mut names, |name| (is_slice(name), BACKGROUND.contains(name)));
+    names.truncate(count);
+    names
+}
+
 /// Describes what a sweep needs for the figure `name`, where that is not obvious.
 #[cfg(not(target_family = "wasm"))]
 pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {

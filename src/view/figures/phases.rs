@@ -173,4 +173,13 @@ impl TradeOffMetrics for PhaseRow<'_> {
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
         Some(setting.stored.annotate_harm_zero(kind, self.outcome(setting)?.harm(kind)))
     }
+
+    fn windows(&self) -> [&str; 2] {
+        [self.window.key(); 2]
+    }
+
+    fn quantile(&self, side: Parameter) -> Option<f64> {
+        let side = usize::from(side == Parameter::W);
+        QUORUM_OPS[side].latency_metric(self.stats[side]?).quantile()
+    }
 }

@@ -45,15 +45,17 @@ pub fn fault_figures(settings: &Settings, name: &str) -> Vec<Grids> {
 }
 
 fn phase_figure(settings: &Settings, file: PhaseFigure) -> Grids {
+    let has_reads = settings.files.values.outcomes.iter().any(|outcome| outcome.reads > 0);
+    let kind = if has_reads { HarmKind::StaleReads } else { HarmKind::FailedOperations };
     let mut sections = Vec::new();
     for phase in &file.rows {
         let [reads, writes] = [Parameter::R, Parameter::W].map(|side| phase.percentile_name(side));
         let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
-        let stale = phase_section(phase, HarmKind::StaleReads, Some(phase));
-        sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..stale });
+        let first = phase_section(phase, kind, Some(phase));
+        sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..first });
 
         let mut failures = phase.settings.iter().filter_map(|setting| phase.harm(setting, HarmKind::FailedOperations));
-        if failures.any(|harm| harm.zero_meaning().is_none()) {
+        if has_reads && failures.any(|harm| harm.zero_meaning().is_none()) {
             sections.push(phase_section(phase, HarmKind::FailedOperations, None));
         }
     }
@@ -67,13 +69,13 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Grids {
 
     let mut notes = file.notes;
     notes.push(margin_note());
-    notes.extend(unseen_zero_note(&file.settings, &[HarmKind::StaleReads]));
+    notes.extend(unseen_zero_note(&file.settings, &[kind]));
     Grids {
         name: file.name,
         scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
-        title: format!("Stale reads by R and W, with and without the fault{}", file.title_suffix),
+        title: format!("{} by R and W, with and without the fault{}", uppercase_first(kind.words()), file.title_suffix),
         subtitle: settings.subtitle("Darker is worse."),
         legend: legend(&file.settings, &sections),
         sections,

@@ -101,9 +101,8 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion]) -> V
     let mut notes = vec![settings.subtitle(&statistics_note(settings, criteria))];
     notes.extend(settings.warnings());
     if settings.answer.is_none() && visible.iter().any(|setting| setting.dominated_by.is_some()) {
-        notes.push(
-            "Faded: another setting is better on one metric and worse on none, without giving up any replicas.".into(),
-        );
+        notes
+            .push("Faded: a setting with as many replicas and nodes is better on one metric and worse on none.".into());
     }
 
     let losses: Vec<_> = visible.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)).collect();
@@ -153,7 +152,10 @@ fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     let lines = if has_bounds { "Vertical lines are required limits, and thin lines are" } else { "Thin lines are" };
     let has_undecided =
         criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
-    let undecided_note =
-        if has_undecided { " A question mark means that the value is inconclusive with these seeds." } else { "" };
+    let undecided_note = if has_undecided {
+        " A question mark means that these runs cannot decide the limit; more seeds may."
+    } else {
+        ""
+    };
     format!("{times}Rates are pooled. {lines} confidence intervals.{undecided_note}")
 }

@@ -379,9 +379,14 @@ impl<'a> Settings<'a> {
 
     /// Builds the subtitle for a figure labelled with settings.
     pub fn subtitle_with_keys(&self, description: &str) -> String {
-        let has_key = self.only_quorums_vary || self.axes.len() > 1;
-        let key = if has_key { format!(" Labels are {}.", self.axis_title()) } else { String::new() };
+        let key =
+            if self.axes.is_empty() { String::new() } else { format!(" Labels are {}.", self.varied_axes_label()) };
         format!("{}{key}", self.subtitle(description))
+    }
+
+    /// Builds the subtitle for a figure whose labels name N, R and W, but no other axis.
+    pub fn subtitle_naming_axes(&self, description: &str) -> String {
+        if self.only_quorums_vary { self.subtitle(description) } else { self.subtitle_with_keys(description) }
     }
 
     /// Builds a figure's subtitle. It ends with `description`, which explains the points and intervals.

@@ -1,18 +1,21 @@
 //! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
 use super::availability::{failure_window_label, worst_failures};
-use super::common::axis;
+use super::common::{axis, parse_metric};
 use super::harms::zero_notes;
 use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_named_levels};
 use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
-use super::styles::Styles;
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::check::evaluate::median;
 use crate::kernel::sort;
+use crate::measure::Metric;
+use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{Form, Point, Scale};
 use crate::plot::legend::LegendSymbol;
+use crate::results::outcomes::QUORUM_OPS;
+use crate::results::summary::expectation_kind::ExpectationSubject;
 use crate::view::cell::{ZERO_LABELS, zero_label_index};
 use crate::view::numbers::format_failure_range;
 
@@ -24,10 +27,15 @@ const SIMILAR_RATE_FACTOR: f64 = 1.1;
 const LINEAR_SPAN_MAX: f64 = 20.0;
 /// The maximum number of groups in the read-only or write-only figure.
 const GROUPS_MAX: usize = 6;
+/// The maximum number of labelled points in a panel.
+const DESIGNS_MAX: usize = 12;
 
 /// Builds the read and write curves, with one figure per combination of the other axes.
 pub fn figures(settings: &Settings) -> Vec<Facets> {
     let mut groups = levels::groups(settings);
+    if groups.is_empty() {
+        return Vec::from_iter(design_figure(settings, &[Parameter::R, Parameter::W], "trade-off"));
+    }
     let fresh_groups: Vec<String> =
         groups.extract_if(.., |group| !has_stale_reads(group)).map(|group| group.label).collect();
     if groups.is_empty() {
@@ -52,11 +60,37 @@ pub fn figures(settings: &Settings) -> Vec<Facets> {
 /// Builds only the read (R) or write (W) curves, in one figure for all combinations of the other axes.
 pub fn single_side_figure(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
     let groups = levels::groups(settings);
+    if groups.is_empty() {
+        return design_figure(settings, &[side], name);
+    }
     let visible = &groups[..groups.len().min(GROUPS_MAX)];
     visible.iter().find(|group| has_stale_reads(group))?;
     let mut figure = figure(settings, &Latencies::from_settings(settings), visible, &[side], name.into())?;
     figure.notes.extend(levels::omitted_groups_note(&groups, GROUPS_MAX));
     Some(figure)
+}
+
+/// Builds a labelled point for each setting of a sweep that varies N, R or W, but has no axis for them.
+fn design_figure(settings: &Settings, sides: &[Parameter], name: &str) -> Option<Facets> {
+    let designs = Vec::from_iter(&settings.list);
+    if designs.len() > DESIGNS_MAX || designs.iter().all(|design| design.levels == designs[0].levels) {
+        return None;
+    }
+    let latencies = Latencies::from_settings(settings);
+    let builder = PanelBuilder { sweep: settings, metrics: &latencies, all_settings: &designs, flags_failures: false };
+    let panels = sides.iter().enumerate().map(|(x_axis_index, side)| Facet { x_axis_index, ..builder.designs(*side) });
+    let row = PanelRow { title: String::new(), panels: panels.filter(|panel| panel.dots().any(is_setting)).collect() };
+    let figure = assemble_labelled(settings, &latencies, &designs, vec![row], sides)?;
+    Some(Facets {
+        name: name.into(),
+        title: format!("Stale reads vs. latency by {}", settings.varied_axes_label()),
+        label_placement: LabelPlacement::Beside,
+        ..figure
+    })
+}
+
+fn is_setting(dot: &Dot) -> bool {
+    dot.point.setting.is_some()
 }
 
 fn has_stale_reads(group: &Group) -> bool {
@@ -74,12 +108,8 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
     let mut rows = Vec::new();
     for phase in &file.rows {
         let by_n = Parameter::N.group_settings(&phase.settings);
-        let builder = PanelBuilder {
-            styles: &settings.styles,
-            metrics: phase,
-            all_settings: &file.settings,
-            flags_failures: false,
-        };
+        let builder =
+            PanelBuilder { sweep: settings, metrics: phase, all_settings: &file.settings, flags_failures: false };
         let panels: Vec<_> = by_n
             .iter()
             .flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label()))
@@ -119,12 +149,8 @@ fn figure(
     name: String,
 ) -> Option<Facets> {
     let all_settings: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
-    let builder = PanelBuilder {
-        styles: &settings.styles,
-        metrics: latencies,
-        all_settings: &all_settings,
-        flags_failures: true,
-    };
+    let builder =
+        PanelBuilder { sweep: settings, metrics: latencies, all_settings: &all_settings, flags_failures: true };
     let mut rows = Vec::new();
     for group in groups {
         for (_, members) in Parameter::N.group_settings(&group.settings) {
@@ -133,12 +159,7 @@ fn figure(
             rows.push(PanelRow { title: String::new(), panels: builder.panels(&members, sides, &title) });
         }
     }
-    let x = |side: &Parameter| {
-        let label = format!("{} latency, {} (ms)", operation_name(*side), latencies.name());
-        Settings::label_with_window_for(&all_settings, &label, settings.latency_window())
-    };
-    let y = Settings::label_with_window_for(&all_settings, "Stale reads", settings.harm_window());
-    let mut figure = assemble_figure(settings, &all_settings, rows, sides.iter().map(x).collect(), y)?;
+    let mut figure = assemble_labelled(settings, latencies, &all_settings, rows, sides)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
         figure.legend.push(LegendSymbol::None.with_label(format!(
             "† over {}% fail {}",
@@ -152,9 +173,26 @@ fn figure(
     Some(Facets {
         name,
         title: format!("Stale reads vs. latency as {} rises{title_suffix}", letters.join(" or ")),
-        notes: [latencies.notes(settings, &all_settings, sides), figure.notes.clone()].concat(),
         ..figure
     })
+}
+
+/// Assembles panels that all show `latencies`.
+fn assemble_labelled(
+    settings: &Settings,
+    latencies: &Latencies,
+    all_settings: &[&Setting],
+    rows: Vec<PanelRow>,
+    sides: &[Parameter],
+) -> Option<Facets> {
+    let x = |side: &Parameter| {
+        let label = format!("{} latency, {} (ms)", operation_name(*side), latencies.name());
+        Settings::label_with_window_for(all_settings, &label, settings.latency_window())
+    };
+    let y = Settings::label_with_window_for(all_settings, "Stale reads", settings.harm_window());
+    let mut figure = assemble_figure(settings, all_settings, rows, sides.iter().map(x).collect(), y)?;
+    figure.notes.splice(..0, latencies.notes(settings, all_settings, sides));
+    Some(figure)
 }
 
 /// Assembles panels into a figure without a name or title. Returns `None` if no read was stale.
@@ -167,7 +205,12 @@ fn assemble_figure(
 ) -> Option<Facets> {
     rows.retain(|row| !row.panels.is_empty());
     let panels = rows.iter().flat_map(|row| &row.panels);
-    let rates = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|rate| *rate > 0.0);
+    let rates = panels
+        .clone()
+        .flat_map(Facet::dots)
+        .filter(|dot| is_setting(dot))
+        .map(|dot| dot.point.y)
+        .filter(|rate| *rate > 0.0);
     let rates = Vec::from_iter(rates);
     let span = rates.iter().copied().reduce(f64::max)? / rates.iter().copied().reduce(f64::min)?;
     let [disjoint, overlap] = if has_named_levels(all_settings) {
@@ -215,7 +258,7 @@ fn assemble_figure(
 /// Builds the panels in which R or W increases along the horizontal axis, with a line for each value of the other.
 struct PanelBuilder<'a> {
     metrics: &'a dyn TradeOffMetrics,
-    styles: &'a Styles,
+    sweep: &'a Settings<'a>,
     /// The settings of all panels, so that lines have the same order in each.
     all_settings: &'a [&'a Setting<'a>],
     /// Whether the label of an R or W value gets a `†` if many of its operations fail during faults. The plotted
@@ -246,7 +289,7 @@ impl PanelBuilder<'_> {
             if !dots.is_empty() {
                 lines.push(Line {
                     name: fixed.label(value),
-                    style: self.styles.style_for(&[(fixed.letter(), value)]),
+                    style: self.sweep.styles.style_for(&[(fixed.letter(), value)]),
                     kind: LineKind::ConnectedMarkers,
                     dots,
                 });
@@ -256,7 +299,50 @@ impl PanelBuilder<'_> {
         if let Some(leftmost) = guides.iter_mut().min_by(|left, other| left.x.total_cmp(&other.x)) {
             leftmost.label = varied.label(&leftmost.label);
         }
+        lines.extend(self.limits(varied));
         Facet { guides, lines, ..Facet::default() }
+    }
+
+    /// Builds a panel with one point for each setting.
+    fn designs(&self, side: Parameter) -> Facet {
+        let mut panel = Facet::default();
+        for &setting in self.all_settings {
+            let Some(mut dot) = self.dot(setting, side) else { continue };
+            let failed = self.metrics.tail(setting, side).and_then(|tail| tail.dominant_failure_rate());
+            if let Some(tick_label) = failure_tick_label(failed.as_slice()) {
+                dot.guide = Some(panel.guides.len());
+                panel.guides.push(Guide { x: f64::INFINITY, label: String::new(), tick_label });
+            }
+            dot.point.label = None;
+            let (name, style) = (self.sweep.label(setting), self.sweep.style(setting));
+            panel.lines.push(Line { name, style, kind: LineKind::Markers, dots: vec![dot] });
+        }
+        panel.lines.extend(self.limits(side));
+        panel
+    }
+
+    /// Returns a line for each of the scenario's upper limits that a panel's points must stay below. That includes a
+    /// limit on a higher percentile.
+    fn limits(&self, side: Parameter) -> Vec<Line> {
+        let [latency_window, harm_window] = self.metrics.windows();
+        let line = |bound: &ExpectationSubject| {
+            let (metric, limit) =
+                (parse_metric(bound.metric.as_ref()?)?, bound.upper_limit.filter(|limit| *limit > 0.0)?);
+            let window = bound.window.as_deref().unwrap_or("all");
+            let label = format!("limit {}", exact_with_unit(limit, metric.unit()));
+            let (name, x, y) = if metric == Metric::StaleFraction && window == harm_window {
+                (label, f64::NAN, limit)
+            } else {
+                let is_plotted = metric.distribution()?.op_class()? == QUORUM_OPS[usize::from(side == Parameter::W)];
+                let quantile = metric.quantile().filter(|quantile| Some(*quantile) >= self.metrics.quantile(side))?;
+                let name = format!("P{} {label}", round_significant(100.0 * quantile, 6));
+                (is_plotted && window == latency_window).then_some((name, limit, f64::NAN))?
+            };
+            Some(Line { name, style: 0, kind: LineKind::Limit, dots: vec![Point { x, y, ..Point::default() }.into()] })
+        };
+        let by_expectation =
+            self.sweep.files.values.expect.chunk_by(|left, right| left.expectation == right.expectation);
+        by_expectation.filter_map(|verdicts| line(verdicts[0].subject.as_ref()?)).collect()
     }
 
     /// Returns a vertical guide line for each R or W value, at the median latency of its settings. Settings with so

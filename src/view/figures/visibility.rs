@@ -181,7 +181,7 @@ pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
     Some(Facets {
         name: NAME.into(),
         title: TITLE.into(),
-        subtitle: settings.subtitle(&format!("Reads pooled over all seeds. {band}")),
+        subtitle: settings.subtitle_naming_axes(&format!("Reads pooled over all seeds. {band}")),
         x: vec![Axis { least: Some(0.0), most: (x_max > 0.0 && !is_sparse).then_some(x_max), ..time }],
         y: Axis {
             most: (highest > 0.1).then_some(1.0),

@@ -16,6 +16,7 @@ mod advice;
 mod all_settings;
 mod consistency_levels;
 mod curves;
+mod design_review;
 mod faults;
 mod label_overlap;
 mod measured_data;

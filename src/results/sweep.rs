@@ -41,6 +41,7 @@ use crate::results::summary::{
 };
 use crate::results::tables::{self, CsvWriter, axes, header, of_setting, to_csv, to_strings};
 use crate::scenario::spec::Axis;
+use crate::scenario::sweep::original_axis_name;
 use crate::scenario::sweep::{AxisValue, points_of};
 use crate::scenario::values::quantity::AxisUnit;
 use crate::scenario::{Loaded, Setting};
@@ -498,6 +499,7 @@ fn summarize_axis(axis: &Axis) -> AxisSummary {
         values,
         load: Role::from_axis(axis) == Role::Load,
         cases: axis.cases,
+        path: axis.path.clone().filter(|path| path.ends_with(&format!(".{}", original_axis_name(&axis.name)))),
     }
 }
 

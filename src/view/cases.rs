@@ -68,13 +68,15 @@ impl CaseSheet {
         let more = shown.split_off(shown.len().min(max_rows)).len();
         let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
         let as_counts = shown.iter().all(|named| named.row.total_failures() < MIN_RELIABLE_EVENTS);
+        // Only the terminal's short output limits the rows.
+        let is_brief = max_rows < usize::MAX;
         Some(CaseSheet {
-            assumptions: notes::assumptions_note(&tables.first()?.assumptions),
+            assumptions: notes::assumptions_note(&tables.first()?.assumptions, is_brief),
             rows: shown.iter().map(|named| (named.row.setting, row_cells(named, selection, as_counts))).collect(),
             omitted_rows: more,
             losses,
-            findings: notes::finding_notes(&shown),
-            legend: notes::legend(&shown, noun),
+            findings: notes::finding_notes(&shown, is_brief),
+            legend: notes::legend(&shown, noun, is_brief),
         })
     }
 }

@@ -26,7 +26,7 @@ fn number_after(screen: &str, words: &str) -> f64 {
 fn fault_phase_shows_maximum_if_too_short_for_p99() {
     let place = inputs();
     let sweep = place.run_ok("sweep pause.json");
-    let maximum = |phase| cell(&sweep, "1", phase, "get max").number().unwrap();
+    let maximum = |phase| cell(&sweep, "all 2 settings", phase, "get max").number().unwrap();
     assert!(maximum("before") < 5.0 && (900.0..1005.0).contains(&maximum("n2 paused")), "{sweep}");
     assert!(!one_line(&sweep).contains("paused and after"), "{sweep}");
 
@@ -108,10 +108,7 @@ fn visibility_time_needs_reads_near_that_time() {
 #[test]
 fn output_notes_differing_levels_and_zero_disk_latency() {
     let screen = inputs().run_ok("sweep stores.json --seeds 1");
-    assert_eq!(
-        [rows(&screen, "riak-3")[0][0], rows(&screen, "scylladb-6")[0][0]],
-        ["quorum/quorum", "local_one/local_one"]
-    );
+    assert_eq!([rows(&screen, "riak-3")[0][0], rows(&screen, "scylladb-6")[0][0]], ["quorum", "local_one"]);
     assert!(screen.contains("no disk latency") && !screen.contains("assumed disk"), "{screen}");
     assert!(screen.contains("> 30 s"), "{screen}");
 }

@@ -56,11 +56,9 @@ fn retry_storm_shows_after_phase_and_one_warning() {
 }
 
 #[test]
-fn latency_shared_by_all_settings_stays_in_table() {
+fn stall_shared_by_all_settings_is_still_shown() {
     let screen = combined_output(&inputs().run("sweep split-counter.json"));
-    for row in ["✗ last_write_wins", "✓ dotted"] {
-        assert!(cell(&screen, row, "during", "get P99").number() > Some(10_000.0), "{screen}");
-    }
+    assert!(cell(&screen, "all 2 settings", "during", "get P99").number() > Some(10_000.0), "{screen}");
     let [violation, reason] = ["✗ no_lost_acknowledged_writes", "not guaranteed"].map(|text| screen.find(text));
     assert!(violation.is_some() && violation < reason, "{screen}");
     assert!(screen.matches("dynamo-sim ").count() == 2 && screen.contains("--setting 0 --seed 1\nMore: "), "{screen}");

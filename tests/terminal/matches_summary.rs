@@ -79,20 +79,20 @@ fn find_setting(summary: &Json, label: &str) -> Option<usize> {
 
 /// Checks a cell that gives one range for all settings, such as `4–4.18`. Returns the number of values that it covers.
 fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
-    let unit = if cell.text.contains('%') { "%" } else { "" };
     let settings = 0..summary["settings"].as_array().unwrap().len();
-    let outcomes = settings.map(|setting| outcome(summary, setting, window(&cell.phase), clients));
-    let values: Vec<_> = outcomes.filter_map(|outcome| stored_value(outcome, &cell.heading, unit == "%")).collect();
-    match cell.text.split_once('–') {
-        // A legend may happen to end below a heading.
-        _ if cell.text.len() >= 30 => return 0,
-        Some((min, max)) if !min.is_empty() => {
-            let numbers = values.iter().map(|value| value.unwrap());
-            assert_close(parse_cell(&format!("{min}{unit}")), numbers.clone().reduce(f64::min), 0.006, &cell.text);
-            assert_close(parse_cell(max), numbers.reduce(f64::max), 0.006, &cell.text);
-        }
-        _ => values.iter().for_each(|value| assert_close(parse_cell(&cell.text), *value, 0.006, &cell.text)),
-    }
+    let windows: Vec<_> = match &cell.phase[..] {
+        "" => vec!["before", "during", "after", "all"],
+        phases => phases.split(" and ").map(window).collect(),
+    };
+    let outcomes =
+        settings.flat_map(|setting| windows.iter().map(move |window| outcome(summary, setting, window, clients)));
+    let values: Vec<_> = outcomes.filter_map(|outcome| stored_value(outcome, &cell.heading, false)?).collect();
+    let ends: Vec<_> = cell.text.split('–').map(|end| parse_cell(end).unwrap()).collect();
+    // A range without a phase need not cover the windows that the table omits.
+    let is_stored = |end: &f64| values.iter().any(|value| (value - end).abs() <= 0.006 * end);
+    let is_within = |value: &f64| (0.994 * ends[0]..=1.006 * ends[ends.len() - 1]).contains(value);
+    let covers_all = cell.phase.is_empty() || values.iter().all(is_within);
+    assert!(values.is_empty() || ends.iter().all(is_stored) && covers_all, "{cell:?} for {values:?}");
     values.len()
 }
 

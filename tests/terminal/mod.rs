@@ -21,6 +21,7 @@ mod sweep_order;
 mod table_parser;
 mod tail_warnings;
 mod warnings;
+mod what_varies;
 
 use crate::common::{Folder, assert_line, copy, folder, one_line, read, root};
 use crate::results::mechanism_metrics::TOPICS;

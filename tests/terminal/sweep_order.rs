@@ -37,7 +37,7 @@ fn requested_metric_comes_first() {
 fn settings_within_five_percent_collapse_into_a_range() {
     let folder = inputs();
     let close = folder.run_ok("sweep constant.json --axis network.client=1ms,1.05ms,1.09ms -o close");
-    assert_eq!(rows(&close, "all 3 settings"), [["4–4.18"]], "{close}");
+    assert!(close.contains("all 3 settings: get P50 4–4.18\n"), "{close}");
     assert_eq!(rows(&folder.run_ok("report close --text --details"), "1  1.05ms")[0], ["4.1"]);
 
     let apart = folder.run_ok("sweep constant.json --axis network.client=1ms,1.05ms,1.11ms");
@@ -48,7 +48,7 @@ fn settings_within_five_percent_collapse_into_a_range() {
 #[test]
 fn missing_value_is_not_collapsed_with_number() {
     let output = inputs().run_ok("sweep constant.json --axis duration=3s,12s");
-    assert_eq!([&rows(&output, "3s")[0], &rows(&output, "12s")[0]], [&["4", "–"], &["4", "4"]], "{output}");
+    assert_eq!([&rows(&output, "3s")[0], &rows(&output, "12s")[0]], [&["–"], &["4"]], "{output}");
 }
 
 #[test]

@@ -22,7 +22,7 @@ impl Entry {
 
     /// Parses the cell as a number. A percentage is converted to a fraction.
     pub fn number(&self) -> Option<f64> {
-        let text = self.text.split(' ').next()?.replace(',', "");
+        let text = self.text.split([' ', '–']).next()?.replace(',', "");
         text.strip_suffix('%').map_or(text.parse().ok(), |percent| Some(percent.parse::<f64>().ok()? / 100.0))
     }
 }
@@ -49,8 +49,31 @@ fn is_value(text: &str) -> bool {
     text.starts_with(|letter: char| letter.is_ascii_digit()) || ["–", "never", "none seen"].contains(&text)
 }
 
-pub fn parse_entries(screen: &str) -> Vec<Entry> {
+/// Splits `text (phase)` into the text and the phase, which may be empty.
+fn split_phase(text: &str) -> (&str, &str) {
+    text.split_once(" (").map_or((text, ""), |(text, phase)| (text, phase.trim_end_matches(')')))
+}
+
+/// Parses lines such as `all 4 settings, app: get P50 1–1.04, max 9 (before); put P50 2`.
+fn parse_ranges(screen: &str) -> Vec<Entry> {
     let mut cells = Vec::new();
+    for line in screen.replace("\n    ", " ").lines().filter(|line| line.starts_with("  all ")) {
+        let Some((label, classes)) = line.trim().split_once(": ") else { continue };
+        let (label, line_phase) = split_phase(label);
+        let (settings, clients) = label.split_once(", ").unwrap_or((label, label));
+        for (class, phrases) in classes.split("; ").filter_map(|text| text.split_once(' ')) {
+            for (phrase, phase) in phrases.split(", ").map(split_phase) {
+                let Some((stat, text)) = phrase.split_once(' ') else { continue };
+                let (row, heading) = ([clients.into(), settings.into()], format!("{class} {stat}"));
+                cells.push(Entry { row, phase: format!("{line_phase}{phase}"), heading, text: text.into() });
+            }
+        }
+    }
+    cells
+}
+
+pub fn parse_entries(screen: &str) -> Vec<Entry> {
+    let mut cells = parse_ranges(screen);
     for block in screen.split("\n\n") {
         let lines: Vec<_> = block.lines().map(split_columns).collect();
         // A heading may take several lines. Values follow the last.
@@ -70,7 +93,8 @@ pub fn parse_entries(screen: &str) -> Vec<Entry> {
             lines[header].iter().find(|(_, end, text)| is_heading(text) || text.contains(' ') || is_continued(*end));
         let labels_end = first_column.unwrap().1;
         let mut parent = String::new();
-        for line in &lines[header + 1..] {
+        let is_range = |line: &&Vec<(usize, usize, String)>| line.first().is_some_and(|(.., text)| text.contains(": "));
+        for line in lines[header + 1..].iter().take_while(|line| !is_range(line)) {
             let labels: Vec<_> = line.iter().take_while(|(_, end, _)| *end < labels_end).collect();
             let label = labels.last().map_or("", |(.., text)| text);
             if labels.first().is_some_and(|(start, ..)| *start == 2) {

@@ -6,7 +6,7 @@ use crate::api::{Nines, Policies, Results, Scenario};
 use crate::cluster::notice::{HasNotices, NoticeSubject};
 use crate::measure::Metric;
 use crate::results::command::{assignments, quoted, replay_command};
-use crate::results::outcomes::OPERATIONS_MIN;
+use crate::results::outcomes::{CLASSES, OPERATIONS_MIN, Outcome, PERCENTILES};
 use crate::results::summary::Summary;
 
 /// The line width of piped output.
@@ -14,6 +14,16 @@ const MAX_LINE_WIDTH: usize = 100;
 
 /// The minimum number of operations for suggesting `--show tail`. With fewer, a P99 is not meaningful.
 const TAIL_HINT_OPERATIONS: u64 = 1_000;
+
+/// A tail is worth explaining from this multiple of the median.
+const LONG_TAIL_RATIO: f64 = 5.0;
+
+fn has_long_tail(outcome: &Outcome) -> bool {
+    CLASSES.into_iter().any(|class| {
+        let [median, tails @ ..] = PERCENTILES.map(|stat| outcome.latency(class, stat).value.ok());
+        tails.into_iter().any(|tail| tail.zip(median).is_some_and(|(tail, median)| tail > LONG_TAIL_RATIO * median))
+    })
+}
 
 impl Results {
     /// Returns the suggested next commands. With details, there is also one for each of the first violating runs.
@@ -36,6 +46,7 @@ impl Results {
         let (verb, outcomes, is_sampled) = match &self.summary {
             Summary::Run(run) => ("run", &run.outcomes, run.metric(&Metric::RunSample).is_some()),
             Summary::Sweep(sweep) if sweep.has_cases() || self.manifest.is_choice() => return None,
+            Summary::Sweep(sweep) if !sweep.outcomes.iter().any(has_long_tail) => return None,
             Summary::Sweep(sweep) => ("sweep", &sweep.outcomes, sweep.is_sampled),
         };
         let has_load = outcomes.iter().any(|outcome| outcome.count >= TAIL_HINT_OPERATIONS);

@@ -320,6 +320,21 @@ record! {
         pub load: bool [Sparse],
         /// Whether the points are cases that must all pass.
         pub cases: bool [Sparse],
+        /// The path of the field that the axis sets, if the axis is named after that field. Since format 16.
+        pub(crate) path: Option<String> [Sparse],
+    }
+}
+
+impl AxisSummary {
+    /// Returns enough of the path to tell what the axis varies, such as `anti_entropy.every`.
+    pub(crate) fn label(&self) -> String {
+        /// The fields that have only one meaning.
+        const CLEAR: [&str; 10] = ["n", "r", "w", "quorum", "rate", "keys", "mix", "value_size", "loss", "threshold"];
+        let name = crate::scenario::sweep::original_axis_name(&self.name);
+        let Some(path) = self.path.as_deref().filter(|_| !CLEAR.contains(&name)) else { return name.into() };
+        let segments: Vec<_> = path.trim_start_matches("cluster.").split('.').collect();
+        let parent = segments[..segments.len() - 1].iter().rposition(|segment| segment.parse::<u32>().is_err());
+        segments[parent.unwrap_or(0)..].join(".")
     }
 }
 

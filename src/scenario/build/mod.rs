@@ -52,6 +52,8 @@ const NO_FAILURES_WITHOUT_DURATION: &str = "failures: no failures are simulated 
 pub(crate) fn typed_notice(text: String) -> Notice {
     if text == NO_FAILURES_WITHOUT_DURATION {
         Notice::from(text).with_subject(NoticeSubject::FailuresWithoutDuration)
+    } else if text == sample::TOO_FEW_WRITES {
+        Notice::from(text).with_subject(NoticeSubject::SampleSize)
     } else {
         text.into()
     }

@@ -109,7 +109,8 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     if sample > 1 {
         apply_key_weights(spec, config, KeySample::from_spec(spec, files, sample));
         use_fixed_hedge_delays(config);
-        built.notices.extend(too_few_writes_notice(config).into_iter().chain(too_few_detector_requests_notice(config)));
+        built.notices.extend(has_keys_with_too_few_writes(config).then(|| TOO_FEW_WRITES.into()));
+        built.notices.extend(too_few_detector_requests_notice(config));
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
         scale_streaming_rate(spec, config, &mut built.notices)?;
@@ -135,16 +136,8 @@ pub(crate) fn has_keys_with_too_few_writes(config: &RunConfig) -> bool {
     written_strata.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
 }
 
-fn too_few_writes_notice(config: &RunConfig) -> Option<String> {
-    if !has_keys_with_too_few_writes(config) {
-        return None;
-    }
-    Some(
-        "sample: some simulated keys receive too few writes, so the counts of stale reads, read repairs and \
-         conflicts are imprecise"
-            .into(),
-    )
-}
+pub(super) const TOO_FEW_WRITES: &str = "sample: some simulated keys receive too few writes, so the counts of stale reads, \
+    read repairs and conflicts are imprecise";
 
 /// Replaces percentile-based client hedging by a fixed delay, because a sampled run has too few reads to estimate a
 /// percentile. Such a run reports no latencies, so a hedge only has to be rare, and early enough to rescue a read from

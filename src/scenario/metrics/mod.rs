@@ -65,7 +65,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         .filter(|matches| !matches.is_empty())
         .min_by_key(Vec::len)
         .unwrap_or_default();
-    let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied().chain(["tail"]);
+    let topics = Vec::from_iter(Topic::each().flat_map(Topic::names).copied().chain(["tail"]));
     let mut hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
         Some(similar) => format!("did you mean `{similar}`?"),
         None if !related.is_empty() => format!("related metrics: {};", truncated_list(related, 6)),

@@ -33,7 +33,7 @@ pub(super) fn lost_writes_note(tables: &[&CaseTable], causes: &str) -> Option<St
     list_sentence(&format!("Acknowledged writes lost{causes}"), &items)
 }
 
-pub(super) fn finding_notes(rows: &[NamedRow<'_>]) -> Vec<String> {
+pub(super) fn finding_notes(rows: &[NamedRow<'_>], is_brief: bool) -> Vec<String> {
     let differing = rows.iter().filter(|named| named.row.divergent_keys > 0);
     let is_recovering =
         differing.clone().any(|named| named.row.may_converge || named.row.not_recovered || named.row.still_moving);
@@ -43,7 +43,7 @@ pub(super) fn finding_notes(rows: &[NamedRow<'_>]) -> Vec<String> {
         .map(|named| format!("{} in {}", format_count(named.row.divergent_keys, named.row), unique_name(named, rows)))
         .collect();
     let differing = list_sentence(subject, &differing);
-    rows.iter().filter_map(repair_note).chain(differing).chain(remote_writes_note(rows)).collect()
+    rows.iter().filter_map(|row| repair_note(row, is_brief)).chain(differing).chain(remote_writes_note(rows)).collect()
 }
 
 /// Returns the name of a row, followed by its target if other rows have the same name.
@@ -56,10 +56,11 @@ fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
     }
 }
 
-fn repair_note(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
+fn repair_note(NamedRow { name, row }: &NamedRow<'_>, is_brief: bool) -> Option<String> {
     let deadline = match row.repair_within_s.zip(row.tombstones_last_s.map(format_duration)) {
         None => String::new(),
         Some((0.0, grace_period)) => format!("; tombstones expire after {grace_period}, so deleted data can reappear"),
+        Some((remaining, _)) if is_brief => format!(" within {}", format_duration(remaining)),
         Some((remaining, grace_period)) => {
             format!(" within {} (tombstones expire after {grace_period})", format_duration(remaining))
         }
@@ -97,7 +98,7 @@ fn remote_writes_note(rows: &[NamedRow<'_>]) -> Option<String> {
             };
             let exceptions = list_rows(|fraction| fraction < NEARLY_ALL);
             if 2 * exceptions.len() < fractions.len() {
-                list_sentence(&format!("Nearly all stale reads {REMOTE_ONLY}, but fewer did in some rows"), &exceptions)
+                list_sentence(&format!("Nearly all stale reads {REMOTE_ONLY}. Exceptions"), &exceptions)
             } else {
                 list_sentence(&format!("Stale reads that {REMOTE_ONLY}"), &list_rows(|fraction| fraction > 0.0))
             }
@@ -106,30 +107,27 @@ fn remote_writes_note(rows: &[NamedRow<'_>]) -> Option<String> {
 }
 
 /// Formats the legend. `noun` is the term for a row, such as `drill`.
-pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
+pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str, is_brief: bool) -> String {
     const SAMPLE_CAVEAT: &str = "counts are approximate, latencies are unknown, and brief failures are missed";
     let seeds = rows.iter().map(|named| named.row.seeds).max().unwrap_or(0);
     let seeds = if seeds > 1 { format!(" and the worst of {seeds} seeds") } else { " in a single run".into() };
     let sampled = rows.iter().filter(|named| named.row.sample > 1).count();
     let sampled_are_last = rows.iter().rev().take(sampled).all(|named| named.row.sample > 1);
-    let sampled = match sampled {
-        0 => String::new(),
-        1 if sampled_are_last => {
-            format!(" The last {noun} simulates only a sample of the load: {SAMPLE_CAVEAT}.")
-        }
-        _ => {
-            let subject =
-                if sampled_are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {subject} simulate only a sample of the load: {SAMPLE_CAVEAT}.")
-        }
+    let subject = match sampled {
+        1 if sampled_are_last => format!("The last {noun} is"),
+        _ if sampled_are_last => format!("The last {sampled} {noun}s are"),
+        _ => "Rows without P99 are".into(),
     };
-    format!(
-        "Rates and outage durations are for the worst region{seeds}. P99 is for successful operations in the drill's \
-         worst phase.{sampled}"
-    )
+    let (rates, caveat) = if is_brief {
+        (format!("Worst region{seeds}."), "brief failures are missed")
+    } else {
+        let latency = "P99 is for successful operations in the drill's worst phase.";
+        (format!("Rates and outage durations are for the worst region{seeds}. {latency}"), SAMPLE_CAVEAT)
+    };
+    if sampled > 0 { format!("{rates} {subject} sampled: {caveat}.") } else { rates }
 }
 
-pub(super) fn assumptions_note(assumptions: &CaseAssumptions) -> String {
+pub(super) fn assumptions_note(assumptions: &CaseAssumptions, is_brief: bool) -> String {
     let keys = truncated_list(assumptions.keys.iter().map(String::as_str), 2);
     let mut parts = vec![format!("{keys} (affects stale reads and divergent keys)")];
     parts.push(match assumptions.utilization {
@@ -148,6 +146,9 @@ pub(super) fn assumptions_note(assumptions: &CaseAssumptions) -> String {
     }
     if assumptions.free_streams {
         parts.push("streaming uses no disk time".into());
+    }
+    for part in parts.iter_mut().filter(|_| is_brief) {
+        part.truncate(part.find(" (affect").unwrap_or(part.len()));
     }
     format!("Assumed: {}; warm caches, no compaction, no full disk.", parts.join("; "))
 }

@@ -78,7 +78,7 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingSummary>, setup: Option
     sheet.columns = measures.iter().map(|measure| measure.column("", &rows)).collect();
     sheet.legend = legend::cell_notes(table, &sheet.columns, &measures, &shown);
     sheet.legend.extend(legend::during_note(&windows, setup));
-    sheet.legend.extend(clients.unlisted_note());
+    sheet.legend.extend(clients.unlisted_notes());
     sheet
 }
 

@@ -34,7 +34,7 @@ pub(in crate::view) fn sweep_sheet(sweep: &SweepSummary, level: DetailLevel) -> 
     if has_outcomes {
         sheet.legend.extend(legend::during_note(&layout.windows, sweep.setup.as_ref()));
     }
-    sheet.legend.extend(layout.clients.unlisted_note());
+    sheet.legend.extend(layout.clients.unlisted_notes());
     if has_load && level != DetailLevel::HarmsOnly {
         sheet.legend.extend(legend::missing_latencies_note(sweep));
         sheet.legend.extend(legend::sweep_p999_note(sweep, &sweep.outcomes, level));

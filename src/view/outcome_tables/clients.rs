@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::DetailLevel;
+use super::selection::MAX_SHOWN_SETTINGS;
 use crate::check::query::REGION_PREFIX;
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::Stat;
@@ -21,6 +22,7 @@ pub(super) struct ClientRows<'a> {
     regions: Vec<&'a str>,
     region_windows: Vec<Window>,
     unlisted_groups: usize,
+    hides_slow_regions: bool,
 }
 
 impl<'a> ClientRows<'a> {
@@ -46,13 +48,21 @@ impl<'a> ClientRows<'a> {
         }
 
         let mut region_windows = windows.to_vec();
+        let mut hides_slow_regions = false;
         if level != DetailLevel::Full {
+            // In a large table, a row per region would bury the differences between the settings.
+            let settings = group_by_setting(table).count();
+            let is_large = settings > 1 && settings * (1 + regions.len()) * windows.len() > MAX_SHOWN_SETTINGS;
+            let level = if is_large { DetailLevel::HarmsOnly } else { level };
             region_windows.retain(|window| clients_differ(table, &regions, *window, level));
+            let is_slower = |window: &Window| clients_differ(table, &regions, *window, DetailLevel::Standard);
+            hides_slow_regions = is_large && region_windows.is_empty() && windows.iter().any(is_slower);
         }
         regions
             .retain(|region| !client_outcomes(table, region).all(|outcome| duplicates_group(table, outcome, &groups)));
 
-        ClientRows { unlisted_groups: group_count - groups.len(), groups, group_windows, regions, region_windows }
+        let unlisted_groups = group_count - groups.len();
+        ClientRows { groups, group_windows, regions, region_windows, unlisted_groups, hides_slow_regions }
     }
 
     /// Returns the names of the clients that have a row in any of `windows`, starting with `ALL_CLIENTS`.
@@ -67,13 +77,11 @@ impl<'a> ClientRows<'a> {
         names
     }
 
-    /// Returns a note on the groups that have no row.
-    pub fn unlisted_note(&self) -> Option<String> {
-        if self.unlisted_groups > 0 {
-            Some(format!("{} saw no harm", pluralize(self.unlisted_groups, "other group")))
-        } else {
-            None
-        }
+    /// Returns notes on the groups and regions that have no row.
+    pub fn unlisted_notes(&self) -> impl Iterator<Item = String> + use<> {
+        let groups =
+            (self.unlisted_groups > 0).then(|| pluralize(self.unlisted_groups, "other group") + " saw no harm");
+        groups.into_iter().chain(self.hides_slow_regions.then(|| "latencies differ by region (see --details)".into()))
     }
 }
 
@@ -125,9 +133,10 @@ fn duplicates_group(table: &[Outcome], region: &Outcome, groups: &[&str]) -> boo
     peers.any(|peer| counts(peer) == counts(region) && groups.contains(&peer.clients.as_str()))
 }
 
+/// Returns whether more operations failed than for `other`, or over twice as many reads were stale.
 fn has_more_harm(outcome: &Outcome, other: &Outcome) -> bool {
     is_higher_rate([outcome.failed, outcome.count], [other.failed, other.count])
-        || is_higher_rate([outcome.stale, outcome.reads], [other.stale, other.reads])
+        || is_higher_rate([outcome.stale, outcome.reads], [2 * other.stale, other.reads])
 }
 
 /// Returns whether `rate` is significantly higher than `other`. Each is given as `[events, operations]`.

@@ -1,98 +1,155 @@
-//! Collapses the phases of a sweep's table in which all settings have nearly the same numbers.
+//! Moves the latencies in which settings agree out of a sweep's table, and into lines of ranges.
 
 use super::clients::ClientRows;
-use super::measure::{Measure, RowSource, format_ms};
-use super::{DetailLevel, Sheet, SheetColumn, SheetRow};
-use crate::measure::humanize::{pluralize, precise_percent};
-use crate::results::outcomes::{ALL_CLIENTS, Window, find, windows};
+use super::labels::window_label;
+use super::measure::{Measure, class_label, format_ms};
+use super::{DetailLevel, Sheet};
+use crate::measure::metrics::{OpClass, Stat};
+use crate::results::outcomes::{ALL_CLIENTS, CLASSES, PERCENTILES, Window, find, windows};
 use crate::results::summary::SweepSummary;
 use crate::view::cell::cell_remarks;
+use crate::view::percentile::stat_label;
 
 /// Values agree if the largest is at most this multiple of the smallest.
 const AGREEMENT_RATIO: f64 = 1.05;
+/// Chance alone moves a percentile with few samples further, and a maximum further still.
+const ROUGH_RATIO: f64 = 1.25;
+const MAXIMUM_RATIO: f64 = 2.0;
+/// A percentile has few samples below this multiple of the required number.
+const ROUGH_SAMPLES: u64 = 3;
 
-/// Moves the phases in which all settings agree out of `sheet`, and returns them with one row of ranges for each client
-/// group. Settings that `sheet` has no room for must agree too.
-pub(in crate::view) fn take_agreeing_phases(sheet: &mut Sheet, sweep: &SweepSummary) -> Sheet {
-    let windows = windows(&sweep.outcomes);
-    let clients = ClientRows::new(&sweep.outcomes, &windows, DetailLevel::Standard);
-    let groups = clients.names(&windows);
-    let mut collapsed = Sheet { labels: vec![String::new()], ..Sheet::default() };
-    for &group in &groups {
-        let label = match group {
-            ALL_CLIENTS => format!("all {}", pluralize(sweep.settings.len(), "setting")),
-            _ => format!("  {group}"),
-        };
-        collapsed.rows.push(SheetRow { labels: vec![label], setting: None });
-    }
-
-    let window_of = |column: &SheetColumn| column.source.map(|(window, _)| window);
-    let columns = std::mem::take(&mut sheet.columns);
-    for phase in columns.chunk_by(|left, right| window_of(left) == window_of(right)) {
-        let listed = match window_of(&phase[0]) {
-            Some(Window::Whole) | None => groups.clone(),
-            Some(window) => clients.names(&[window]),
-        };
-        let ranges: Option<Vec<_>> = phase.iter().map(|column| range_column(sweep, column, &groups, &listed)).collect();
-        match ranges {
-            Some(ranges) => collapsed.columns.extend(ranges),
-            None => sheet.columns.extend_from_slice(phase),
-        }
-    }
-    collapsed
+/// Settings whose latencies may share a line.
+pub(in crate::view) struct SettingGroup {
+    pub label: String,
+    pub settings: Vec<usize>,
 }
 
-/// Returns a range for each of `groups` that is `listed` in this phase, or `None` if the settings disagree.
-fn range_column(sweep: &SweepSummary, column: &SheetColumn, groups: &[&str], listed: &[&str]) -> Option<SheetColumn> {
-    let (window, measure) = column.source?;
-    let mut cells = Vec::new();
-    for group in groups {
-        if !listed.contains(group) {
-            cells.push(String::new());
-            continue;
-        }
-        let rows = sweep.settings.iter().map(|setting| match find(&sweep.outcomes, setting.setting, window, group) {
-            Some(outcome) => RowSource::Setting(outcome, setting),
-            None => RowSource::NoOperations,
-        });
-        cells.push(format_range(measure, &rows.collect::<Vec<_>>())?);
-    }
-    Some(SheetColumn { cells, harmed_rows: Vec::new(), ..column.clone() })
+struct RangeLine<'a> {
+    settings: &'a [usize],
+    clients: &'a str,
+    label: String,
+    phrases: Vec<Phrase>,
 }
 
-/// Formats the range of a measure over `rows`, or returns `None` if they disagree.
-fn format_range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
-    let column = measure.headless_column(rows);
-    if column.cells.iter().all(|text| *text == column.cells[0]) {
-        return column.cells.into_iter().next();
+/// A range such as `P99 1.8–1.9`.
+struct Phrase {
+    class: OpClass,
+    stat: Stat,
+    range: String,
+    /// The phases in parentheses, or empty if the range covers the fault and the phases around it.
+    scope: String,
+}
+
+/// Removes the latency columns that agree within each of `groups`. Returns a line for each group and its clients.
+pub(in crate::view) fn take_agreeing_latencies(
+    sheet: &mut Sheet,
+    sweep: &SweepSummary,
+    groups: &[SettingGroup],
+) -> Vec<String> {
+    let phases = windows(&sweep.outcomes);
+    let names = ClientRows::new(&sweep.outcomes, &phases, DetailLevel::Standard).names(&phases);
+    let mut lines = Vec::new();
+    for SettingGroup { label, settings } in groups {
+        for &clients in &names {
+            let label = if clients == ALL_CLIENTS { label.clone() } else { format!("{label}, {clients}") };
+            lines.push(RangeLine { settings, clients, label, phrases: Vec::new() });
+        }
+    }
+    for class in CLASSES {
+        take_class(sheet, sweep, class, &mut lines);
+    }
+    lines.iter().flat_map(RangeLine::format).collect()
+}
+
+fn take_class(sheet: &mut Sheet, sweep: &SweepSummary, class: OpClass, lines: &mut [RangeLine<'_>]) {
+    let mut differing = Vec::new();
+    for stat in PERCENTILES.into_iter().chain([Stat::Max]) {
+        let measure = Measure::Latency(class, stat);
+        let sources = sheet.columns.iter().filter_map(|column| column.source);
+        let shown: Vec<Window> = sources.filter(|source| source.1 == measure).map(|(window, _)| window).collect();
+        let ranges = |lines: &[RangeLine<'_>], windows: &[Window], differing: &[Window]| -> Option<Vec<String>> {
+            // Where a lower percentile differs, a difference in a higher one is probably not chance.
+            let allows_chance = windows.iter().all(|window| !differing.contains(window));
+            lines.iter().map(|line| line.format_range(sweep, windows, (class, stat), allows_chance)).collect()
+        };
+        let is_merged = ranges(lines, &shown, &differing).is_some();
+        for windows in shown.chunks(if is_merged { shown.len().max(1) } else { 1 }) {
+            let Some(ranges) = ranges(lines, windows, &differing) else {
+                differing.extend(windows);
+                continue;
+            };
+            sheet.columns.retain(|column| windows.iter().all(|window| column.source != Some((*window, measure))));
+            let covers_fault =
+                is_merged && windows.iter().any(|window| matches!(window, Window::During | Window::Whole));
+            let names: Vec<_> = windows.iter().map(|window| window_label(*window, sweep.setup.as_ref())).collect();
+            let scope = if covers_fault { String::new() } else { format!(" ({})", names.join(" and ")) };
+            for (line, range) in lines.iter_mut().zip(ranges).filter(|(_, range)| !range.is_empty()) {
+                line.phrases.push(Phrase { class, stat, range, scope: scope.clone() });
+            }
+        }
+    }
+}
+
+impl RangeLine<'_> {
+    /// Formats the line, or a line per phase if a latency differs between the phases.
+    fn format(&self) -> Vec<String> {
+        let is_split =
+            self.phrases.windows(2).any(|pair| (pair[0].class, pair[0].stat) == (pair[1].class, pair[1].stat));
+        let mut lines: Vec<(&str, Option<OpClass>, String)> = Vec::new();
+        for Phrase { class, stat, range, scope } in &self.phrases {
+            let (line_scope, own_scope) = if is_split { (&scope[..], "") } else { ("", &scope[..]) };
+            let index = lines.iter().position(|(other, ..)| *other == line_scope).unwrap_or_else(|| {
+                lines.push((line_scope, None, format!("{}{line_scope}", self.label)));
+                lines.len() - 1
+            });
+            let (_, last_class, text) = &mut lines[index];
+            *text += &match last_class.replace(*class) {
+                Some(last) if last == *class => ",".into(),
+                Some(_) => format!("; {}", class_label(*class)),
+                None => format!(": {}", class_label(*class)),
+            };
+            *text += &format!(" {} {range}{own_scope}", stat_label(*stat));
+        }
+        lines.into_iter().map(|(.., text)| text).collect()
     }
 
-    let format = match measure {
-        Measure::Count => return None,
-        Measure::Latency(..) => format_ms,
-        Measure::FailedOperations | Measure::Failed(_) | Measure::Stale => precise_percent,
-    };
-    let mut values = Vec::new();
-    for row in rows {
-        let RowSource::Setting(outcome, setting) = row else { return None };
-        let cell = measure.cell(outcome);
-        // A range has no room for remarks about single settings.
-        let has_remarks = matches!(measure, Measure::Latency(..)) && !cell_remarks(&cell, &precise_percent).is_empty();
-        if has_remarks || measure.affected_runs(outcome, setting.runs) != column.affected_runs {
-            return None;
+    /// Formats the range of a latency over `windows`, which is empty without values. Returns `None` if the settings
+    /// disagree, or if no window has a value for each of them.
+    fn format_range(
+        &self,
+        sweep: &SweepSummary,
+        windows: &[Window],
+        (class, stat): (OpClass, Stat),
+        allows_chance: bool,
+    ) -> Option<String> {
+        let mut values = Vec::new();
+        let mut is_complete = false;
+        let mut is_rough = false;
+        for &window in windows {
+            let known = values.len();
+            for outcome in self.settings.iter().filter_map(|index| find(&sweep.outcomes, *index, window, self.clients))
+            {
+                let cell = outcome.latency(class, stat);
+                let Some((ms, operations)) = cell.value.ok().zip(outcome.operation(class)) else { continue };
+                // A range has no room for remarks about single settings.
+                if !cell_remarks(&cell, &format_ms).is_empty() {
+                    return None;
+                }
+                is_rough |= operations.count < ROUGH_SAMPLES * class.latency_metric(stat).samples_needed();
+                values.push(ms);
+            }
+            is_complete |= values.len() - known == self.settings.len();
         }
-        values.push(cell.value.ok()?);
+        let [Some(min), Some(max)] = [f64::min, f64::max].map(|pick| values.iter().copied().reduce(pick)) else {
+            return Some(String::new());
+        };
+        let ratio = match stat {
+            Stat::Max if allows_chance => MAXIMUM_RATIO,
+            Stat::P99 | Stat::P999 if allows_chance && is_rough => ROUGH_RATIO,
+            _ => AGREEMENT_RATIO,
+        };
+        let mut ends = vec![format_ms(min), format_ms(max)];
+        ends.dedup();
+        (is_complete && max <= ratio * min).then(|| ends.join("–"))
     }
-    let min = values.iter().copied().reduce(f64::min)?;
-    let max = values.iter().copied().reduce(f64::max)?;
-    // If all values are zero, their texts can differ only because some settings rule the harm out ("never") and others
-    // do not ("none seen"). That is a disagreement.
-    if max == 0.0 || max > AGREEMENT_RATIO * min {
-        return None;
-    }
-    let range = format!("{}–{}", format(min).trim_end_matches('%'), format(max));
-    Some(match column.affected_runs {
-        Some(runs) => format!("{range} {}", runs.cell_suffix()),
-        None => range,
-    })
 }

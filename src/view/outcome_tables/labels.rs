@@ -6,8 +6,7 @@ use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::check::Verdict;
 use crate::results::outcomes::{ALL_CLIENTS, Window};
 use crate::results::setup::Setup;
-use crate::results::summary::{SettingSummary, SweepSummary};
-use crate::scenario::sweep::original_axis_name;
+use crate::results::summary::{AxisSummary, SettingSummary, SweepSummary};
 
 /// The setting and the clients that a row of a sweep's table covers.
 #[derive(Clone, Copy)]
@@ -20,7 +19,7 @@ pub(super) struct RowKey<'a> {
 enum LabelColumn<'a> {
     Verdict,
     Number,
-    Axis(&'a str),
+    Axis(&'a AxisSummary),
     Quorums(Vec<Quorum>),
     Seeds,
 }
@@ -128,7 +127,7 @@ fn label_columns(sweep: &SweepSummary, has_numbers: bool) -> Vec<LabelColumn<'_>
     if has_numbers && !sweep.axes.is_empty() {
         labels.push(LabelColumn::Number);
     }
-    labels.extend(sweep.axes.iter().map(|axis| LabelColumn::Axis(&axis.name)));
+    labels.extend(sweep.axes.iter().map(LabelColumn::Axis));
 
     // A store preset or a named axis value may change N, R or W without saying so in its label. Add a column for those.
     let mut quorums = vec![Quorum::N, Quorum::R, Quorum::W];
@@ -147,7 +146,7 @@ impl LabelColumn<'_> {
         match self {
             LabelColumn::Verdict => String::new(),
             LabelColumn::Number => "#".into(),
-            LabelColumn::Axis(name) => original_axis_name(name).into(),
+            LabelColumn::Axis(axis) => axis.label(),
             LabelColumn::Quorums(quorums) => quorums.iter().map(|quorum| quorum.letter()).collect::<Vec<_>>().join("/"),
             LabelColumn::Seeds => "seeds".into(),
         }
@@ -160,9 +159,12 @@ impl LabelColumn<'_> {
                 None => setting_verdict_symbol(sweep, setting.setting).unwrap_or_default().into(),
             },
             LabelColumn::Number => setting.setting.to_string(),
-            LabelColumn::Axis(name) => setting.values.get(name).cloned().unwrap_or_default(),
+            LabelColumn::Axis(axis) => setting.values.get(&axis.name).cloned().unwrap_or_default(),
             LabelColumn::Quorums(quorums) => {
-                quorums.iter().map(|quorum| quorum.value(setting)).collect::<Vec<_>>().join("/")
+                let mut values: Vec<_> = quorums.iter().map(|quorum| quorum.value(setting)).collect();
+                // One name for both R and W is enough.
+                values.dedup_by(|next, last| next == last && next.parse::<u8>().is_err());
+                values.join("/")
             }
             LabelColumn::Seeds => setting.runs.to_string(),
         }

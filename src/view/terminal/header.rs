@@ -1,5 +1,6 @@
 //! Writes the header of a run's or sweep's output: the verdict and the setup.
 
+use super::recommendation::undecided_settings;
 use super::{BOLD, NO_BREAK_SPACE, RESET, verdict_symbol, write_paragraph};
 use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::Omission;
@@ -60,6 +61,9 @@ pub(super) fn write_for_sweep(out: &mut String, sweep: &SweepSummary, lead: &str
         && let Some((_, text)) = &mut headline
     {
         *text += " in at least one setting";
+    }
+    if let (Some((Verdict::Held, text)), count @ 1..) = (&mut headline, undecided_settings(sweep).count()) {
+        *text += &format!(" in these runs; {} still undecided", pluralize(count, "setting"));
     }
     let headline = with_omissions(headline, sweep.status, &verdicts, &sweep.left_out);
     let setup_lines = setup::sweep_lines(sweep);

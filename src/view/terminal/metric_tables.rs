@@ -1,7 +1,7 @@
 //! Renders the metrics that accompany the client outcomes: those from `show`, bounds and mechanisms.
 
 use super::headings::Headings;
-use super::{display_width, new_table as plain_table, render_table, sheet, write_paragraph};
+use super::{compact, sheet, write_paragraph};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::humanize::{
@@ -10,14 +10,11 @@ use crate::measure::humanize::{
 use crate::measure::metrics::{Topic, Unit};
 use crate::results::lookup::{Cell, MissingReason, ZeroMeaning};
 use crate::results::settings_table::{Average, Column};
-use crate::results::summary::{AxisSummary, SweepSummary};
-use crate::scenario::sweep::original_axis_name;
+use crate::results::summary::SweepSummary;
 use crate::view::cell::{NO_DATA, cell_text, legend, remarks_suffix};
 use crate::view::outcome_tables::by_setting::sweep_sheet;
-use crate::view::outcome_tables::collapse::take_agreeing_phases;
 use crate::view::outcome_tables::labels::numbered_sheet;
-use crate::view::outcome_tables::labels::setting_verdict_symbol;
-use crate::view::outcome_tables::selection::MAX_SHOWN_SETTINGS;
+use crate::view::outcome_tables::measure::Measure;
 use crate::view::outcome_tables::{DetailLevel, Sheet, SheetColumn};
 use crate::view::percentile::Percentile;
 use crate::view::replicas::load_ends_in_fault;
@@ -137,6 +134,19 @@ fn write_with_columns(
 ) -> Vec<Query> {
     let queries: Vec<_> = added.iter().filter_map(|column| column.query()).collect();
     let has_groups = sheet.rows.iter().any(|row| row.setting.is_none());
+    // A percentile with a limit stays with its phase, but gets the digits that the limit needs.
+    let mut added = added.to_vec();
+    for column in sheet.columns.iter_mut().filter(|column| !has_groups && !column.phase.is_empty()) {
+        let is_same =
+            |stored: &&Column| !stored.asked && stored.query().is_some_and(|query| column.queries.contains(&query));
+        if let (Some((_, Measure::Latency(..))), Some(index)) = (column.source, added.iter().position(is_same)) {
+            let stored = added.remove(index);
+            column.cells = sheet.rows.iter().filter_map(|row| Some(format_cell(sweep, stored, row.setting?))).collect();
+            column.source = None;
+            column.queries.clear();
+        }
+    }
+    let added = &added[..];
     sheet.columns.retain(|column| {
         has_groups && column.queries.iter().any(|query| query.narrow.client.is_some())
             || !column.queries.iter().any(|query| queries.contains(query))
@@ -146,7 +156,9 @@ fn write_with_columns(
         sweep.settings.len() > sheet.rows.iter().filter(|row| row.setting.is_some()).count() && sweep.answer.is_none();
     let mut grids: Option<Vec<String>> = None;
     if is_long && !added.is_empty() && (sheet.columns.is_empty() || added.iter().any(|column| column.asked)) {
-        grids = added.iter().map(|column| grid(sweep, column, &headings, width)).collect();
+        let all = numbered_sheet(sweep);
+        let grid = |column: &&Column| compact::grids(sweep, &[sheet_column(sweep, &all, column, &headings)], width);
+        grids = added.iter().map(grid).collect();
     }
     let has_lead = added.iter().any(|column| is_leading(sweep, column));
     let mut leading = Vec::new();
@@ -160,7 +172,7 @@ fn write_with_columns(
     if has_lead {
         // Move the columns of per-run harms, such as lost writes, next to the leading ones: lost writes are the most
         // serious effect that a mechanism can have.
-        leading.extend(sheet.columns.extract_if(.., |column| column.source.is_none()));
+        leading.extend(sheet.columns.extract_if(.., |column| column.source.is_none() && column.phase.is_empty()));
     }
     sheet.columns.splice(..0, leading);
     let first = sheet.columns.len();
@@ -174,8 +186,11 @@ fn write_with_columns(
         let extra_notes = legend_notes(sweep, &sheet, added, &headings);
         sheet.legend.extend(extra_notes);
     }
-    let table =
-        if contents == DetailLevel::Full { sheet::render(&sheet, width) } else { compact_table(sweep, &sheet, width) };
+    let displayed = sheet.columns.iter().flat_map(|column| column.queries.clone()).chain(queries).collect();
+    let table = match contents {
+        DetailLevel::Full => sheet::render(&sheet, width),
+        DetailLevel::HarmsOnly | DetailLevel::Standard => compact::render(sweep, &mut sheet, width),
+    };
     let mut tables = grids.unwrap_or_default();
     if !table.is_empty() {
         tables.insert(if has_lead { tables.len() } else { 0 }, table);
@@ -183,25 +198,7 @@ fn write_with_columns(
     out.push_str(&tables.join("\n"));
     sheet::write_notes(out, &sheet.full_legend(), &sheet.findings, width);
     write_settle_notes(out, added, width);
-    sheet.columns.into_iter().flat_map(|column| column.queries).chain(queries).collect()
-}
-
-/// Renders a sheet, moving the phases in which all settings agree to a short table of ranges below it. Returns the full
-/// table instead if that takes fewer lines.
-fn compact_table(sweep: &SweepSummary, sheet: &Sheet, width: usize) -> String {
-    let full = sheet::render(sheet, width);
-    let mut differing = sheet.clone();
-    let agreeing = take_agreeing_phases(&mut differing, sweep);
-    let would_hide_verdicts = differing.columns.is_empty() && setting_verdict_symbol(sweep, 0).is_some();
-    if agreeing.columns.is_empty() || would_hide_verdicts {
-        return full;
-    }
-    let mut compact = sheet::render(&differing, width);
-    if !compact.is_empty() {
-        compact.push('\n');
-    }
-    compact += &sheet::render(&agreeing, width);
-    if compact.lines().count() <= full.lines().count() { compact } else { full }
+    displayed
 }
 
 /// Inserts the rarer harms' columns at `position`. A harm whose column would add more than one line to the table is
@@ -278,41 +275,8 @@ fn has_unit_per_cell(sweep: &SweepSummary, column: &Column) -> bool {
 /// Durations with a bound are instead shown in milliseconds, with the precision that the bound needs.
 fn is_topic_duration(column: &Column) -> bool {
     let Some(metric) = Metric::from_path(&column.of) else { return false };
-    let is_topic_metric = Topic::ALL.iter().any(|topic| topic.heading(&metric).is_some());
+    let is_topic_metric = Topic::each().any(|topic| topic.heading(&metric).is_some());
     is_topic_metric && metric.unit() == Unit::Ms && column.asked && column.limit.is_none()
-}
-
-/// Renders one metric as a grid, with one axis across and the others in rows. Returns `None` if no such grid fits.
-fn grid(sweep: &SweepSummary, column: &Column, headings: &Headings<'_>, width: usize) -> Option<String> {
-    if sweep.axes.len() < 2 {
-        return None;
-    }
-    let mut axes = Vec::from_iter(&sweep.axes);
-    axes.sort_by_key(|axis| axis.values.len());
-    let mut grids = axes.into_iter().filter_map(|across| grid_across(sweep, column, headings, across));
-    grids.find(|grid| grid.lines().all(|line| display_width(line) <= width))
-}
-
-/// Renders a grid with one column per value of `across`, unless it has too many rows for a screen.
-fn grid_across(sweep: &SweepSummary, column: &Column, headings: &Headings<'_>, across: &AxisSummary) -> Option<String> {
-    let other_axes: Vec<_> = sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name).collect();
-    let mut header: Vec<_> = other_axes.iter().map(|name| original_axis_name(name).to_string()).collect();
-    header.extend(across.values.iter().map(|value| format!("{}={value}", original_axis_name(&across.name))));
-    let mut rows: Vec<Vec<String>> = Vec::new();
-    for setting in &sweep.settings {
-        let key: Vec<_> = other_axes.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()).collect();
-        let row = rows.iter().position(|row| row.starts_with(&key)).unwrap_or(rows.len());
-        if row >= MAX_SHOWN_SETTINGS {
-            return None;
-        }
-        if row == rows.len() {
-            rows.push([key, vec!["skipped".into(); across.values.len()]].concat());
-        }
-        let index = across.values.iter().position(|value| setting.values.get(&across.name) == Some(value))?;
-        rows[row][other_axes.len() + index] = format_cell(sweep, column, setting.setting);
-    }
-    let heading = headings.lines(column, !has_unit_per_cell(sweep, column)).join(" ");
-    Some(format!("  {heading}\n{}", render_table(plain_table(&header).add_rows(rows), other_axes.len())))
 }
 
 /// Writes the metrics of a single-setting sweep, one per line, and returns them.

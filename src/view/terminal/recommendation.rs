@@ -7,6 +7,7 @@ use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::precision::{FIRST_ANALYSIS_SEEDS, Precision};
 use crate::campaign::harms::total::missed_problem_note;
+use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::measure::Metric;
 use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent};
 use crate::measure::metrics::Unit;
@@ -77,7 +78,8 @@ pub(super) fn write_alternatives(
         answer.settings.iter().collect()
     } else {
         // The sweep's table shows the verdicts, but cannot explain why one is missing.
-        answer.with(Fit::Undecided).filter(|setting| has_undecidable_bound(setting)).take(1).collect()
+        let undecidable = answer.with(Fit::Undecided).filter(|setting| has_undecidable_bound(setting));
+        undecidable.chain(undecided_settings(sweep)).take(1).collect()
     };
     if is_choice && !sweep.chooses_its_seeds {
         let with_verdicts: Vec<SettingFit> = visible.iter().map(|setting| with_table_verdict(sweep, setting)).collect();
@@ -107,6 +109,8 @@ pub(super) fn write_alternatives(
             notes.push(missed_problem_note(seeds));
         }
         write_paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
+    } else if !has_several_cases(sweep) && visible.iter().any(|setting| !has_undecidable_bound(setting)) {
+        write_paragraph(out, "    ", 4, "more --seeds may decide it", width, DIM);
     }
     if !visible.is_empty() {
         out.push('\n');
@@ -128,6 +132,11 @@ fn with_table_verdict(sweep: &SweepSummary, setting: &SettingFit) -> SettingFit 
         }
     }
     adjusted
+}
+
+/// Returns the settings that have no verdict, although they have enough seeds for one.
+pub(super) fn undecided_settings(sweep: &SweepSummary) -> impl Iterator<Item = &SettingFit> {
+    sweep.answer.iter().flat_map(|answer| answer.with(Fit::Undecided)).filter(|setting| setting.seeds >= MIN_SEEDS)
 }
 
 /// Returns whether a bound is undecided for a reason other than too few seeds.

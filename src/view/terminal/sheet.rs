@@ -121,7 +121,8 @@ fn layout_columns(sheet_columns: &[SheetColumn]) -> Vec<ColumnLayout> {
             let is_continuation = index > 0 && continues_subject(&phase[index - 1], column);
             let mut heading = column.name.clone();
             if !is_continuation && !column.subject.is_empty() {
-                heading[0].insert_str(0, &format!("{} ", column.subject));
+                let space = if column.subject.ends_with('=') { "" } else { " " };
+                heading[0].insert_str(0, &format!("{}{space}", column.subject));
             }
             let width = heading.iter().chain(&column.cells).map(|text| display_width(text)).max().unwrap_or(0);
             layouts.push(ColumnLayout { gap: GAPS[usize::from(!is_continuation)], width, heading });

@@ -1,22 +1,22 @@
 //! Describes the outcome of concurrent writes: siblings under vector clocks, and losing writes under timestamps.
 
-use super::{TopicMetrics, format_count};
+use super::{Clause, TopicMetrics, format_count};
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize, with_commas};
 use crate::measure::metrics::{LossCause, Stat};
 
-pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
-    let mut clauses = Vec::from_iter(siblings_clause(run));
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
+    let mut clauses = Vec::from_iter(siblings_clause(run).map(Clause::IfRoom));
     let entries = run.count(Metric::ClockEntries(Stat::Max));
     if entries > 0 {
         if run.number(Metric::Siblings(Stat::Max)) == Some(1.0) {
-            clauses.push("no read had siblings".into());
+            clauses.push(Clause::IfRoom("no read had siblings".into()));
         }
-        clauses.push(format!("at most {} per clock", format_count(entries, "entry", "entries")));
+        clauses.push(Clause::IfRoom(format!("at most {} per clock", format_count(entries, "entry", "entries"))));
     }
     let truncated = run.count(Metric::ClockTruncated);
     if truncated > 0 {
-        clauses.push(format!("{} truncated", format_count(truncated, "entry", "entries")));
+        clauses.push(Clause::Always(format!("{} truncated", format_count(truncated, "entry", "entries"))));
     }
 
     let shadowed = match run.count(Metric::ShadowedLost) {
@@ -30,7 +30,7 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     ];
     for (writes, outcome) in losers {
         if writes > 0 {
-            clauses.push(format!("{} {outcome}", pluralize(writes, "write")));
+            clauses.push(Clause::Always(format!("{} {outcome}", pluralize(writes, "write"))));
         }
     }
     clauses

@@ -1,6 +1,6 @@
 //! Describes how quickly nodes learned of faults and membership changes, and which nodes they suspected.
 
-use super::{DurationValue, TopicMetrics};
+use super::{Clause, DurationValue, TopicMetrics};
 use crate::measure::Metric;
 use crate::measure::humanize::{duration_ms, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::Stat;
@@ -8,22 +8,24 @@ use crate::measure::metrics::Stat;
 const RUNNING_NODE_SUSPICIONS: [Metric; 3] =
     [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];
 
-pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
-    [detection_clause(run), suspicions_clause(run), false_suspicions_clause(run), dissemination_clause(run)]
-        .into_iter()
-        .flatten()
-        .collect()
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
+    let suspects_healthy_nodes = run.count(Metric::SuspicionsHealthy) > 0;
+    let suspicions = suspicions_clause(run).map(if suspects_healthy_nodes { Clause::Always } else { Clause::IfRoom });
+    let clauses = [detection_clause(run), suspicions, false_suspicions_clause(run), dissemination_clause(run)];
+    clauses.into_iter().flatten().collect()
 }
 
 fn has_fault(run: &TopicMetrics, kind: &str) -> bool {
     run.summary.faults.iter().any(|fault| fault.kind == kind)
 }
 
-fn detection_clause(run: &TopicMetrics) -> Option<String> {
+fn detection_clause(run: &TopicMetrics) -> Option<Clause> {
     let outage = outage_label(has_fault(run, "crash"), has_fault(run, "pause"));
     match run.time(Metric::DetectionLatency(Stat::Mean)) {
         DurationValue::NotMeasured => None,
-        DurationValue::Unfinished => Some(format!("the run ended before all nodes had detected {outage}")),
+        DurationValue::Unfinished => {
+            Some(Clause::Always(format!("the run ended before all nodes had detected {outage}")))
+        }
         DurationValue::Ms(mean) => {
             let noticed = match run.number(Metric::DetectionNoticed) {
                 Some(fraction) if fraction < 1.0 => {
@@ -33,9 +35,13 @@ fn detection_clause(run: &TopicMetrics) -> Option<String> {
             };
             let longest = run.number(Metric::DetectionLatency(Stat::Max))?;
             if longest == 0.0 {
-                return Some(format!("{noticed} immediately"));
+                return Some(Clause::IfRoom(format!("{noticed} immediately")));
             }
-            Some(format!("{noticed} after {} on average, at most {}", duration_ms(mean), duration_ms(longest)))
+            Some(Clause::IfRoom(format!(
+                "{noticed} after {} on average, at most {}",
+                duration_ms(mean),
+                duration_ms(longest)
+            )))
         }
     }
 }
@@ -78,26 +84,29 @@ fn suspicions_clause(run: &TopicMetrics) -> Option<String> {
     had_outage.then(|| "no member suspected another".into())
 }
 
-fn false_suspicions_clause(run: &TopicMetrics) -> Option<String> {
+fn false_suspicions_clause(run: &TopicMetrics) -> Option<Clause> {
     // A node that has just come back stays suspected briefly, which is not worth reporting.
     if RUNNING_NODE_SUSPICIONS.into_iter().all(|metric| run.count(metric) == 0) {
         return None;
     }
     match run.time(Metric::DetectionMistake(Stat::Max)) {
         DurationValue::NotMeasured => None,
-        DurationValue::Unfinished => Some("running nodes were still suspected at the end".into()),
-        DurationValue::Ms(ms) => Some(format!("running nodes were suspected for up to {}", duration_ms(ms))),
+        DurationValue::Unfinished => Some(Clause::Always("running nodes were still suspected at the end".into())),
+        DurationValue::Ms(ms) => {
+            Some(Clause::IfRoom(format!("running nodes were suspected for up to {}", duration_ms(ms))))
+        }
     }
 }
 
-fn dissemination_clause(run: &TopicMetrics) -> Option<String> {
+fn dissemination_clause(run: &TopicMetrics) -> Option<Clause> {
     match run.time(Metric::GossipConvergenceTime) {
         DurationValue::NotMeasured => None,
         DurationValue::Unfinished => {
-            Some("the run ended before all running nodes learned of the membership change".into())
+            Some(Clause::Always("the run ended before all running nodes learned of the membership change".into()))
         }
-        DurationValue::Ms(ms) => {
-            Some(format!("all running nodes learned of the membership change within {}", duration_ms(ms)))
-        }
+        DurationValue::Ms(ms) => Some(Clause::IfRoom(format!(
+            "all running nodes learned of the membership change within {}",
+            duration_ms(ms)
+        ))),
     }
 }

@@ -1,11 +1,11 @@
 //! Describes why hints were stored and what happened to them.
 
-use super::{DurationValue, TopicMetrics, format_nonzero_counts};
+use super::{Clause, DurationValue, TopicMetrics, format_nonzero_counts};
 use crate::measure::Metric;
 use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::HintTotal;
 
-pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let total = |kind| run.count(Metric::HintsTotal(kind));
     let for_writes = total(HintTotal::ForWrites);
     let origins = format_nonzero_counts(&[
@@ -15,7 +15,7 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
     ]);
     let outcomes = format_nonzero_counts(&[
         (total(HintTotal::Delivered), run.terms.delivered),
-        (total(HintTotal::Replaced), "replaced by newer ones"),
+        (total(HintTotal::Replaced), if run.is_brief { "replaced" } else { "replaced by newer ones" }),
         (total(HintTotal::Expired), "expired"),
         (total(HintTotal::Lost), "lost"),
         (run.count(Metric::HintsPendingEnd), "pending at the end"),
@@ -25,9 +25,9 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
         (total(HintTotal::Dropped), "not stored because a hint store was full"),
     ]);
 
-    let mut clauses: Vec<String> = [origins, outcomes, not_stored].into_iter().flatten().collect();
+    let mut clauses: Vec<_> = [origins, outcomes, not_stored].into_iter().flatten().map(Clause::Always).collect();
     if let DurationValue::Ms(ms) = run.time(Metric::HintsDrainTime) {
-        clauses.push(format!("the fault's backlog drained in {}", duration_ms(ms)));
+        clauses.push(Clause::IfRoom(format!("the fault's backlog drained in {}", duration_ms(ms))));
     }
     clauses
 }

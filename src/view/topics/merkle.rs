@@ -1,17 +1,18 @@
 //! Describes what anti-entropy exchanges compared and sent.
 
-use super::{TopicMetrics, format_count};
+use super::{Clause, TopicMetrics, format_count};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, with_commas, with_unit};
 use crate::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
 use crate::measure::metrics::Unit;
 
-pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
-    let mut clauses = Vec::from_iter(exchanges_clause(run));
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
+    let mut clauses = Vec::from_iter(exchanges_clause(run).map(Clause::Always));
     let skipped = run.count(Metric::AntiEntropyTotal(Skipped));
     if skipped > 0 {
         let rounds = format_count(skipped, "round was", "rounds were");
-        clauses.push(format!("{rounds} skipped because exchanges were in flight or peers were suspected"));
+        clauses
+            .push(Clause::IfRoom(format!("{rounds} skipped because exchanges were in flight or peers were suspected")));
     }
     clauses
 }
@@ -25,7 +26,7 @@ fn exchanges_clause(run: &TopicMetrics) -> Option<String> {
     }
 
     let mut text = pluralize(total(Rounds), run.terms.exchange);
-    if total(Hashes) > 0 {
+    if total(Hashes) > 0 && !run.is_brief {
         text += &format!(" compared {} and", format_count(total(Hashes), "hash", "hashes"));
     }
     text += &format!(" {} {}", run.terms.sent, pluralize(total(Keys), "key"));

@@ -17,14 +17,49 @@ use crate::results::summary::{SingleRunSummary, Value};
 use crate::scenario::spec::Store;
 use crate::view::outcome_tables::DetailLevel;
 
+/// The room for the text of a line in the short output: 100 columns, less the topic's name.
+const LINE_WIDTH: usize = 90;
+
+/// A part of a line.
+enum Clause {
+    /// A harm, or something that did not finish.
+    Always(String),
+    /// Omitted from the short output unless it fits on the line.
+    IfRoom(String),
+}
+
+fn join_clauses(clauses: &[Clause], mut room: usize) -> String {
+    let length = |text: &String| text.chars().count() + "; ".len();
+    for clause in clauses {
+        if let Clause::Always(text) = clause {
+            room = room.saturating_sub(length(text));
+        }
+    }
+    let mut shown = Vec::new();
+    for clause in clauses {
+        match clause {
+            Clause::Always(text) => shown.push(text.as_str()),
+            // The first clause says what the others are about.
+            Clause::IfRoom(text) if length(text) <= room || shown.is_empty() => {
+                room = room.saturating_sub(length(text));
+                shown.push(text);
+            }
+            Clause::IfRoom(_) => {}
+        }
+    }
+    shown.join("; ")
+}
+
 /// Returns the name and text of each line.
 pub(super) fn lines(summary: &SingleRunSummary, contents: DetailLevel) -> Vec<(String, String)> {
     // A short script's steps already show what happened to its keys.
     let is_script_shown = !summary.script.is_empty() && !has_load(summary) && contents != DetailLevel::Full;
 
+    let is_brief = contents != DetailLevel::Full;
+    let room = if is_brief { LINE_WIDTH + "; ".len() } else { usize::MAX };
     let mut lines = Vec::new();
     for &topic in Topic::ALL {
-        let run = TopicMetrics { summary, topic, terms: StoreTerms::for_run(summary) };
+        let run = TopicMetrics { summary, topic, is_brief, terms: StoreTerms::for_run(summary) };
         let clauses = match topic {
             Topic::Ring => ring::clauses(&run),
             _ if is_script_shown => continue,
@@ -36,7 +71,7 @@ pub(super) fn lines(summary: &SingleRunSummary, contents: DetailLevel) -> Vec<(S
             _ => unreachable!("{topic:?} has no line"),
         };
         if !clauses.is_empty() {
-            lines.push((topic.name().into(), clauses.join("; ")));
+            lines.push((topic.name().into(), join_clauses(&clauses, room)));
         }
     }
     lines
@@ -69,6 +104,7 @@ impl StoreTerms {
 struct TopicMetrics<'a> {
     topic: Topic,
     summary: &'a SingleRunSummary,
+    is_brief: bool,
     terms: StoreTerms,
 }
 

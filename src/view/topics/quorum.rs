@@ -1,10 +1,10 @@
 //! Describes how often stand-ins were used and reads repaired replicas.
 
-use super::TopicMetrics;
+use super::{Clause, TopicMetrics};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 
-pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let mut clauses = Vec::new();
     if let Some(fraction) = run.number(Metric::StandInsFraction)
         && fraction > 0.0
@@ -15,16 +15,16 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
         {
             text += &format!(" ({} during faults)", precise_percent(during));
         }
-        clauses.push(text);
+        clauses.push(Clause::IfRoom(text));
     }
     let repairs = run.count(Metric::ReadRepairTotal);
     if repairs > 0 {
         let mut text = pluralize(repairs, "read repair");
         let to_stand_ins = run.count(Metric::ReadRepairTotalToStandIns);
-        if to_stand_ins > 0 {
+        if to_stand_ins > 0 && !run.is_brief {
             text += &format!(" ({} to {})", with_commas(to_stand_ins), run.terms.stand_ins);
         }
-        clauses.push(text);
+        clauses.push(Clause::IfRoom(text));
     }
     clauses
 }

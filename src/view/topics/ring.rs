@@ -2,19 +2,18 @@
 
 use std::cmp::Ordering;
 
-use super::{TopicMetrics, format_count, has_load};
+use super::{Clause, TopicMetrics, format_count, has_load};
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::LoadKind;
 
-pub(super) fn clauses(run: &TopicMetrics) -> Vec<String> {
-    let mut clauses = Vec::new();
+pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
+    let mut clauses = Vec::from_iter(movement_clause(run).map(Clause::Always));
     // A sampled run's few keys and requests are distributed less evenly than the real ones.
     if has_load(run.summary) && run.summary.metric(&Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
-        clauses.extend(request_balance_clause(run));
-        clauses.extend(key_balance_clause(run));
+        clauses
+            .extend([request_balance_clause(run), key_balance_clause(run)].into_iter().flatten().map(Clause::IfRoom));
     }
-    clauses.extend(movement_clause(run));
     clauses
 }
 

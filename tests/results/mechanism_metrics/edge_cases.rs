@@ -52,7 +52,7 @@ fn output_names_busiest_node_and_counts_keys() {
 #[test]
 fn late_join_does_not_skew_ring_imbalance() {
     let join = r#"--set cluster={"nodes":3,"spares":1} --set script=[{"at":"5s","join":"n4"}] --set settle=5s"#;
-    let ring = topic_line(&crash_fixture().run_ok(&format!("run x.json {join}")), "ring");
+    let ring = topic_line(&crash_fixture().run_ok(&format!("run x.json {join} --details")), "ring");
     assert!(
         ring.contains("initially the busiest node served 1 times") && ring.contains("ring layout predicts"),
         "{ring}"

@@ -188,7 +188,7 @@ fn merkle_line_has_bytes_and_unneeded_keys() {
 /// While the owner is down, the other two owners have every write, so only stand-ins are stale.
 #[test]
 fn quorum_line_counts_repairs_of_stand_ins() {
-    let run = Run::new("run read-repair.json --set cluster.hints=off --set cluster.anti_entropy=off");
+    let run = Run::new("run read-repair.json --set cluster.hints=off --set cluster.anti_entropy=off --details");
     let during = run.summary["windows"]["during"]["read_repair.writes"].as_f64().unwrap();
     let to_stand_ins = number_before(&run.line("quorum"), "to stand-ins");
     assert!((to_stand_ins - during).abs() < 0.1 * during, "{to_stand_ins} and {during}");

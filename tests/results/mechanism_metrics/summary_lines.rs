@@ -62,7 +62,8 @@ fn write_hints_and_read_repair_hints_are_counted_separately() {
 /// of them runs before any key exists, and counts as neither an exchange nor a skipped round.
 #[test]
 fn anti_entropy_rounds_are_either_exchanges_or_skipped() {
-    let merkle = topic_line(&inputs().run_ok("run slow-link.json --set cluster.anti_entropy.every=250ms"), "merkle");
+    let merkle =
+        topic_line(&inputs().run_ok("run slow-link.json --set cluster.anti_entropy.every=250ms --details"), "merkle");
     assert_eq!(number_before(&merkle, "exchanges") + number_before(&merkle, "rounds were skipped"), 640.0 - 1.0);
 }
 

@@ -43,7 +43,7 @@ impl Subject {
         match self {
             Subject::Mechanism(topic) => format!("{}: {}", topic.names().join(", "), topic.title()),
             Subject::Operations => "Operations".into(),
-            Subject::Consistency => "Staleness and consistency".into(),
+            Subject::Consistency => format!("{}: Staleness and consistency", Topic::Staleness.names().join(", ")),
             Subject::Durability => "Durability and recovery".into(),
             Subject::Resources => "Resources".into(),
             Subject::Simulation => "Faults and simulation".into(),

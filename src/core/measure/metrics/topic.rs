@@ -1,10 +1,10 @@
-//! The six Dynamo mechanisms, each with its key metrics.
+//! The six Dynamo mechanisms and staleness, each with its key metrics.
 //!
 //! This is the only list of a topic's metrics. Run summaries, `--show`, figures and reports all use it.
 
-use super::{AntiEntropyTotal, HintCount, HintTotal, LoadKind, LossCause, Metric, Stat};
+use super::{AntiEntropyTotal, HintCount, HintTotal, LoadKind, LossCause, Metric, Stat, VisibilityQuantile};
 
-/// A Dynamo mechanism. In any list of metrics, a topic's name expands to its key metrics.
+/// A Dynamo mechanism, or staleness. In any list of metrics, a topic's name expands to its key metrics.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Topic {
@@ -20,6 +20,8 @@ pub enum Topic {
     Merkle,
     /// Gossip and failure detection.
     Gossip,
+    /// Stale reads, and the time until a write is visible.
+    Staleness,
 }
 
 struct TopicSpec {
@@ -125,10 +127,28 @@ const GOSSIP: TopicSpec = TopicSpec {
     ],
 };
 
+const STALENESS: TopicSpec = TopicSpec {
+    names: &["staleness", "stale", "visibility"],
+    title: "Staleness",
+    fields: &[],
+    metrics: &[
+        (Metric::StaleFraction, "Stale reads"),
+        (Metric::StaleAge(Stat::Max), "Oldest missed write"),
+        (Metric::Visibility(VisibilityQuantile::P90), "Time until 90% of reads see a write"),
+        (Metric::Visibility(VisibilityQuantile::P99), "Time until 99% of reads see a write"),
+        (Metric::Visibility(VisibilityQuantile::P999), "Time until 99.9% of reads see a write"),
+    ],
+};
+
 impl Topic {
-    /// All topics, in display order.
+    /// The topics of the six mechanisms, in display order.
     pub const ALL: &'static [Topic] =
         &[Topic::Ring, Topic::Quorum, Topic::Clocks, Topic::Hints, Topic::Merkle, Topic::Gossip];
+
+    /// Returns the mechanisms, followed by the other topics.
+    pub fn each() -> impl Iterator<Item = Topic> {
+        Topic::ALL.iter().copied().chain([Topic::Staleness])
+    }
 
     fn spec(self) -> &'static TopicSpec {
         match self {
@@ -138,12 +158,13 @@ impl Topic {
             Topic::Hints => &HINTS,
             Topic::Merkle => &MERKLE,
             Topic::Gossip => &GOSSIP,
+            Topic::Staleness => &STALENESS,
         }
     }
 
     /// Looks up a topic by any of its [`names`](Topic::names).
     pub fn from_name(name: &str) -> Option<Topic> {
-        Topic::ALL.iter().copied().find(|topic| topic.names().contains(&name))
+        Topic::each().find(|topic| topic.names().contains(&name))
     }
 
     /// Returns the primary name, as shown in output.

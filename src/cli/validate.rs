@@ -11,7 +11,7 @@ pub(super) fn validate(file: &str, overrides: &[(String, String)], expand: bool)
     if expand {
         print_data(scenario.expanded()?.as_bytes())?;
     }
-    for notice in plan.notices() {
+    for notice in plan.notices().iter().chain(&plan.sample_warnings()) {
         print_message(&format!("{file}: note: {notice}"));
     }
     print_message(&format!(

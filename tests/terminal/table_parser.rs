@@ -59,13 +59,12 @@ fn parse_ranges(screen: &str) -> Vec<Entry> {
     let mut cells = Vec::new();
     for line in screen.replace("\n    ", " ").lines().filter(|line| line.starts_with("  all ")) {
         let Some((label, classes)) = line.trim().split_once(": ") else { continue };
-        let (label, line_phase) = split_phase(label);
         let (settings, clients) = label.split_once(", ").unwrap_or((label, label));
         for (class, phrases) in classes.split("; ").filter_map(|text| text.split_once(' ')) {
             for (phrase, phase) in phrases.split(", ").map(split_phase) {
                 let Some((stat, text)) = phrase.split_once(' ') else { continue };
                 let (row, heading) = ([clients.into(), settings.into()], format!("{class} {stat}"));
-                cells.push(Entry { row, phase: format!("{line_phase}{phase}"), heading, text: text.into() });
+                cells.push(Entry { row, phase: phase.into(), heading, text: text.into() });
             }
         }
     }

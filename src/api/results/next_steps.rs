@@ -66,12 +66,8 @@ impl Results {
         }
         let (first, others) = sweep.topics.split_first()?;
         let mut line = format!("More: dynamo-sim report {} --text --show {first}", self.cli_argument());
-        if !others.is_empty() {
-            let alternatives = format!("(or {})", others.join(", "));
-            let fits = line.len() + alternatives.len() + 3 <= MAX_LINE_WIDTH;
-            line += if fits { "   " } else { "\n      " };
-            line += &alternatives;
-        }
+        let mut alternatives = (1..=others.len()).rev().map(|count| format!("   (or {})", others[..count].join(", ")));
+        line.extend(alternatives.find(|text| line.len() + text.len() <= MAX_LINE_WIDTH));
         Some(line)
     }
 

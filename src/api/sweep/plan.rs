@@ -54,9 +54,7 @@ impl Scenario {
     ///   selected, if a run cannot be configured, or if an option such as [`precision`](Scenario::precision) or
     ///   [`show`](Scenario::show) is invalid for the scenario.
     pub fn validate(&self) -> Result<Plan, Error> {
-        let mut plan = self.plan(self.sweep_campaign()?)?;
-        plan.notices.extend(plan.campaign.sample_warnings());
-        Ok(plan)
+        self.plan(self.sweep_campaign()?)
     }
 
     pub(in crate::api) fn plan(&self, mut campaign: Campaign) -> Result<Plan, Error> {
@@ -88,6 +86,12 @@ impl Plan {
     /// Returns caveats about the scenario that affect how far its results can be trusted.
     pub fn notices(&self) -> &[String] {
         &self.notices
+    }
+
+    /// Predicts which percentiles will have too few samples. These are not notices, because results have the true counts.
+    #[cfg(feature = "cli")]
+    pub(crate) fn sample_warnings(&self) -> Vec<String> {
+        self.campaign.sample_warnings()
     }
 
     /// Returns the number of settings.

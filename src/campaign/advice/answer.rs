@@ -365,9 +365,12 @@ fn describe_unreached_bound(answer: &Answer, test: &SequentialTest<'_>) -> Strin
         if !fits.clone().all(misses) {
             continue;
         }
-        let better = if requirement.bound.is_upper { f64::min } else { f64::max };
-        let best = match fits.clone().filter_map(|fit| fit.value).reduce(better) {
-            Some(value) => format!("the best value is {}", distinct_from_limit(value, limit, query.metric.unit())),
+        let sign = if requirement.bound.is_upper { 1.0 } else { -1.0 };
+        let values = answer.settings.iter().filter_map(|entry| Some((entry.bounds[index].value?, &entry.name)));
+        let best = match values.min_by(|left, right| (sign * left.0).total_cmp(&(sign * right.0))) {
+            Some((value, name)) => {
+                format!("the best value is {}, with {name}", distinct_from_limit(value, limit, query.metric.unit()))
+            }
             None => format!("at least {} fail", precise_percent(fits.filter_map(|fit| fit.failed).fold(1.0, f64::min))),
         };
         return format!(". None reaches {}: {best}", requirement.bound.text);

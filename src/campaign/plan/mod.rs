@@ -3,6 +3,7 @@
 pub(crate) mod backfill;
 mod evaluation;
 pub(crate) mod rounds;
+#[cfg(feature = "cli")]
 mod sample_counts;
 
 use super::verdicts::checklist::{Checklist, Omission};

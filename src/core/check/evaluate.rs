@@ -497,8 +497,10 @@ pub fn median(values: &[f64]) -> f64 {
     }
 }
 
+const VALUE_PREFIX: &str = "measured ";
+
 fn value_as_reason(value: f64, unit: Unit) -> String {
-    format!("measured {}", shown(value, unit))
+    format!("{VALUE_PREFIX}{}", shown(value, unit))
 }
 
 fn reason_prefix(property: &str) -> String {
@@ -511,7 +513,9 @@ impl Judgement {
     pub fn short_reason(&self, property: Option<&str>) -> Option<String> {
         match property {
             Some(name) => self.because.strip_prefix(&reason_prefix(name)).map(String::from),
-            None => (self.because == value_as_reason(self.value?, self.unit)).then(String::new),
+            None if self.because == value_as_reason(self.value?, self.unit) => Some(String::new()),
+            // The value is that of one seed, and the number of runs follows in parentheses.
+            None => Some(self.because.strip_prefix(VALUE_PREFIX)?.split_once(" (")?.1.strip_suffix(')')?.into()),
         }
     }
 }

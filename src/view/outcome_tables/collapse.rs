@@ -28,17 +28,12 @@ struct RangeLine<'a> {
     settings: &'a [usize],
     clients: &'a str,
     label: String,
-    phrases: Vec<Phrase>,
+    /// Texts such as `P99 1.8–1.9 (during)`.
+    phrases: Vec<(OpClass, String)>,
 }
 
-/// A range such as `P99 1.8–1.9`.
-struct Phrase {
-    class: OpClass,
-    stat: Stat,
-    range: String,
-    /// The phases in parentheses, or empty if the range covers the fault and the phases around it.
-    scope: String,
-}
+/// The lowest and the highest value in milliseconds, if there are any.
+type Range = Option<[f64; 2]>;
 
 /// Removes the latency columns that agree within each of `groups`. Returns a line for each group and its clients.
 pub(in crate::view) fn take_agreeing_latencies(
@@ -58,7 +53,7 @@ pub(in crate::view) fn take_agreeing_latencies(
     for class in CLASSES {
         take_class(sheet, sweep, class, &mut lines);
     }
-    lines.iter().flat_map(RangeLine::format).collect()
+    lines.iter().filter_map(RangeLine::format).collect()
 }
 
 fn take_class(sheet: &mut Sheet, sweep: &SweepSummary, class: OpClass, lines: &mut [RangeLine<'_>]) {
@@ -67,61 +62,61 @@ fn take_class(sheet: &mut Sheet, sweep: &SweepSummary, class: OpClass, lines: &m
         let measure = Measure::Latency(class, stat);
         let sources = sheet.columns.iter().filter_map(|column| column.source);
         let shown: Vec<Window> = sources.filter(|source| source.1 == measure).map(|(window, _)| window).collect();
-        let ranges = |lines: &[RangeLine<'_>], windows: &[Window], differing: &[Window]| -> Option<Vec<String>> {
+        let ranges = |lines: &[RangeLine<'_>], windows: &[Window], differing: &[Window]| -> Option<Vec<Range>> {
             // Where a lower percentile differs, a difference in a higher one is probably not chance.
             let allows_chance = windows.iter().all(|window| !differing.contains(window));
-            lines.iter().map(|line| line.format_range(sweep, windows, (class, stat), allows_chance)).collect()
+            lines.iter().map(|line| line.agreeing_range(sweep, windows, (class, stat), allows_chance)).collect()
         };
         let is_merged = ranges(lines, &shown, &differing).is_some();
+        let mut slowest: Option<(Vec<Range>, &[Window])> = None;
         for windows in shown.chunks(if is_merged { shown.len().max(1) } else { 1 }) {
             let Some(ranges) = ranges(lines, windows, &differing) else {
                 differing.extend(windows);
                 continue;
             };
             sheet.columns.retain(|column| windows.iter().all(|window| column.source != Some((*window, measure))));
-            let covers_fault =
-                is_merged && windows.iter().any(|window| matches!(window, Window::During | Window::Whole));
-            let names: Vec<_> = windows.iter().map(|window| window_label(*window, sweep.setup.as_ref())).collect();
-            let scope = if covers_fault { String::new() } else { format!(" ({})", names.join(" and ")) };
-            for (line, range) in lines.iter_mut().zip(ranges).filter(|(_, range)| !range.is_empty()) {
-                line.phrases.push(Phrase { class, stat, range, scope: scope.clone() });
+            if slowest.as_ref().is_none_or(|(others, _)| highest(&ranges) > highest(others)) {
+                slowest = Some((ranges, windows));
             }
+        }
+
+        // If the phases differ, the slowest one stands for the others.
+        let Some((ranges, windows)) = slowest else { continue };
+        let covers_fault = is_merged && windows.iter().any(|window| matches!(window, Window::During | Window::Whole));
+        let names: Vec<_> = windows.iter().map(|window| window_label(*window, sweep.setup.as_ref())).collect();
+        let scope = if covers_fault { String::new() } else { format!(" ({})", names.join(" and ")) };
+        for (line, range) in lines.iter_mut().zip(ranges) {
+            let Some(range) = range else { continue };
+            let mut ends = range.map(format_ms).to_vec();
+            ends.dedup();
+            line.phrases.push((class, format!("{} {}{scope}", stat_label(stat), ends.join("–"))));
         }
     }
 }
 
+fn highest(ranges: &[Range]) -> f64 {
+    ranges.iter().flatten().map(|[_, max]| *max).fold(0.0, f64::max)
+}
+
 impl RangeLine<'_> {
-    /// Formats the line, or a line per phase if a latency differs between the phases.
-    fn format(&self) -> Vec<String> {
-        let is_split =
-            self.phrases.windows(2).any(|pair| (pair[0].class, pair[0].stat) == (pair[1].class, pair[1].stat));
-        let mut lines: Vec<(&str, Option<OpClass>, String)> = Vec::new();
-        for Phrase { class, stat, range, scope } in &self.phrases {
-            let (line_scope, own_scope) = if is_split { (&scope[..], "") } else { ("", &scope[..]) };
-            let index = lines.iter().position(|(other, ..)| *other == line_scope).unwrap_or_else(|| {
-                lines.push((line_scope, None, format!("{}{line_scope}", self.label)));
-                lines.len() - 1
-            });
-            let (_, last_class, text) = &mut lines[index];
-            *text += &match last_class.replace(*class) {
-                Some(last) if last == *class => ",".into(),
-                Some(_) => format!("; {}", class_label(*class)),
-                None => format!(": {}", class_label(*class)),
-            };
-            *text += &format!(" {} {range}{own_scope}", stat_label(*stat));
+    fn format(&self) -> Option<String> {
+        let mut classes = Vec::new();
+        for phrases in self.phrases.chunk_by(|left, right| left.0 == right.0) {
+            let texts: Vec<_> = phrases.iter().map(|(_, text)| text.as_str()).collect();
+            classes.push(format!("{} {}", class_label(phrases[0].0), texts.join(", ")));
         }
-        lines.into_iter().map(|(.., text)| text).collect()
+        (!classes.is_empty()).then(|| format!("{}: {}", self.label, classes.join("; ")))
     }
 
-    /// Formats the range of a latency over `windows`, which is empty without values. Returns `None` if the settings
-    /// disagree, or if no window has a value for each of them.
-    fn format_range(
+    /// Returns the range of a latency over `windows`. Returns `None` if the settings disagree, or if no window has a
+    /// value for each of them.
+    fn agreeing_range(
         &self,
         sweep: &SweepSummary,
         windows: &[Window],
         (class, stat): (OpClass, Stat),
         allows_chance: bool,
-    ) -> Option<String> {
+    ) -> Option<Range> {
         let mut values = Vec::new();
         let mut is_complete = false;
         let mut is_rough = false;
@@ -141,15 +136,13 @@ impl RangeLine<'_> {
             is_complete |= values.len() - known == self.settings.len();
         }
         let [Some(min), Some(max)] = [f64::min, f64::max].map(|pick| values.iter().copied().reduce(pick)) else {
-            return Some(String::new());
+            return Some(None);
         };
         let ratio = match stat {
             Stat::Max if allows_chance => MAXIMUM_RATIO,
             Stat::P99 | Stat::P999 if allows_chance && is_rough => ROUGH_RATIO,
             _ => AGREEMENT_RATIO,
         };
-        let mut ends = vec![format_ms(min), format_ms(max)];
-        ends.dedup();
-        (is_complete && max <= ratio * min).then(|| ends.join("–"))
+        (is_complete && max <= ratio * min).then_some(Some([min, max]))
     }
 }

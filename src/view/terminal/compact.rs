@@ -25,6 +25,7 @@ pub(super) fn render(sweep: &SweepSummary, sheet: &mut Sheet, width: usize) -> S
     *sheet = differing;
 
     let mut layouts = vec![(sheet::render(sheet, width), sheet.clone())];
+    layouts.extend(without_constant_columns(sweep, sheet, width));
     if sweep.axes.len() == 2 && sheet.labels.len() == 2 && sheet.rows.len() == sweep.settings.len() {
         layouts.extend(grids(sweep, &sheet.columns, width).map(|text| (text, sheet.clone())));
         for axis in &sweep.axes {
@@ -40,6 +41,23 @@ pub(super) fn render(sweep: &SweepSummary, sheet: &mut Sheet, width: usize) -> S
         sheet.legend.retain(|note| !note.starts_with("\"–\" means too few"));
     }
     with_lines(text, &common, width)
+}
+
+/// Lays out `sheet` with a line in the place of the mechanism columns that are equal in all settings.
+fn without_constant_columns(sweep: &SweepSummary, sheet: &Sheet, width: usize) -> Option<(String, Sheet)> {
+    let is_constant = |column: &mut SheetColumn| {
+        let mut mechanisms = sweep.mechanisms.iter().filter(|mechanism| !mechanism.leads);
+        mechanisms.any(|mechanism| mechanism.query().is_some_and(|query| column.queries == [query]))
+            && column.cells.len() == sweep.settings.len()
+            && column.cells.windows(2).all(|pair| pair[0] == pair[1])
+    };
+    let mut rest = sheet.clone();
+    let constant = rest.columns.extract_if(.., is_constant);
+    let phrases: Vec<_> = constant.map(|column| format!("{}: {}", column.name.join(" "), column.cells[0])).collect();
+    if phrases.is_empty() || rest.columns.is_empty() {
+        return None;
+    }
+    Some((with_lines(sheet::render(&rest, width), &[phrases.join("; ")], width), rest))
 }
 
 fn with_lines(mut table: String, lines: &[String], width: usize) -> String {

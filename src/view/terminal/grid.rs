@@ -378,9 +378,9 @@ impl<'a> Grids<'a> {
         for stat in stats {
             let mut cells = vec![None; self.sweep.settings.len()];
             for outcome in &window_outcomes {
-                let cell =
-                    if stat == Stat::Max { outcome.latency(class, stat) } else { outcome.tail_latency(class, stat) };
-                cells[outcome.setting] = Some(cell);
+                let cell = outcome.tail_latency(class, if stat == Stat::Max { Stat::P99 } else { stat });
+                let is_maximum = stat == Stat::Max && cell.dominant_failure_rate().is_none();
+                cells[outcome.setting] = Some(if is_maximum { outcome.latency(class, stat) } else { cell });
             }
             margins.push(Margin { name: format!("{} {}", class.as_str(), stat_label(stat)), cells });
         }

@@ -136,7 +136,7 @@ fn write_with_columns(
     let has_groups = sheet.rows.iter().any(|row| row.setting.is_none());
     // A percentile with a limit stays with its phase, but gets the digits that the limit needs.
     let mut added = added.to_vec();
-    for column in sheet.columns.iter_mut().filter(|column| !has_groups && !column.phase.is_empty()) {
+    for column in sheet.columns.iter_mut().filter(|_| !has_groups) {
         let is_same =
             |stored: &&Column| !stored.asked && stored.query().is_some_and(|query| column.queries.contains(&query));
         if let (Some((_, Measure::Latency(..))), Some(index)) = (column.source, added.iter().position(is_same)) {

@@ -4,10 +4,8 @@ use std::ops::Range;
 
 use super::episode::Episode;
 use crate::campaign::runs::abort::Abort;
-use crate::kernel::rng::{Purpose, Stream};
-
-/// The first random stream ID for episodes, above those that `chaos` and the failures of ordinary runs use.
-const STREAM_ID_BASE: u64 = 1 << 60;
+use crate::cluster::chaos::FaultStream;
+use crate::kernel::rng::Stream;
 
 /// The maximum number of episodes per setting.
 pub const MAX_EPISODES: u64 = 1 << 32;
@@ -39,5 +37,5 @@ pub trait EpisodeRunner: Sync {
 
 /// Returns the random stream of an episode. Series 0 is for the pilots, which measure repair times.
 pub(super) fn episode_stream(seed: u64, series: u64, episode: u64) -> Stream {
-    Stream::new(seed, Purpose::Chaos, STREAM_ID_BASE | series << 40 | episode)
+    FaultStream::Episode { series, episode }.stream(seed)
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::Builder;
+use crate::cluster::chaos::FaultStream;
 use crate::cluster::chaos::{self as to, Candidates, Class, Domains, Occurrence};
 use crate::cluster::config::{Action, Fault, Step};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, NodeId};
-use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Degrade;
 use crate::protocol::config::StampClock;
@@ -15,9 +15,6 @@ use crate::protocol::disk::DiskFate;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{self as from, CrashScope, DistSpec, FaultSearch};
 use crate::scenario::values::names::{Select, Selector};
-
-/// The random stream that picks the clients whose clocks are skewed. Fault classes use the streams from 1 upwards.
-const SKEWED_CLIENTS_STREAM: u64 = 1 << 32;
 
 /// Returns whether `chaos.down_at_once` suppresses a fault for any of `seeds`.
 pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
@@ -119,7 +116,7 @@ impl Builder<'_> {
                 .chain(self.name_table.scripted.iter().map(|_| true));
             groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(index, _)| GroupId(index as u16)));
         }
-        let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS_STREAM);
+        let mut stream = FaultStream::SkewedClients.stream(self.seed);
         if !groups.is_empty() {
             for step in steps.iter_mut() {
                 let Action::Fault(Fault::Skew { nodes, clients, .. }) = &mut step.action else { continue };

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::distributions::build_checked_dist;
+use crate::cluster::chaos::FaultStream;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::math;
-use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
@@ -23,8 +23,6 @@ pub const YEAR: Span = Span::from_secs(365 * 86_400);
 const MAX_FAILURES: usize = 1 << 17;
 /// The maximum number of replacements in a run. Each is a separate node that exists from the start.
 const MAX_REPLACEMENTS: usize = 1 << 10;
-/// The base of the random stream ids for node failures, which lie above those of the fault classes of `chaos`.
-const STREAM_BASE: u64 = 1 << 32;
 
 /// One kind of failure, with its rate and its duration.
 #[derive(Clone, PartialEq, Debug)]
@@ -75,20 +73,20 @@ impl FailureClass {
         failures.entries().into_iter().map(|entry| build_failure_class(files, entry)).collect()
     }
 
-    /// Returns the step name for this class, and the id of the random stream for the failure domain whose first node is
+    /// Returns the step name for this class, and the random stream for the failure domain whose first node is
     /// `first_node`. Each class and domain has its own stream, so a sweep that varies the nodes or rates still draws
     /// the same random values for it.
-    fn cause_and_stream(&self, first_node: usize) -> (&'static str, u64) {
-        let entry_index: u64 =
+    fn cause_and_stream(&self, first_node: usize) -> (&'static str, FaultStream) {
+        let entry_index: u32 =
             self.name.split_once('.').and_then(|(_, entry_index)| entry_index.parse().ok()).unwrap_or(0);
         let (cause, kind_id) = match self.failure_domain {
-            FailureDomain::Node if self.loses_disks => ("disk", 1),
-            FailureDomain::Node => ("machine", 2),
-            FailureDomain::Rack => ("rack", 3),
-            FailureDomain::Region => ("region", 4),
-            FailureDomain::Burst(_) => ("burst", 5),
+            FailureDomain::Node if self.loses_disks => ("disk", 0),
+            FailureDomain::Node => ("machine", 1),
+            FailureDomain::Rack => ("rack", 2),
+            FailureDomain::Region => ("region", 3),
+            FailureDomain::Burst(_) => ("burst", 4),
         };
-        (cause, (STREAM_BASE * (kind_id + 8 * entry_index)) | first_node as u64)
+        (cause, FaultStream::Failures { class: kind_id + 8 * entry_index, first_node: first_node as u32 })
     }
 }
 
@@ -142,7 +140,7 @@ pub fn expand_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Expanded
     for class in &classes {
         for domain in domain_members(&name_table, class.failure_domain) {
             let (cause, stream) = class.cause_and_stream(domain[0]);
-            let mut stream = Stream::new(seed, Purpose::Chaos, stream);
+            let mut stream = stream.stream(seed);
             let mut at = spec.warmup;
             loop {
                 at = at + Span(((-math::ln_1p(-stream.unit()) / class.rate) as u64).max(1));

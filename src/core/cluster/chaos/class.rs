@@ -1,8 +1,8 @@
 //! The classes of random faults, and the settings that all of them have.
 
-use super::{Candidates, ChaosConfig, Occurrence};
+use super::{Candidates, ChaosConfig, FaultStream, Occurrence};
 use crate::kernel::ids::NodeId;
-use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::rng::Stream;
 
 /// A class of random faults. Its number identifies its random stream, and must never be reused for another class.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,7 +52,7 @@ impl Class {
 
     /// Returns the class's random stream. Its first sample decides whether the class is present.
     pub(super) fn stream(self, seed: u64) -> Stream {
-        Stream::new(seed, Purpose::Chaos, self as u64)
+        FaultStream::Class(self).stream(seed)
     }
 }
 

@@ -13,6 +13,7 @@ use crate::protocol::disk::DiskFate;
 use crate::workload::mix::cumulative_thresholds;
 
 use super::episodes::{PlannedFault, Role};
+use super::outages::Outages;
 use super::search::Plan;
 use super::shapes::{cut_specs, isolate};
 use super::{Candidates, ChaosConfig, Class, Crash, Cut, Scope, Search, Shape};
@@ -61,8 +62,8 @@ struct FaultGenerator<'a> {
     nodes: &'a Candidates,
     search: Option<&'a Search>,
     plan: &'a Plan,
-    /// The intervals in which a node is crashed, paused or wiped, as (node, start, end).
-    down: Vec<(NodeId, SimTime, SimTime)>,
+    /// The intervals in which a node is crashed, paused or wiped.
+    down: Outages,
     /// The membership changes sampled so far. The flag is true for a join and false for a leave.
     membership: Vec<(SimTime, NodeId, bool)>,
     steps: Vec<(SimTime, Step)>,
@@ -91,7 +92,7 @@ impl<'a> FaultGenerator<'a> {
             nodes,
             search,
             plan,
-            down: Vec::new(),
+            down: Outages::default(),
             membership: Vec::new(),
             steps: Vec::new(),
             sample_count: 0,
@@ -335,7 +336,7 @@ impl<'a> FaultGenerator<'a> {
     /// down, or if too many nodes would be down at once.
     fn try_record_outage(&mut self, sampled: &PlannedFault) -> bool {
         let (from, to) = (sampled.start, sampled.end());
-        let overlapping: Vec<_> = self.outages_during(sampled).collect();
+        let overlapping: Vec<_> = self.down.overlapping(from, to).collect();
         if overlapping.iter().any(|&(node, ..)| node == sampled.node) {
             return false;
         }
@@ -348,14 +349,14 @@ impl<'a> FaultGenerator<'a> {
             self.skipped += u32::from(sampled.role == Role::Independent);
             return false;
         }
-        self.down.push((sampled.node, from, to));
+        self.down.insert(sampled.node, from, to);
         true
     }
 
     /// Records the nodes of a failure domain as down. A domain alone may exceed the limit on concurrent outages, so this
     /// returns false only if it would also add to other outages, or if no outage is allowed at all.
     fn try_record_domain_outage(&mut self, nodes: &[NodeId], sampled: &PlannedFault) -> bool {
-        let others: Vec<NodeId> = self.outages_during(sampled).map(|(node, ..)| node).collect();
+        let others: Vec<NodeId> = self.down.overlapping(sampled.start, sampled.end()).map(|(node, ..)| node).collect();
         if others.iter().any(|node| nodes.contains(node)) {
             return false;
         }
@@ -364,14 +365,10 @@ impl<'a> FaultGenerator<'a> {
             self.skipped += u32::from(sampled.role == Role::Independent);
             return false;
         }
-        self.down.extend(nodes.iter().map(|&node| (node, sampled.start, sampled.end())));
+        for &node in nodes {
+            self.down.insert(node, sampled.start, sampled.end());
+        }
         true
-    }
-
-    /// Returns the recorded outages that overlap a fault. A node that restarts as it begins still counts as down.
-    fn outages_during(&self, fault: &PlannedFault) -> impl Iterator<Item = (NodeId, SimTime, SimTime)> {
-        let (from, to) = (fault.start, fault.end());
-        self.down.iter().copied().filter(move |&(_, since, until)| since <= to && from <= until)
     }
 
     fn members_at(&self, at: SimTime) -> Vec<NodeId> {
@@ -392,8 +389,7 @@ impl<'a> FaultGenerator<'a> {
     /// those, seed nodes.
     fn choose_contact_node(&self, at: SimTime, target: NodeId) -> NodeId {
         let members = self.members_at(at);
-        let is_down =
-            |node: NodeId| self.down.iter().any(|&(down, since, until)| down == node && since <= at && at <= until);
+        let is_down = |node: NodeId| self.down.overlapping(at, at).any(|(down, ..)| down == node);
         let others =
             || self.nodes.seeds.iter().chain(&members).filter(|&&node| node != target && members.contains(&node));
         let up = others().find(|&&node| !is_down(node));

@@ -9,8 +9,10 @@
 mod class;
 mod draw;
 mod episodes;
+mod outages;
 mod search;
 mod shapes;
+mod streams;
 
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, NodeId};
@@ -22,6 +24,7 @@ pub use class::Class;
 pub use draw::{DRAWS_MAX, DrawnFaults, draw, draw_with_search};
 pub use search::Search;
 pub use shapes::Shape;
+pub use streams::FaultStream;
 
 /// How often the faults of one class, such as crashes, occur, how long they last, and which nodes they affect.
 #[derive(Clone, PartialEq, Debug)]

@@ -1,11 +1,9 @@
 //! Decides which fault classes a run has, and whether their faults are independent or come in episodes.
 
+use super::FaultStream;
 use super::episodes::{self, PlannedFault};
 use super::{Candidates, ChaosConfig, Class, Domains};
-use crate::kernel::rng::{Purpose, Stream};
-
-/// The random stream of the plan. The streams of the classes are numbered from 1.
-const PLAN_STREAM: u64 = 0;
+use crate::kernel::rng::Stream;
 
 /// The fraction of runs whose faults are independent. They reach cases that no episode foresees.
 const INDEPENDENT_CHANCE: f64 = 0.1;
@@ -52,7 +50,7 @@ impl Plan {
 impl Search {
     /// Samples the plan of a run.
     pub(super) fn plan(&self, config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Plan {
-        let mut stream = Stream::new(seed, Purpose::Chaos, PLAN_STREAM);
+        let mut stream = FaultStream::Plan.stream(seed);
         let is_independent = stream.chance(INDEPENDENT_CHANCE);
         let mut classes = self.allowed_classes(config, seed);
         if stream.chance(SUBSET_CHANCE) && !self.has_fixed_presence {
@@ -66,7 +64,7 @@ impl Search {
 
     /// Returns the plan that replaces one which produced no fault: episodes of all allowed classes.
     pub(super) fn fallback_plan(&self, config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Plan {
-        let stream = Stream::new(seed, Purpose::Chaos, PLAN_STREAM);
+        let stream = FaultStream::Plan.stream(seed);
         self.plan_episodes(config, nodes, self.allowed_classes(config, seed), stream)
     }
 

@@ -411,10 +411,11 @@ impl Staleness {
     }
 
     #[inline]
-    fn read_covers(&self, read: &Siblings, lww_read: Option<LwwRead>, ack: &Ack) -> bool {
-        let covers = match lww_read {
-            Some(lww_read) => lww_read.covers(ack),
-            None => read.iter().any(|version| self.has_seen(version, ack)),
+    fn read_covers(&self, read: &Siblings, lww_read: Option<LwwRead>, merged: Option<&MergedRead>, ack: &Ack) -> bool {
+        let covers = match (lww_read, merged) {
+            (Some(lww_read), _) => lww_read.covers(ack),
+            (None, Some(merged)) => merged.covers(ack),
+            (None, None) => read.iter().any(|version| self.has_seen(version, ack)),
         };
         covers || ack.flags & TOMBSTONE != 0 && reflects_delete(read, ack)
     }
@@ -470,9 +471,15 @@ impl Staleness {
         let mut deleted: Vec<&DeletedVersions> = Vec::new();
         // Under last write wins: when the latest such delete was sent.
         let mut deleted_until = None;
+        let mut merged = None;
+        let mut checked = 0u32;
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
-                let is_covered = self.read_covers(read, lww_read, ack)
+                checked += 1;
+                if checked == MergedRead::MIN_ACKS {
+                    merged = MergedRead::new(read, self.scheme);
+                }
+                let is_covered = self.read_covers(read, lww_read, merged.as_deref(), ack)
                     || deleted.iter().rev().any(|past| past.covers(ack.dot))
                     || Some(ack.at) <= deleted_until
                     || self.deletes.explains_missing_write(now, key, read, ack);
@@ -535,6 +542,34 @@ fn has_seen(version: &Version, entry: &Entry) -> bool {
 fn reflects_delete(read: &Siblings, delete: &Ack) -> bool {
     let mut values = read.iter().filter(|version| !version.is_tombstone());
     !values.any(|value| delete.deleted.as_ref().is_none_or(|seen| seen.covers(value.dot())))
+}
+
+/// The causal past of all siblings of a read. A long search of the acknowledgements consults it instead of each sibling.
+struct MergedRead {
+    past: CausalContext,
+    /// The operations that wrote the siblings, sorted.
+    puts: Vec<u64>,
+}
+
+impl MergedRead {
+    /// Merging costs about as much as this many passes over the siblings.
+    const MIN_ACKS: u32 = 16;
+
+    /// Returns `None` if the past of the siblings cannot be merged without loss.
+    #[cold]
+    fn new(read: &Siblings, scheme: Scheme) -> Option<Box<MergedRead>> {
+        let is_exact = |version: &Version| version.evicted().is_empty() && version.kept().is_empty();
+        if scheme != Scheme::Dotted || read.len() < 2 || !read.iter().all(is_exact) {
+            return None;
+        }
+        let mut puts: Vec<_> = read.iter().map(|version| operation_of(version.write()).0).collect();
+        puts.sort_unstable();
+        Some(Box::new(MergedRead { past: CausalContext::from_versions(read, scheme), puts }))
+    }
+
+    fn covers(&self, ack: &Ack) -> bool {
+        self.past.covers(ack.dot) || self.puts.binary_search(&ack.put.0).is_ok()
+    }
 }
 
 /// The version that a read returned under last write wins.

@@ -4,6 +4,7 @@ use super::cell::{NO_DATA, ZERO_LABELS, cell_text, remarks_suffix, zero_label_in
 use crate::check::Property;
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas};
+use crate::measure::metrics::Unit;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::results::lookup::{Statistic, ZeroMeaning};
 use crate::results::settings_table::StoredCell;
@@ -12,9 +13,11 @@ use crate::results::settings_table::StoredCell;
 pub(super) fn comparison_verdict(changes: &Changes) -> String {
     let worst = changes.rows.iter().map(|row| row.verdict).min();
     let names = row_names(changes.rows.iter().filter(|row| Some(row.verdict) == worst), 3);
+    let better = row_names(changes.rows.iter().filter(|row| row.verdict == ChangeVerdict::Better), 3);
+    let better = if better.is_empty() { better } else { format!(" Better: {better}.") };
     match worst {
-        Some(ChangeVerdict::Worse) => format!("Worse: {}.", lost_guarantee(changes).unwrap_or(names)),
-        Some(ChangeVerdict::Undecided) => format!("Undecided: {names}."),
+        Some(ChangeVerdict::Worse) => format!("Worse: {}.{better}", lost_guarantee(changes).unwrap_or(names)),
+        Some(ChangeVerdict::Undecided) => format!("Undecided: {names}.{better}"),
         _ if changes.unfinished_sweep().is_some() => format!("{}.", changes.statement()),
         Some(ChangeVerdict::Better) => format!("Better: {names}. No regression was observed."),
         _ if changes.also_changed.is_empty() => format!("{}.", changes.statement()),
@@ -61,6 +64,7 @@ pub(super) fn prefix_with_setting(row: &Change, measure: &str) -> String {
 /// Returns the label of a metric or a property.
 fn metric_label(path: &str) -> String {
     match Metric::from_path(path) {
+        Some(metric) if metric.unit() == Unit::PerOp => metric.label() + " per operation",
         Some(metric) => metric.label(),
         None if Property::from_name(path).is_some() => path.replace('_', " "),
         None => path.into(),

@@ -128,7 +128,7 @@ fn orient_higher_is_worse(metric: &Metric, [old, new]: [f64; 2]) -> [f64; 2] {
 }
 
 /// Returns the largest difference that is considered negligible.
-fn resolution(metric: &Metric) -> f64 {
+pub(super) fn resolution(metric: &Metric) -> f64 {
     match (metric.unit(), metric.narrowing()) {
         (Unit::Ms, Narrowing::Client | Narrowing::Node) => LATENCY_RESOLUTION_MS,
         (Unit::Ms, Narrowing::Run | Narrowing::Step) => RECOVERY_RESOLUTION_MS,

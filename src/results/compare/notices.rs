@@ -10,6 +10,9 @@ use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject, de
 /// one by their kind and by the field or property that they concern.
 pub(super) fn added_notices<'a>(old: &[Notice], new: &'a [Notice], has_same_messages: bool) -> Vec<&'a Notice> {
     let mut added = unmatched_by_text(new, old);
+    // A guarantee that both sides lack is not new, even if the reasons differ.
+    let is_property = |notice: &Notice| matches!(notice.subject, Some(NoticeSubject::Property { .. }));
+    added.retain(|_, new| !is_property(new) || !old.iter().any(|old| is_property(old) && topic(old) == topic(new)));
     if !has_same_messages {
         let mut removed = unmatched_by_text(old, new);
         remove_pairs(&mut removed, &mut added, |old, new| old == new);

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
 use super::conditions::TestConditions;
 use super::family::RowFamily;
-use super::metric_changes::{MetricChange, metric_changes};
+use super::metric_changes::{MetricChange, metric_changes, resolution};
 use super::run::StoredRun;
-use super::verdict::{Measurement, agreeing_values, format_relative_change, reported_values};
+use super::verdict::{Measurement, agreeing_values, format_relative_change, is_one_polling_interval, reported_values};
 use super::{Change, ChangeVerdict};
 use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::harms::CheckHarmKind;
@@ -83,6 +83,11 @@ impl SecondTier {
                 let clients = shift.subset.clients.as_deref();
                 let cells =
                     paired.table_cells([&query(clients.map(|name| conditions.old_group_name(name))), &query(clients)]);
+                if let ([Some(old), Some(new)], [0, 0]) = (shift.means, shift.never_ended)
+                    && is_one_polling_interval(resolution(&shift.metric), [old, new], cells)
+                {
+                    continue;
+                }
                 large.push(Candidate {
                     family: RowFamily::from_metric(&shift.metric),
                     shift,

@@ -3,7 +3,7 @@
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::family::RowFamily;
-use super::pairs::MUCH_SLOWER_FACTOR;
+use super::pairs::{MUCH_SLOWER_FACTOR, RECOVERY_RESOLUTION_MS};
 use super::{Change, ChangeVerdict};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::Cell;
@@ -122,6 +122,15 @@ pub(super) fn reported_values(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f6
     }
 }
 
+/// Returns whether a polled duration changed by only one interval. Such durations move in whole intervals, so their
+/// `means` can differ by more than one while the medians in `cells` do not.
+pub(super) fn is_one_polling_interval(resolution: f64, means: [f64; 2], cells: Option<[Cell; 2]>) -> bool {
+    let ([from, to], _) = reported_values(means, cells);
+    resolution == RECOVERY_RESOLUTION_MS
+        && (to - from).abs() <= resolution
+        && (means[1] - means[0]).abs() < 2.0 * resolution
+}
+
 impl Measurement {
     fn has_differences(&self) -> bool {
         self.differences.iter().any(|difference| *difference != 0.0)
@@ -220,12 +229,12 @@ impl Measurement {
     }
 
     fn compute_trend(&self, [old, new]: [f64; 2], tolerance: f64) -> Trend {
-        let rose = self.exceeds(new, old, tolerance);
-        let fell = self.exceeds(old, new, tolerance);
-        let (is_worse, is_better) = if self.subject == MeasureKind::Throughput { (fell, rose) } else { (rose, fell) };
-
         let cells = if self.has_unfinished.contains(&true) { None } else { self.cells };
         let ([from, to], qualifier) = reported_values([old, new], cells);
+        let is_one_interval = is_one_polling_interval(self.resolution, [old, new], cells);
+        let rose = !is_one_interval && self.exceeds(new, old, tolerance);
+        let fell = !is_one_interval && self.exceeds(old, new, tolerance);
+        let (is_worse, is_better) = if self.subject == MeasureKind::Throughput { (fell, rose) } else { (rose, fell) };
         let mut trend =
             Trend { is_worse, is_better, baseline: from, size: None, is_relative: false, signed_size: None };
         if self.row.old_runs_with.is_none() && from > 0.0 {

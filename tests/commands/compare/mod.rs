@@ -3,6 +3,7 @@
 pub mod directories;
 mod every_metric;
 mod guarantees;
+mod headlines;
 mod known_changes;
 mod matching;
 mod noise;

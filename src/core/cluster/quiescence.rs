@@ -4,6 +4,8 @@
 //! The failure detectors' clocks are frozen meanwhile. The next fault therefore finds them in their steady state, as it
 //! would if every round had been simulated.
 
+mod idle_repair;
+
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::members::heartbeat::probe_period;
@@ -13,6 +15,7 @@ use crate::protocol::config::Detector;
 use super::config::{Fault, RunConfig};
 use super::environment::Environment;
 use super::event::Event;
+use idle_repair::IdleRepair;
 
 /// The number of rounds without a change after which every rumour has reached all nodes, and the mean interval between
 /// heartbeats is steady.
@@ -21,7 +24,7 @@ const QUIET_ROUNDS: u64 = 100;
 /// detector may occasionally convict a healthy node, and the results must reflect that.
 const MIN_PHI_THRESHOLD: f64 = 8.0;
 
-/// A round of gossip, heartbeats or probes that was due while the cluster was quiescent, and was postponed.
+/// A periodic round that was due while the cluster was quiescent, and was postponed.
 struct SkippedRound {
     node: NodeId,
     incarnation: u32,
@@ -41,6 +44,7 @@ pub(super) struct Quiescence {
     degrading_fault_count: u32,
     quiescent_since: Option<SimTime>,
     skipped: Vec<SkippedRound>,
+    repair: IdleRepair,
 }
 
 impl Quiescence {
@@ -53,11 +57,10 @@ impl Quiescence {
         }
     }
 
-    /// Returns whether this run may skip rounds and `timer` starts a round of heartbeats, gossip or probes.
+    /// Returns whether this run may skip rounds.
     #[inline(always)]
-    pub fn may_skip(&self, timer: BackgroundTimer) -> bool {
+    pub fn may_skip(&self) -> bool {
         self.quiet_period.is_some()
-            && matches!(timer, BackgroundTimer::Heartbeat | BackgroundTimer::Gossip | BackgroundTimer::Probe)
     }
 }
 
@@ -100,11 +103,20 @@ impl Environment<'_> {
         if self.quiescence.quiescent_since.is_none() && self.now >= self.quiescence.next_check_at {
             self.check_quiescence();
         }
-        let is_quiescent = self.quiescence.quiescent_since.is_some();
-        if is_quiescent {
-            self.quiescence.skipped.push(SkippedRound { node, incarnation, timer, due_at: self.now });
+        let round = SkippedRound { node, incarnation, timer, due_at: self.now };
+        match timer {
+            _ if self.quiescence.quiescent_since.is_none() => false,
+            BackgroundTimer::Heartbeat | BackgroundTimer::Gossip | BackgroundTimer::Probe => {
+                self.quiescence.skipped.push(round);
+                true
+            }
+            _ => self.skip_repair_if_idle(round),
         }
-        is_quiescent
+    }
+
+    /// Schedules a postponed round `delay` after it was first due.
+    fn resume_round(&mut self, SkippedRound { node, incarnation, timer, due_at }: SkippedRound, delay: Span) {
+        self.event_queue.schedule(due_at + delay, Event::BackgroundTimer { node, incarnation, timer });
     }
 
     fn check_quiescence(&mut self) {
@@ -161,20 +173,22 @@ impl Environment<'_> {
         self.quiescence.next_check_at = self.now + quiet_period;
         let Some(since) = self.quiescence.quiescent_since.take() else { return };
         self.shared.quiescent_links.skips_rounds = false;
+        self.resume_repair();
         let skipped_time = self.now.since(since);
         for node in (0..self.node_count).filter(|&node| self.processes.is_up(NodeId(node as u32))) {
             self.nodes[node].skip_heartbeats(self.now, skipped_time);
         }
-        for SkippedRound { node, incarnation, timer, due_at } in std::mem::take(&mut self.quiescence.skipped) {
-            let period = match timer {
+        for round in std::mem::take(&mut self.quiescence.skipped) {
+            let period = match round.timer {
                 BackgroundTimer::Gossip => self.config.node.membership.gossip_every,
                 BackgroundTimer::Probe => probe_period(&self.config.node),
                 _ => None,
             };
             // Heartbeats resume where they stopped. Other rounds keep their phase, which may be the result of an
             // earlier fault.
-            let delay = period.map_or(skipped_time, |period| Span(self.now.since(due_at).0.next_multiple_of(period.0)));
-            self.event_queue.schedule(due_at + delay, Event::BackgroundTimer { node, incarnation, timer });
+            let delay =
+                period.map_or(skipped_time, |period| Span(self.now.since(round.due_at).0.next_multiple_of(period.0)));
+            self.resume_round(round, delay);
         }
     }
 }

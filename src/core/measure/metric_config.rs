@@ -9,6 +9,7 @@ use crate::cluster::config::{ClientLocation, RunConfig};
 use crate::kernel::ids::NodeId;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::Span;
+use crate::protocol::config::Detector;
 use crate::protocol::stats::Stats;
 use crate::version::Scheme;
 
@@ -26,6 +27,8 @@ pub(super) struct MetricConfig {
     pub has_hints: bool,
     pub has_read_repair: bool,
     pub has_gossip: bool,
+    /// Whether nodes detect outages by the timeouts of requests, of which this run simulates only some.
+    pub detects_by_sampled_load: bool,
     /// Whether R + W > N for all operations.
     quorums_overlap: bool,
     /// Indexed by group, including scripted clients.
@@ -65,6 +68,8 @@ impl MetricConfig {
             has_timestamps: config.node.versioning.scheme == Scheme::LastWriteWins,
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
+            detects_by_sampled_load: config.sample > 1
+                && matches!(config.node.detector, Detector::Local { .. } | Detector::Gossiped { .. }),
             has_gossip: config.node.membership.gossip_every.is_some(),
         }
     }

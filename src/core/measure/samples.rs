@@ -117,6 +117,7 @@ impl MetricContext<'_> {
             Distribution::AtomicityWidening => SparseHistogram::resample(judged()?.widening.as_ref()?),
             Distribution::CopiesAtAck => SparseHistogram::resample(self.copies_at_ack(judged()?)),
             Distribution::Vulnerability => return Some(censored_samples(self.vulnerability(judged()?))),
+            Distribution::DetectionLatency if self.config.detects_by_sampled_load => return None,
             Distribution::DetectionLatency => {
                 return Some(censored_samples(self.detection().detection_latency.as_pair()));
             }

@@ -85,11 +85,15 @@ impl PeriodicTaskAudit {
 
     pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         for (next, (background_timer, name)) in self.next_runs.iter().zip(TASKS) {
-            // A sampled run skips gossip, probes and heartbeats while the cluster is quiescent.
+            // A sampled run skips these rounds while the cluster is quiescent.
             let may_be_skipped = ctx.config.sample > 1
                 && matches!(
                     background_timer,
-                    BackgroundTimer::Gossip | BackgroundTimer::Probe | BackgroundTimer::Heartbeat
+                    BackgroundTimer::Gossip
+                        | BackgroundTimer::Probe
+                        | BackgroundTimer::Heartbeat
+                        | BackgroundTimer::HintScan
+                        | BackgroundTimer::AntiEntropy
                 );
             let Some((_, due)) = *next else { continue };
             if may_be_skipped {

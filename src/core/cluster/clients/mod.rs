@@ -333,6 +333,9 @@ impl Clients {
         let op_id = op.op;
         let attempt = op.attempt;
         env.outstanding.insert(op_id, attempt, slot as u32);
+        if env.quiescence.may_skip() {
+            env.resume_repair();
+        }
         let Some(to) = self.router.route(env, op) else {
             routing::record_refusal_hits(env, op);
             // No node accepts the connection. The refusal takes time: otherwise a client that retries at once would

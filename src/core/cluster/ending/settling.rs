@@ -54,7 +54,7 @@ pub(crate) fn is_settled(env: &mut Environment<'_>, initial_values: &Rc<InitialV
                 .all(|key| owners_agree(env, ring, key)))
 }
 
-fn owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bool {
+pub(crate) fn owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bool {
     let owners = ring.replicas_of(env.shared.keys.segment(key), ring.replicas());
     owners
         .windows(2)
@@ -63,7 +63,7 @@ fn owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bool {
 
 /// Returns whether a scheduled event must happen before the cluster counts as settled. Periodic traffic never ends, so
 /// it is ignored.
-fn blocks_settling(due: Due<&Event, &RequestTimeout>) -> bool {
+pub(crate) fn blocks_settling(due: Due<&Event, &RequestTimeout>) -> bool {
     match due {
         Due::Event(Event::Deliver(delivery)) => {
             !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)

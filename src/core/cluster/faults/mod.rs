@@ -495,7 +495,7 @@ fn resume(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u
         match deferred {
             DeferredInput::Message(mut delivery) => env.deliver_to_node(script, node, &mut delivery),
             DeferredInput::Timer(timer) if env.nodes[node.index()].timer_is_live(timer) => {
-                env.dispatch(script, node, Input::Timer(timer));
+                env.dispatch_timer(script, node, timer);
             }
             DeferredInput::Timer(_) => {}
             DeferredInput::Cpu => env.on_cpu_free(script, node, env.processes.incarnation(node)),

@@ -70,12 +70,14 @@ fn describe_blocker(env: &Environment<'_>, transition: &RingTransition) -> Strin
     let sources = pending_moves.filter_map(|range_move| {
         transition.before.as_ref().map(|ring| ring.replicas_of(range_move.segment, ring.replicas()))
     });
-    let stopped: BTreeSet<NodeId> = sources.filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
+    let stopped: BTreeSet<NodeId> =
+        sources.clone().filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
     if !stopped.is_empty() {
         return format!("the change is waiting for ranges that only {} can send", format_node_list(env, &stopped));
     }
 
     let mut unaware = unready.clone();
+    unaware.extend(sources.flatten().filter(|node| !is_stopped(node)));
     unaware.retain(|node| transition.changes.iter().any(|&change| !env.nodes[node.index()].view().contains(change)));
     if unready.is_empty() {
         "all ranges have been transferred, but gossip has not yet informed all nodes".into()

@@ -280,11 +280,12 @@ impl Requests {
     /// Handles the timeout of a forwarded put: reports the silent coordinator to the failure detector, and tries
     /// another.
     pub(super) fn on_forward_timeout(&mut self, cx: &mut Context, id: RequestId) {
-        let Some(Request { state: RequestState::Forward { tried, .. }, .. }) = self.open.get_mut(id) else {
+        let Some(Request { state: RequestState::Forward { tried, .. }, is_wait_counted, .. }) = self.open.get_mut(id)
+        else {
             unreachable!("only a forwarded put has this timeout")
         };
         cx.out.reach(CoveragePoint::ForwardSilent);
-        if tried.len() == 1 && cx.shared.config.coordination.peer_timeout.is_some() {
+        if tried.len() == 1 && !*is_wait_counted && cx.shared.config.coordination.peer_timeout.is_some() {
             super::instrumentation::waited_for_peer(cx, false);
         }
         heartbeat::on_peer_timeout(cx, *tried.last().expect("the put was forwarded at least once"));

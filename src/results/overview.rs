@@ -282,7 +282,7 @@ fn extra_request_counts(measured: &Measured) -> Named<u64> {
         ("retries_denied", sent.denied),
         ("hedges", sent.hedges),
         ("hedges_won", sent.hedges_won),
-        ("hedged_reads", stats.hedged_reads),
+        ("hedged_reads", stats.hedged_reads + stats.client_hedged_reads),
         ("queue_refused", stats.queue_refused),
         ("queue_expired", stats.queue_expired),
     ];

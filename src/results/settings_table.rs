@@ -105,7 +105,7 @@ record! {
         /// With `never`, the time elapsed when the runs ended. This and the next field exist since format 14.
         pub lasted_ms: Option<f64> [Sparse],
         /// Whether no mechanism that could end the duration was still active.
-        pub needs_repair: bool [Sparse],
+        pub is_stalled: bool [Sparse],
     }
 }
 
@@ -175,7 +175,7 @@ impl StoredCell {
             too_few: cell.value == Err(MissingReason::TooFewSamples),
             no_event: cell.value == Err(MissingReason::NoEvent),
             lasted_ms: cell.unfinished.map(|time| time.lasted_ms),
-            needs_repair: cell.unfinished.is_some_and(|time| time.needs_repair),
+            is_stalled: cell.unfinished.is_some_and(|time| time.is_stalled),
             ..StoredCell::default()
         };
         if cell.unfinished_runs > 0 && (cell.value.is_ok() || stored.never) {
@@ -215,9 +215,7 @@ impl StoredCell {
             included_failure_rate: self.includes_failed,
             omitted_runs: self.runs_without.unwrap_or(0),
             lower_bound: self.at_least,
-            unfinished: self
-                .lasted_ms
-                .map(|lasted_ms| UnfinishedDuration { lasted_ms, needs_repair: self.needs_repair }),
+            unfinished: self.lasted_ms.map(|lasted_ms| UnfinishedDuration { lasted_ms, is_stalled: self.is_stalled }),
             unfinished_runs: self.runs_unfinished.unwrap_or(0),
             ..Cell::missing(gap, statistic)
         }
@@ -292,7 +290,7 @@ pub(super) fn choose_columns(loaded: &Loaded, results: &Results, ranked: Option<
     }
     requested::record_settle_counts(loaded, &mut builder.columns, &results.folded)?;
     if !loaded.base.has_cases() {
-        builder.columns.extend(subset_columns::outage_column(results)?);
+        builder.columns.extend(subset_columns::outage_column(loaded, results)?);
         if results.folded.metrics().contains(&Metric::RecoveryTime) {
             builder.add_metrics(&[Metric::RecoveryTime], ALL)?;
         }

@@ -35,7 +35,7 @@ fn compare_reports_new_notices_but_not_reworded_ones() {
     let output = folder.assert_exit("compare sweep same", 0, &[]);
     assert!(!output.contains(NEW_NOTICE), "{output}");
 
-    folder.assert_exit("run stored.json --set sweep=null --set cluster.hints=off -o changed", 3, &[]);
+    folder.assert_exit("run stored.json --set sweep=null --set cluster.hints=off --set nodes=4 -o changed", 1, &[]);
     let output = folder.assert_exit("compare run changed", 1, &[NEW_NOTICE, "no_lost_acknowledged_writes"]);
     assert_eq!(output.matches(NEW_NOTICE).count(), 1, "{output}");
 }

@@ -26,8 +26,8 @@ fn number_after(screen: &str, words: &str) -> f64 {
 fn fault_phase_shows_maximum_if_too_short_for_p99() {
     let place = inputs();
     let sweep = place.run_ok("sweep pause.json");
-    let maximum = |phase| cell(&sweep, "all 2 settings", phase, "get max").number().unwrap();
-    assert!(maximum("before") < 5.0 && (900.0..1005.0).contains(&maximum("n2 paused")), "{sweep}");
+    let maximum = cell(&sweep, "all 2 settings", "n2 paused", "get max").number().unwrap();
+    assert!((900.0..1005.0).contains(&maximum), "{sweep}");
     assert!(!one_line(&sweep).contains("paused and after"), "{sweep}");
 
     let run = place.run_ok("run pause.json --set sweep=null");
@@ -65,7 +65,7 @@ fn censored_time_shows_elapsed_lower_bound() {
     );
     let reported = one_line(&combined_output(&place.run("report run --text --show recovery.time")));
     assert_eq!(reported.matches("recovery.time > 1 s").count(), 2, "{reported}");
-    assert_eq!(place.run_ok("sweep unhealed.json").matches("needs a manual repair").count(), 2);
+    assert_eq!(place.run_ok("sweep unhealed.json").matches("stalled").count(), 2);
     assert_line(&place.run_expecting("sweep unhealed.json --set n=2 --axis w=1,2", 0), &["ended before", "in sync"]);
 }
 

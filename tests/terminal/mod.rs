@@ -1,5 +1,6 @@
 //! Tests of the terminal output of `run`, `sweep` and `drill`, which must be short and begin with the result.
 
+mod edge_statements;
 mod fault_windows;
 mod harm_causes;
 mod header;

@@ -75,7 +75,7 @@ impl Trial {
 
     /// Checks the claim in `words` against `ms`, the sync time measured with a long `settle`.
     fn check_sync_time(&mut self, words: &str, ms: f64) {
-        if ["never", "needs a manual repair", "cannot fix them all"].iter().any(|claim| words.contains(claim)) {
+        if ["never", "stalled", "cannot fix them all"].iter().any(|claim| words.contains(claim)) {
             self.record_claim("never in sync", ms.is_infinite(), (words, ms));
         } else if let Some((_, lasted)) = words.split_once("> ").or(words.split_once("still not in sync ")) {
             self.record_claim("longer than", ms >= 0.99 * milliseconds(lasted).unwrap(), (words, ms));

@@ -84,7 +84,7 @@ fn detector_sweep_shows_detection_time() {
 fn repair_token_and_load_sweeps_show_relevant_metrics() {
     let place = inputs();
     let screen = combined_output(&place.run("sweep anti-entropy.json -o repair"));
-    assert!(screen.contains("time to sync") && screen.contains(" needs a manual repair "), "{screen}");
+    assert!(screen.contains("time to sync") && screen.contains(" stalled "), "{screen}");
     let screen = one_line(&place.run_ok("sweep tokens.json --seeds 2 -o tokens"));
     assert!(screen.contains("request imbalance"), "{screen}");
     let screen = place.run_ok("sweep rates.json --set duration=2s -o rates");

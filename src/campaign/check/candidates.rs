@@ -46,7 +46,7 @@ pub(super) fn configuration_weaknesses(
     let affects_reads = matches!(kind, StaleReads | OwnWritesMissed | ReturningDeletes);
     let affects_writes =
         affects_reads || matches!(kind, LostWrites | UnreachableWrites | ShadowedWrites | MaskedWrites);
-    let needs_repair = matches!(kind, Divergence | ReturningDeletes | LostInitialValues);
+    let is_stalled = matches!(kind, Divergence | ReturningDeletes | LostInitialValues);
     let is_failure = kind == FailedOperations;
     let versioning_cause = match cluster.versioning {
         Versioning::LastWriteWins(_) => {
@@ -72,7 +72,7 @@ pub(super) fn configuration_weaknesses(
         (affects_writes || kind == Divergence, "tombstones are discarded", permanent_tombstones(spec, is_reached)),
         (affects_writes, versioning_cause, dotted_versions(spec)),
         (!is_failure && is_reached(CoveragePoint::UnflushedLost), "nodes lose unflushed writes", durable_writes(spec)),
-        (needs_repair, "anti-entropy (repair) is off", enable_anti_entropy(spec)),
+        (is_stalled, "anti-entropy (repair) is off", enable_anti_entropy(spec)),
         (
             !is_failure && cluster.hints == Mechanism::Off,
             "hinted handoff is off",

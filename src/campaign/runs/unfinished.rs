@@ -32,7 +32,7 @@ record! {
         pub(crate) step: Option<String> [Sparse],
         pub(crate) lasted_ms: f64,
         /// Whether no mechanism that could restore the missing copies was still active.
-        pub(crate) needs_repair: bool [Sparse],
+        pub(crate) is_stalled: bool [Sparse],
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
         let Some(scope) = scope(config, &Narrow { step: step.clone(), ..Narrow::default() }) else { continue };
         for metric in DURATION_METRICS {
             let Some(elapsed) = measured.lasted(&metric, &scope) else { continue };
-            let needs_repair = match metric {
+            let is_stalled = match metric {
                 Metric::RecoveryTime => {
                     !run.end.faults.iter().any(|fault| ended_during_recovery(config, measured, fault))
                 }
@@ -60,7 +60,7 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
                 metric: metric.to_string(),
                 step: step.clone(),
                 lasted_ms: elapsed.as_ms(),
-                needs_repair,
+                is_stalled,
             });
         }
     }
@@ -73,5 +73,5 @@ pub(crate) fn find(times: &[UnfinishedTime], query: &Query) -> Option<Unfinished
     }
     let metric = query.metric.to_string();
     let time = times.iter().find(|time| time.metric == metric && time.step == query.narrow.step)?;
-    Some(UnfinishedDuration { lasted_ms: time.lasted_ms, needs_repair: time.needs_repair })
+    Some(UnfinishedDuration { lasted_ms: time.lasted_ms, is_stalled: time.is_stalled })
 }

@@ -47,12 +47,12 @@ pub(crate) enum ZeroMeaning {
 pub(crate) struct UnfinishedDuration {
     pub lasted_ms: f64,
     /// Whether a longer `settle` would not have ended it either.
-    pub needs_repair: bool,
+    pub is_stalled: bool,
 }
 
 impl UnfinishedDuration {
     pub fn label(self) -> String {
-        if self.needs_repair { "needs a manual repair".into() } else { format!("> {}", duration_ms(self.lasted_ms)) }
+        if self.is_stalled { "stalled".into() } else { format!("> {}", duration_ms(self.lasted_ms)) }
     }
 }
 

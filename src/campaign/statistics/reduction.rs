@@ -168,20 +168,20 @@ fn reduce_values(metric: &Metric, runs: &[RunContribution], statistic: Statistic
 /// not record that time.
 fn unfinished_median(runs: &[RunContribution]) -> Option<UnfinishedDuration> {
     let mut times = Vec::new();
-    let mut needs_repair = true;
+    let mut is_stalled = true;
     for run in runs {
         match run.value.or_infinite() {
             Some(f64::INFINITY) => {
                 let unfinished = run.unfinished?;
                 times.push(unfinished.lasted_ms);
-                needs_repair &= unfinished.needs_repair;
+                is_stalled &= unfinished.is_stalled;
             }
             Some(ms) => times.push(ms),
             None => {}
         }
     }
     let lasted_ms = median_interval(&times)?.median;
-    runs.iter().any(|run| run.unfinished.is_some()).then_some(UnfinishedDuration { lasted_ms, needs_repair })
+    runs.iter().any(|run| run.unfinished.is_some()).then_some(UnfinishedDuration { lasted_ms, is_stalled })
 }
 
 /// Returns the sum of the numerators over the sum of the denominators, or `None` if a run lacks its weight.

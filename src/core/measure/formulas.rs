@@ -260,8 +260,10 @@ impl<'a> MetricContext<'a> {
             Metric::PeerTimeoutWrites => count(stats().writes_past_peer_timeout),
             Metric::HintsReplaced => count(stats().hints_replaced),
             Metric::HintsPastWindow => count(stats().hints_past_window),
-            Metric::ReadsHedged => ratio(stats().hedged_reads as f64, stats().gets_coordinated as f64),
-            Metric::ReadsMismatched => ratio(stats().digest_mismatches as f64, stats().gets_coordinated as f64),
+            Metric::ReadsHedged => self.fraction_of_gets(stats().hedged_reads, stats().client_hedged_reads),
+            Metric::ReadsMismatched => {
+                self.fraction_of_gets(stats().digest_mismatches, stats().client_digest_mismatches)
+            }
             Metric::HintsHeldMax => count(self.peak(|stats| stats.hints_held, |stats| stats.hints_held_max)),
             Metric::HintsBytesMax => count(self.peak(|stats| stats.hints_bytes, |stats| stats.hints_bytes_max)),
             Metric::HintsAgeMax => {
@@ -393,6 +395,11 @@ impl<'a> MetricContext<'a> {
             {
                 NOT_JUDGED
             }
+            Metric::DetectionLatency(_) | Metric::DetectionNoticed | Metric::DetectionDisagreement
+                if config.detects_by_sampled_load =>
+            {
+                NO_DATA
+            }
             Metric::DetectionLatency(_) => censored_statistic(detection().detection_latency.as_pair(), metric),
             Metric::DetectionMistake(_) => censored_statistic(detection().false_suspicion_duration.as_pair(), metric),
             Metric::DetectionFalsePositive => optional_number(detection().false_positive_time_fraction()),
@@ -515,6 +522,12 @@ impl<'a> MetricContext<'a> {
     /// Returns `work` for cluster-wide scopes only: client-side coordinators belong to no node.
     fn client_side_work(&self, work: u64) -> u64 {
         if self.scope.nodes.is_none() { work } else { 0 }
+    }
+
+    fn fraction_of_gets(&self, at_nodes: u64, at_clients: u64) -> WeightedValue {
+        let stats = self.stats();
+        let gets = stats.gets_coordinated + self.client_side_work(stats.client_gets);
+        ratio((at_nodes + self.client_side_work(at_clients)) as f64, gets as f64)
     }
 
     fn read_repairs(&self) -> u64 {

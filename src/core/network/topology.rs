@@ -14,6 +14,7 @@ use petgraph::graph::{Graph, NodeIndex};
 use petgraph::visit::EdgeRef;
 
 use crate::kernel::dist::Dist;
+use crate::kernel::ids::NodeId;
 
 use super::config::{Config, Delay, EndpointSet, LinkRule, Site};
 use super::leg::Leg;
@@ -139,16 +140,16 @@ impl Topology {
     pub fn slowest_between_nodes(&self, config: &Config, quantile: f64) -> f64 {
         let quantiles: Vec<_> = self.delays.iter().map(|delay| slowest_leg_between_nodes(quantile, delay)).collect();
         let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
-        let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
         let mut candidates = Vec::new();
-        if racks.len() > regions.len() {
-            candidates.push(quantiles[WITHIN_REGION_DELAY]);
-        }
-        if config.nodes.len() > racks.len() {
-            candidates.push(quantiles[WITHIN_RACK_DELAY]);
-        }
         for &from in &regions {
-            candidates.extend(self.region_link(from, from).delay.map(|delay| quantiles[delay]));
+            let places = || config.nodes.iter().filter(|place| place.region == from);
+            let racks = BTreeSet::from_iter(places().map(|place| place.rack)).len();
+            if let Some(delay) = self.region_link(from, from).delay {
+                candidates.push(quantiles[delay]);
+            } else {
+                candidates.extend((racks > 1).then_some(quantiles[WITHIN_REGION_DELAY]));
+                candidates.extend((places().count() > racks).then_some(quantiles[WITHIN_RACK_DELAY]));
+            }
             for &to in &regions {
                 let hops = self.route(from, to).windows(2).filter_map(|pair| self.region_link(pair[0], pair[1]).delay);
                 candidates.push(hops.map(|delay| quantiles[delay]).sum());
@@ -157,13 +158,20 @@ impl Topology {
         let has_nodes = |endpoints: &EndpointSet| {
             !endpoints.nodes.is_empty() || endpoints.regions.iter().any(|region| regions.contains(region))
         };
-        let links =
-            config.links.iter().filter(|link| !is_region_link(link) && has_nodes(&link.from) && has_nodes(&link.to));
-        links
-            .filter_map(|link| link.delay.as_ref())
-            .map(|delay| slowest_leg_between_nodes(quantile, delay))
-            .chain(candidates)
-            .fold(0.0, f64::max)
+        let has_all_nodes = |endpoints: &EndpointSet| {
+            let mut nodes = (0..).map(NodeId).zip(&config.nodes);
+            nodes.all(|(node, place)| endpoints.regions.contains(&place.region) || endpoints.nodes.contains(&node))
+        };
+        for link in config.links.iter().filter(|link| !is_region_link(link)) {
+            let Some(delay) = link.delay.as_ref().filter(|_| has_nodes(&link.from) && has_nodes(&link.to)) else {
+                continue;
+            };
+            if has_all_nodes(&link.from) && has_all_nodes(&link.to) {
+                candidates.clear();
+            }
+            candidates.push(slowest_leg_between_nodes(quantile, delay));
+        }
+        candidates.into_iter().fold(0.0, f64::max)
     }
 
     /// Returns the region links that are slower than routing through a third region, as `[from, via, to]`.

@@ -211,6 +211,9 @@ stats! {
     writes_past_peer_timeout: Sum,
     /// Messages with which this node looked for differing keys in the anti-entropy exchanges that it began.
     exchange_round_trips: Sum,
+    client_gets: Sum,
+    client_hedged_reads: Sum,
+    client_digest_mismatches: Sum,
 }
 
 impl Stats {
@@ -222,6 +225,9 @@ impl Stats {
     /// Adds the totals of a coordinator within a client.
     pub(crate) fn add_client(&mut self, client: &Stats) {
         self.client_requests += client.gets_coordinated + client.puts_coordinated;
+        self.client_gets += client.gets_coordinated;
+        self.client_hedged_reads += client.hedged_reads;
+        self.client_digest_mismatches += client.digest_mismatches;
         self.client_sloppy_requests += client.sloppy_requests;
         self.client_repairs_sent += client.repairs_sent;
         self.client_stand_in_repairs += client.stand_in_repairs;

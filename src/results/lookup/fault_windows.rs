@@ -29,7 +29,7 @@ impl<'a> MetricReader<'a> {
     /// one fault, `during` is also preferred to that fault's window, which omits the requests that were in flight when
     /// the fault began.
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
-        let uses_during = self.has_single_fault() || self.step_windows(setting).all(|name| name == "recovery");
+        let uses_during = self.has_single_fault() || self.step_windows(setting).all(|name| self.is_recovery(name));
         // A sweep that was restricted to one window has no others.
         let is_narrowed = matches!(self.files, ResultFiles::Sweep(sweep) if sweep.window.is_some());
         self.windows(setting).filter(move |&window| match window {
@@ -38,6 +38,11 @@ impl<'a> MetricReader<'a> {
             _ if self.steps.fault_names.contains(window) => !uses_during,
             _ => self.is_fault_window(window),
         })
+    }
+
+    /// Returns whether `window` is the built-in window of the recovery, rather than a step of that name.
+    pub fn is_recovery(&self, window: &str) -> bool {
+        window == "recovery" && !self.steps.fault_names.contains(window)
     }
 
     fn is_fault_window(&self, window: &str) -> bool {

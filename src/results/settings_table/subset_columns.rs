@@ -15,9 +15,10 @@ use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::{MessageClass, MetricOp, Stat};
 use crate::results::overview::significantly_exceeds;
+use crate::scenario::Loaded;
+use crate::scenario::show::catalog::FAULT_PHASES;
 
 pub(super) const DURING: &str = "during";
-const PHASES: [&str; 4] = ["before", DURING, "after", "recovery"];
 
 /// The failure rate that a window must exceed to count as an outage.
 const MIN_OUTAGE_RATE: f64 = 0.05;
@@ -125,7 +126,7 @@ fn value_ratio(mut column: Column) -> f64 {
 
 fn sole_step_window(results: &Results) -> io::Result<Option<String>> {
     let names = results.folded.windows(0).into_iter().map(|(name, _)| name);
-    let [step] = names.filter(|name| !PHASES.contains(name)).collect::<Vec<_>>()[..] else {
+    let [step] = names.filter(|name| !FAULT_PHASES.contains(name)).collect::<Vec<_>>()[..] else {
         return Ok(None);
     };
     // Check whether the step's window covers the same time as `during` by comparing their message counts. Operation
@@ -136,7 +137,7 @@ fn sole_step_window(results: &Results) -> io::Result<Option<String>> {
 }
 
 /// Returns a failure column for the window with the highest rate in any setting, unless whole runs show nearly as much.
-pub(super) fn outage_column(results: &Results) -> io::Result<Option<Column>> {
+pub(super) fn outage_column(loaded: &Loaded, results: &Results) -> io::Result<Option<Column>> {
     let windows = BTreeSet::from_iter(
         (0..results.advice.contenders.len() as u32)
             .flat_map(|setting| results.folded.windows(setting))
@@ -146,7 +147,10 @@ pub(super) fn outage_column(results: &Results) -> io::Result<Option<Column>> {
         return Ok(None);
     }
     // On a tie the last window wins, so put step names last, since they are the most informative.
-    let steps = windows.into_iter().filter(|name| !PHASES.contains(name));
+    // A step may take the name of the built-in window `recovery`.
+    let script = || loaded.settings.iter().flat_map(|setting| &setting.spec.script);
+    let is_step = |name: &str| script().any(|step| step.name.as_deref() == Some(name));
+    let steps = windows.into_iter().filter(|name| !FAULT_PHASES.contains(name) || is_step(name));
     let names: Vec<_> = [DURING].into_iter().chain(steps).collect();
     let mut sums = vec![vec![EventCount::default(); results.advice.contenders.len()]; names.len()];
     results.folded.for_each_run(|run, row| {

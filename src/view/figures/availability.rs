@@ -7,8 +7,6 @@ use crate::measure::metrics::{Metric, MetricOp};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::lookup::{Cell, Statistic};
 
-const RECOVERY: &str = "recovery";
-
 /// Returns the fault window with the lowest success rate, and that rate.
 fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Cell)> {
     setting.numbers.worst_window(&Metric::from_path(column)?, setting.number)
@@ -65,7 +63,8 @@ pub fn failure_window_label(settings: &[&Setting]) -> String {
 pub fn figure(settings: &Settings) -> Option<Figure> {
     let y = settings.name_axis()?;
     let windows = distinct(settings.list.iter().flat_map(|setting| settings.numbers.fault_windows(setting.number)));
-    let faults: Vec<&String> = windows.iter().filter(|window| *window != RECOVERY).collect();
+    let is_recovery = |window: &str| settings.list[0].numbers.is_recovery(window);
+    let faults: Vec<&String> = windows.iter().filter(|window| !is_recovery(window)).collect();
     let only_fault = if let [only] = faults[..] { Some(only.as_str()) } else { None };
 
     let mut has_recovery = false;
@@ -79,7 +78,7 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
             let Some((x, x_interval)) = rate.estimate() else { continue };
             rates.push(rate);
             let position = (x, row as f64);
-            has_recovery |= window == RECOVERY && x < 1.0;
+            has_recovery |= is_recovery(window) && x < 1.0;
             // Label a dot with its window only if a noticeable fraction of operations failed.
             let needs_label = only_fault != Some(window)
                 && window != "during"

@@ -282,7 +282,7 @@ impl<'a> Settings<'a> {
     pub fn label_with_window_for(subset: &[&Setting], label: &str, window: &str) -> String {
         let windows = || subset.iter().flat_map(|setting| &setting.windows).copied();
         let fault_windows = subset.iter().flat_map(|setting| setting.numbers.step_windows(setting.number));
-        let faults = match &distinct(fault_windows.filter(|name| *name != "recovery"))[..] {
+        let faults = match &distinct(fault_windows.filter(|name| !subset[0].numbers.is_recovery(name)))[..] {
             [only] => format!("{only:?}"),
             _ => "faults".into(),
         };

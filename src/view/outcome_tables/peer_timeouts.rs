@@ -12,36 +12,34 @@ pub(in crate::view) fn note(
     shown: &[&Outcome],
     is_shown: impl Fn(OpClass, Stat) -> bool,
 ) -> Option<String> {
-    let mut windows = Vec::new();
-    let mut phrases = Vec::new();
-    for (class, noun) in [(GETS, "reads"), (PUTS, "writes")] {
-        let mut affected = Vec::new();
-        for outcome in table {
+    // The table may have rows for client groups instead of an outcome.
+    let is_listed =
+        |outcome: &&Outcome| shown.iter().any(|row| (row.setting, row.window) == (outcome.setting, outcome.window));
+    let mut affected = Vec::new();
+    for outcome in table.iter().filter(is_listed) {
+        for class in [GETS, PUTS] {
             let Some(fraction) = waiting_fraction(outcome, class) else { continue };
-            // The table may have rows for client groups instead of this outcome.
-            let is_listed = shown.iter().any(|row| (row.setting, row.window) == (outcome.setting, outcome.window));
             let reaches = |stat: Stat| is_shown(class, stat) && reaches_percentile(outcome, class, stat, fraction);
-            if is_listed && PERCENTILES.into_iter().any(reaches) {
-                affected.push((outcome.window, fraction));
+            if PERCENTILES.into_iter().any(reaches) {
+                affected.push((class, outcome.window, fraction));
             }
         }
-        // A phase is more informative than the whole run that contains it.
-        if affected.iter().any(|(window, _)| *window != Window::Whole) {
-            affected.retain(|(window, _)| *window != Window::Whole);
-        }
-
-        let Some(highest) = affected.iter().map(|(_, fraction)| *fraction).reduce(f64::max) else { continue };
-        let is_maximum = affected.len() > 1 || shown.iter().any(|row| row.setting != shown[0].setting);
-        phrases.push(format!("{}{} of {noun}", if is_maximum { "up to " } else { "" }, precise_percent(highest)));
-        windows.extend(affected.iter().map(|(window, _)| *window));
     }
+    let &(_, window, _) = affected.iter().max_by(|left, right| left.2.total_cmp(&right.2))?;
 
-    windows.dedup();
-    let when = match windows[..] {
-        [] => return None,
-        [window] if window != Window::Whole => format!(" {}", describe_window(window.key())),
-        _ => String::new(),
-    };
+    let mut phrases = Vec::new();
+    for (class, noun) in [(GETS, "reads"), (PUTS, "writes")] {
+        let outcomes: Vec<_> = table.iter().filter(is_listed).filter(|outcome| outcome.window == window).collect();
+        let highest = outcomes.iter().filter_map(|outcome| waiting_fraction(outcome, class)).reduce(f64::max);
+        if let Some(highest) = highest
+            && affected.iter().any(|(other, ..)| *other == class)
+        {
+            let prefix = if outcomes.len() > 1 { "up to " } else { "" };
+            phrases.push(format!("{prefix}{} of {noun}", precise_percent(highest)));
+        }
+    }
+    let has_phases = shown.iter().any(|row| row.window != Window::Whole);
+    let when = if has_phases { format!(" {}", describe_window(window.key())) } else { String::new() };
     Some(format!("{}{when} waited for a peer timeout", phrases.join(" and ")))
 }
 

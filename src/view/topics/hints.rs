@@ -26,7 +26,10 @@ pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     ]);
 
     let mut clauses: Vec<_> = [origins, outcomes, not_stored].into_iter().flatten().map(Clause::Always).collect();
-    if let DurationValue::Ms(ms) = run.time(Metric::HintsDrainTime) {
+    // Hints that expire or are lost also end a backlog, but do not drain it.
+    if let DurationValue::Ms(ms) = run.time(Metric::HintsDrainTime)
+        && total(HintTotal::Expired) + total(HintTotal::Lost) == 0
+    {
         clauses.push(Clause::IfRoom(format!("the fault's backlog drained in {}", duration_ms(ms))));
     }
     clauses

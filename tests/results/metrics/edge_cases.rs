@@ -97,7 +97,7 @@ fn node_retaining_deleted_keys_has_not_recovered() {
     let folder = copy_fixtures(&["numbers"]);
     for deletes in [r#""remove""#, r#"{"tombstone":{"keep":"10s"}}"#] {
         let run = format!("run missed-deletes.json --set 'cluster.deletes={deletes}' --force");
-        assert_output(&folder, &run, 1, &["recovery.time needs a manual repair"]);
+        assert_output(&folder, &run, 1, &["recovery.time stalled"]);
         // With hints, the node learns of the deletes.
         assert_output(
             &folder,

@@ -363,8 +363,10 @@ impl Judge<'_> {
             if self.replicas.has_non_owner_copies(key) {
                 for write in self.stranded_writes(key, truth, ending) {
                     stranded.insert(write.put);
-                    lost.entry((key, LossCause::Stranded, false)).or_insert((0, write.dot, write.op)).0 +=
-                        write.acked_count;
+                    // Delivering the copy would not help a write that its owners have overwritten.
+                    let is_overwritten = truth.loss_cause(write.put) == LossCause::LastWriteWins;
+                    let cause = if is_overwritten { LossCause::LastWriteWins } else { LossCause::Stranded };
+                    lost.entry((key, cause, false)).or_insert((0, write.dot, write.op)).0 += write.acked_count;
                 }
             }
             if up.contains(&false) {

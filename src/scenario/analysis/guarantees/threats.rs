@@ -109,7 +109,15 @@ impl KeySetFacts<'_> {
             NoAntiEntropy => cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none()),
             FewRepairRounds => self.has_too_few_repair_rounds(),
             NoHints => {
-                hints.is_none() && self.requirements.iter().any(|requirement| requirement.quorum == Quorum::Sloppy)
+                // A stand-in is a node beyond the first N, except on a ring where one node may hold several replicas.
+                let has_stand_ins = |n: u32| {
+                    self.name_table.nodes.len() > n as usize
+                        || self.has(SharedNodes)
+                        || self.has(CopiesChange)
+                        || self.has(CopiesBeyondOwners)
+                };
+                let mut sloppy = self.requirements.iter().filter(|requirement| requirement.quorum == Quorum::Sloppy);
+                hints.is_none() && sloppy.any(|requirement| has_stand_ins(requirement.n))
             }
             HintsUndelivered => {
                 hints.is_some_and(|hints| hints.scan_every.is_none() || hints.deliver.may_stall())

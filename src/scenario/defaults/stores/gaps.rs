@@ -18,6 +18,7 @@ use crate::scenario::analysis::quorums::QuorumRequirements;
 use crate::scenario::decode::Decode;
 use crate::scenario::name_table::{NameTable, NodeInfo, any_action};
 use crate::scenario::spec::{Action, PutContext, Ring, Spec, TokenChoice, Versioning};
+use crate::scenario::values::names::Select;
 use crate::workload::config::ContextRule;
 
 /// How to detect that a gap affects a scenario or a run.
@@ -377,7 +378,11 @@ fn relays_through_queues(config: &RunConfig, run: &Measured) -> bool {
 
 fn skews_past_timeout(spec: &Spec) -> bool {
     let Some(timeout) = spec.cluster.coordination.write_timeout() else { return false };
-    any_action(spec, |action| matches!(action, Action::Skew(skew) if skew.by.0.unsigned_abs() >= timeout.0))
+    any_action(spec, |action| {
+        let Action::Skew(skew) = action else { return false };
+        skew.by.0.unsigned_abs() >= timeout.0
+            && skew.nodes.0.iter().any(|select| !matches!(select, Select::Client(_) | Select::Clients))
+    })
 }
 
 /// Returns whether a driver may have reached its limit of requests in flight to one node. Either that many requests

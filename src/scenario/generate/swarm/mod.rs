@@ -124,7 +124,7 @@ impl<'a> Swarm<'a> {
         let settle_replaced = lacks_settle && draft.says("settle");
         if lacks_settle {
             draft.set("settle", &DEFAULT_SETTLE.encode_node(), "added")?;
-            if base.expect.iter().any(needs_repairs) {
+            if base.expect.iter().any(is_stalleds) {
                 let settings = draft.understand()?.settings;
                 let settle =
                     settings.iter().map(|setting| setting.spec.min_settle_for_repair()).fold(DEFAULT_SETTLE, Span::max);
@@ -360,7 +360,7 @@ const PACE_PATHS: [&str; 7] =
     ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
 
 /// Returns whether an expectation names a property that requires time for anti-entropy.
-fn needs_repairs(expectation: &Expectation) -> bool {
+fn is_stalleds(expectation: &Expectation) -> bool {
     let Some(property) = expectation.property.as_deref().and_then(Property::from_name) else { return false };
     property.threats().any(|threat| threat == Threat::FewRepairRounds)
 }

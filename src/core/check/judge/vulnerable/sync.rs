@@ -3,13 +3,16 @@
 //! The parent module tracks when the write is durable. The two times differ only if nodes hold unflushed data, so
 //! writes are checked separately only in that case.
 
+use std::collections::BTreeSet;
+
 use super::{VulnerableWrite, WriteChain};
 use crate::check::delivery::DeliveryForecast;
 use crate::check::judge::Judge;
-use crate::check::judge::ground_truth::{any_covers, covers};
+use crate::check::judge::ground_truth::{AckedDelete, KeyGroundTruth, any_covers, covers};
 use crate::check::judge::replica_state::DiskView;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::time::SimTime;
 use crate::measure::judged::MIN_SETTLE;
 use crate::version::Version;
 
@@ -92,7 +95,11 @@ impl Judge<'_> {
     /// Counts keys for which an owner lacks an acknowledged write, and decides whether background repair can finish the
     /// post-fault sync.
     pub(in crate::check::judge) fn count_lagging_keys(&mut self, ending: &Ending<'_>) {
-        if self.metrics.sync_recoveries.is_empty() || self.vulnerable.unsynced.count == 0 {
+        if self.metrics.sync_recoveries.is_empty() {
+            return;
+        }
+        let missed_deletes = self.count_missed_deletes();
+        if self.vulnerable.unsynced.count == 0 {
             return;
         }
         let awaited_limit = self.vulnerable.unsynced.recovering.back().map_or(0, |fault| fault.sequence_limit);
@@ -112,11 +119,41 @@ impl Judge<'_> {
                 let can_be_copied = has_anti_entropy && key_replicas.count_copies(&write.version, self.scheme) > 0;
                 lacks_source = lacks_source || !can_be_copied && !self.will_be_handed_off(key, &write.version, ending);
             }
-            if is_behind {
+            if is_behind && !missed_deletes.contains(&key) {
                 self.metrics.keys_behind += self.config.keys.weight(key);
             }
         }
-        self.metrics.is_sync_stalled = lacks_source && !self.may_writes_still_arrive();
+        self.metrics.is_sync_stalled |= lacks_source && !self.may_writes_still_arrive();
+    }
+
+    /// Counts and returns the keys for which an owner has missed a delete that left no tombstone. No chain waits for
+    /// such a delete, because there is nothing left to copy.
+    fn count_missed_deletes(&mut self) -> BTreeSet<KeyId> {
+        let mut keys = BTreeSet::new();
+        for (key, truth) in self.truth.touched_keys().filter(|_| self.deletes_are_forgotten) {
+            let Some(acked_at) = self.first_missed_delete(key, truth) else { continue };
+            if let Some(sync) = self.metrics.sync_recoveries.iter_mut().find(|sync| sync.from >= acked_at) {
+                sync.took = None;
+                self.metrics.is_sync_stalled = true;
+            }
+            self.metrics.keys_behind += self.config.keys.weight(key);
+            keys.insert(key);
+        }
+        keys
+    }
+
+    /// Returns when the first delete was acknowledged whose tombstone is gone while an owner stores a value it replaced.
+    fn first_missed_delete(&self, key: KeyId, truth: &KeyGroundTruth) -> Option<SimTime> {
+        let is_missed = |delete: &&AckedDelete| {
+            let mut owned = self.replicas.owners(key).iter().flat_map(|owner| self.replicas.versions_at(key, *owner));
+            let is_replaced =
+                |version: &Version| truth.find(version).is_some_and(|old| delete.past.contains(old.event));
+            self.now.since(delete.acked_at) >= MIN_SETTLE
+                && !truth.is_hidden(delete.put)
+                && owned.any(|version| !version.is_tombstone() && is_replaced(version))
+                && !self.replicas.all_versions(key, |_| true).any(|version| truth.includes(version, delete.put))
+        };
+        truth.deletes().iter().filter(is_missed).map(|delete| delete.acked_at).min()
     }
 
     fn may_be_in_flight(&self, key: KeyId, write: &VulnerableWrite) -> bool {

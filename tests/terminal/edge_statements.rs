@@ -201,6 +201,7 @@ fn detection_by_timeouts_is_not_measured_in_a_sampled_run() {
     );
     place.run_ok("run s.json -o timeouts");
     assert_eq!(metric(&place, "timeouts", "detection.latency.mean_ms"), None);
+    place.assert_exit(r#"run s.json --set expect=["detection.latency.mean<1s"]"#, 3, &["sample=null"]);
     place.run_ok("run s.json --set detector=phi -o heartbeats");
     assert!(metric(&place, "heartbeats", "detection.latency.mean_ms").is_some());
 }

@@ -86,7 +86,7 @@ fn validate_warns_of_a_percentile_without_enough_samples() {
     };
     assert!(notes("18s").contains("needs 1,000 samples in each run, but the load gives about 900"));
     assert!(!notes("25s").contains("samples"));
-    assert!(!inputs().run_expecting("run s.json --set expect=get.latency.p99<9ms", 3).contains("the load gives"));
+    assert!(!inputs().run_expecting("run s.json --set expect=[\"get.latency.p99<9ms\"]", 3).contains("the load gives"));
 }
 
 #[test]

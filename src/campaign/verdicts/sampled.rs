@@ -10,6 +10,7 @@ use crate::check::expectation::{BoundKind, Query};
 use crate::kernel::time::Span;
 use crate::measure::metrics::SamplingError;
 use crate::measure::{Metric, MetricValue};
+use crate::scenario::spec::Detector;
 use crate::scenario::Loaded;
 use crate::scenario::spec::{DistSpec, Spec};
 
@@ -99,6 +100,7 @@ pub(crate) struct SampledQuery {
     sample_factor: f64,
     is_ruled_out: bool,
     may_overload: bool,
+    pub needs_full_load: bool,
 }
 
 impl SampledQuery {
@@ -114,13 +116,14 @@ impl SampledQuery {
         // overload. So only a user's own `sample` can hide one.
         let may_overload =
             caveats_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
-        Some(SampledQuery { query: query.clone(), sample_factor, is_ruled_out, may_overload })
+        let needs_full_load = needs_full_load(spec, &query.metric);
+        Some(SampledQuery { query: query.clone(), sample_factor, is_ruled_out, may_overload, needs_full_load })
     }
 
     /// Returns the evidence behind a run's value, or `None` if the run had nothing to measure.
     pub fn basis(&self, run: &dyn RunFacts) -> Option<SampleBasis> {
         let Query { metric, narrow } = &self.query;
-        if metric.needs_full_load() {
+        if self.needs_full_load {
             return Some(SampleBasis::NoQueues);
         }
         let is_perfect = run.value(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
@@ -140,6 +143,12 @@ impl SampledQuery {
             _ => SampleBasis::Sufficient,
         })
     }
+}
+
+/// Returns whether a sampled run of `spec` cannot measure `metric`.
+pub(super) fn needs_full_load(spec: &Spec, metric: &Metric) -> bool {
+    let counts_timeouts = matches!(spec.cluster.detector, Detector::Local { .. } | Detector::Gossiped { .. });
+    metric.needs_full_load() || counts_timeouts && metric.measures_detection()
 }
 
 pub(crate) fn is_sampled(spec: &Spec) -> bool {

@@ -75,11 +75,11 @@ pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], 
         |&number: &u32| sampled_setting(loaded, number).is_none() && case_name(loaded, number) != BASELINE;
     if loaded.base.has_cases() {
         for (expectation, number) in expectations.iter().zip(0..) {
-            if needs_full_load(expectation) && expectation.settings.iter().any(can_evaluate) {
+            if expectation.settings.iter().any(can_evaluate) {
                 let is_inconclusive =
                     |judgement: &Judgement| judgement.expectation == number && judgement.verdict == Verdict::NotJudged;
                 judgements.retain(|judgement| {
-                    !is_inconclusive(judgement) || sampled_setting(loaded, judgement.setting).is_none()
+                    !is_inconclusive(judgement) || !lacks_load(loaded, expectation, judgement.setting)
                 });
             }
         }
@@ -88,8 +88,7 @@ pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], 
 
 /// Returns the reason why [`skip_sampled_cases`] may have skipped a setting.
 pub(super) fn skip_reason(loaded: &Loaded, expectation: &Expectation, setting: u32) -> Option<String> {
-    let lacks_load = sampled_setting(loaded, setting).is_some() && needs_full_load(expectation);
-    lacks_load.then(|| SamplingCaveat::NoQueues.message().into())
+    lacks_load(loaded, expectation, setting).then(|| SamplingCaveat::NoQueues.message().into())
 }
 
 /// Returns a notice for each expectation that some sampled cases passed with a caveat. The notice lists those cases.
@@ -140,8 +139,9 @@ pub(super) fn case_name(loaded: &Loaded, setting: u32) -> String {
     values.find(|(axis, _)| axis.cases).map_or_else(String::new, |(_, point)| point.value.label())
 }
 
-fn needs_full_load(expectation: &Expectation) -> bool {
-    matches!(&expectation.subject, Subject::Metric { query, .. } if query.metric.needs_full_load())
+fn lacks_load(loaded: &Loaded, expectation: &Expectation, setting: u32) -> bool {
+    let Subject::Metric { query, .. } = &expectation.subject else { return false };
+    sampled_setting(loaded, setting).is_some_and(|setting| super::sampled::needs_full_load(&setting.spec, &query.metric))
 }
 
 fn find_caveat(

@@ -395,11 +395,6 @@ impl<'a> MetricContext<'a> {
             {
                 NOT_JUDGED
             }
-            Metric::DetectionLatency(_) | Metric::DetectionNoticed | Metric::DetectionDisagreement
-                if config.detects_by_sampled_load =>
-            {
-                NO_DATA
-            }
             Metric::DetectionLatency(_) => censored_statistic(detection().detection_latency.as_pair(), metric),
             Metric::DetectionMistake(_) => censored_statistic(detection().false_suspicion_duration.as_pair(), metric),
             Metric::DetectionFalsePositive => optional_number(detection().false_positive_time_fraction()),

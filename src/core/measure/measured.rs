@@ -408,6 +408,7 @@ impl Measured {
     pub(super) fn scale_to_full_load(&self, metric: &Metric, value: MetricValue) -> MetricValue {
         match (metric.scaling(), value) {
             (Scaling::Unknown, _) if !self.has_full_load() => MetricValue::NothingToMeasure,
+            _ if self.config.detects_by_sampled_load && metric.measures_detection() => MetricValue::NothingToMeasure,
             (Scaling::Sampled, MetricValue::Number(number)) => {
                 MetricValue::Number(number * f64::from(self.config.sample_factor))
             }

@@ -181,7 +181,7 @@ impl Requirement {
                 let sampled_reading = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
                 let for_bound = |metric: &Metric| run.value_for_bound(metric, &query.narrow);
                 match run.value(query).or_else(|| for_bound(&query.metric)) {
-                    _ if row.sample_factor() > 1 && query.metric.needs_full_load() => {
+                    _ if sampled.is_some_and(|sampled| sampled.needs_full_load) => {
                         let unmeasured =
                             self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));
                         sampled_failures_reading(&query.metric, row, &for_bound)

@@ -150,6 +150,11 @@ impl Metric {
         self.scaling() == Scaling::Unknown
     }
 
+    /// Returns whether the metric [needs the full load](Metric::needs_full_load) if nodes detect outages by timeouts.
+    pub fn measures_detection(&self) -> bool {
+        matches!(self.row(), Metric::DetectionLatency(_) | Metric::DetectionNoticed | Metric::DetectionDisagreement)
+    }
+
     /// Returns whether the metric counts operations, keys or hints, of which a sampled run simulates a subset.
     pub fn counts_sampled_events(&self) -> bool {
         matches!(self.scaling(), Scaling::Sampled | Scaling::Weighted)

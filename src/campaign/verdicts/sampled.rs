@@ -10,8 +10,8 @@ use crate::check::expectation::{BoundKind, Query};
 use crate::kernel::time::Span;
 use crate::measure::metrics::SamplingError;
 use crate::measure::{Metric, MetricValue};
-use crate::scenario::spec::Detector;
 use crate::scenario::Loaded;
+use crate::scenario::spec::Detector;
 use crate::scenario::spec::{DistSpec, Spec};
 
 /// The statistical rule of three: if no event was seen, the expected number of events may still be as high as three, at

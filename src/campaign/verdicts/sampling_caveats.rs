@@ -141,7 +141,8 @@ pub(super) fn case_name(loaded: &Loaded, setting: u32) -> String {
 
 fn lacks_load(loaded: &Loaded, expectation: &Expectation, setting: u32) -> bool {
     let Subject::Metric { query, .. } = &expectation.subject else { return false };
-    sampled_setting(loaded, setting).is_some_and(|setting| super::sampled::needs_full_load(&setting.spec, &query.metric))
+    sampled_setting(loaded, setting)
+        .is_some_and(|setting| super::sampled::needs_full_load(&setting.spec, &query.metric))
 }
 
 fn find_caveat(

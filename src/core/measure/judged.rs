@@ -92,6 +92,8 @@ pub struct Judged {
     pub(crate) lost_stranded: u64,
     /// Acknowledged writes that are not lost only because an overwrite that had not seen them superseded them.
     pub overwritten: u64,
+    /// The puts and deletes that `lost` counts, if the checker was asked to list them.
+    pub lost_puts: Vec<crate::kernel::ids::OpId>,
     /// Acknowledged writes held only by crashed or paused nodes at the end.
     pub unreachable: u64,
     /// Initial values that no node holds at the end and no write replaced; `None` if no key had one.

@@ -1,5 +1,5 @@
-//! Analyses a finished recording: finds lost writes and the writes that stale reads missed, and collects the notable
-//! operations as highlights.
+//! Analyses a finished recording: finds when writes were lost and which writes stale reads missed, and collects the
+//! notable operations as highlights.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,27 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::overwrites::Overwrites;
 use super::{Highlight, HighlightKind, Operation, Recording};
 use crate::cluster::config::RunConfig;
+use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::staleness::{MISSED_SHOWN, ReadVerdict};
-use crate::version::{Scheme, Version};
+use crate::version::Scheme;
 use crate::workload::OpKind;
 
 /// The number of slowest operations to include in the highlights.
 const SLOWEST_COUNT: usize = 10;
-
-/// The copies and hints at the end of a run that will never reach an owner of their key.
-#[derive(Debug, Default)]
-pub(super) struct StrandedCopies {
-    /// Indices into [`Recording::storage_changes`].
-    pub copies: BTreeSet<usize>,
-    /// Indices into [`Recording::hints`].
-    pub hints: BTreeSet<usize>,
-    /// Versions of the same keys that are still in flight to an owner.
-    pub in_flight: Vec<Version>,
-}
 
 impl Operation {
     /// Returns the time from the operation's intended start to its end, or `None` if it has not ended.
@@ -83,11 +73,11 @@ impl Recording {
         config: &RunConfig,
         stale: &[(u32, ReadVerdict)],
         overwrites: &Overwrites,
-        stranded: &StrandedCopies,
+        lost_puts: &BTreeSet<OpId>,
     ) {
         self.identify_missed_writes(stale);
         let overwrites = if config.node.versioning.scheme == Scheme::LastWriteWins { Some(overwrites) } else { None };
-        self.mark_lost_writes(config.node.deletes.are_forgotten(), overwrites, stranded);
+        self.mark_lost_writes(lost_puts, overwrites);
         let stale = stale.iter().map(|(operation, _)| (HighlightKind::StaleRead, *operation));
         let failed = (0..)
             .zip(&self.operations)
@@ -134,59 +124,35 @@ impl Recording {
         }
     }
 
-    /// Returns the time until which each version was held as a copy or a hint, or [`SimTime::MAX`] if it is still held.
-    /// A stranded copy counts only up to the time at which it was stored.
-    fn held_until(&self, stranded: &StrandedCopies) -> Vec<SimTime> {
+    /// Returns the time until which each version was held as a copy or a hint. One that is still held counts up to the
+    /// time at which it was stored, because a copy that remains of a lost write is stranded.
+    fn held_until(&self) -> Vec<SimTime> {
         let mut until: Vec<SimTime> = self.versions.iter().map(|created| created.at).collect();
         let mut next_change = Map::default();
-        for (position, stored) in self.storage_changes.iter().enumerate().rev() {
-            let mut replaced_at = next_change.insert((stored.node, stored.key), stored.at).unwrap_or(SimTime::MAX);
-            if stranded.copies.contains(&position) {
-                replaced_at = stored.at;
-            }
+        for stored in self.storage_changes.iter().rev() {
+            let replaced_at = next_change.insert((stored.node, stored.key), stored.at).unwrap_or(stored.at);
             for index in stored.versions.iter().filter_map(|version| self.version_index(version)) {
                 until[index as usize] = until[index as usize].max(replaced_at);
             }
         }
-        for (position, hint) in self.hints.iter().enumerate() {
+        for hint in &self.hints {
             if let Some(index) = self.version_index(&hint.version) {
-                let ended_at = match hint.removal {
-                    Some((time, _)) => time,
-                    None if stranded.hints.contains(&position) => hint.at,
-                    None => SimTime::MAX,
-                };
-                until[index as usize] = until[index as usize].max(ended_at);
+                until[index as usize] = until[index as usize].max(hint.removal.map_or(hint.at, |(time, _)| time));
             }
-        }
-        for index in stranded.in_flight.iter().filter_map(|version| self.version_index(version)) {
-            until[index as usize] = SimTime::MAX;
         }
         until
     }
 
-    /// Marks the acknowledged writes of which neither a copy nor a superseding version is left anywhere. Vector clocks
-    /// are not consulted, since they may claim ancestry that does not exist.
-    fn mark_lost_writes(
-        &mut self,
-        collects_tombstones: bool,
-        overwrites: Option<&Overwrites>,
-        stranded: &StrandedCopies,
-    ) {
-        let mut until = self.held_until(stranded);
+    /// Marks the writes that the checker found lost with the time at which their last copy or descendant disappeared.
+    fn mark_lost_writes(&mut self, lost_puts: &BTreeSet<OpId>, overwrites: Option<&Overwrites>) {
+        let mut until = self.held_until();
         // A version survives as long as any descendant does, so pass each lifetime on to the parents. Going from newest
         // to oldest visits every version after all its descendants.
         for index in (0..self.versions.len() as u32).rev() {
-            let created = &self.versions[index as usize];
             let first = canonical_version(self, index) as usize;
-            // A delete is not lost when its tombstone has been garbage-collected.
-            let is_collected = collects_tombstones
-                && created.version.is_tombstone()
-                && created.acked_at.is_some()
-                && overwrites.is_none();
-            let last = if is_collected { SimTime::MAX } else { until[index as usize].max(until[first]) };
+            let last = until[index as usize].max(until[first]);
             until[first] = last;
-            let parents = created.parents.iter().filter_map(|write| self.write_index(*write));
-            for parent in parents {
+            for parent in self.versions[index as usize].parents.iter().filter_map(|write| self.write_index(*write)) {
                 let parent = canonical_version(self, parent) as usize;
                 until[parent] = until[parent].max(last);
             }
@@ -197,7 +163,8 @@ impl Recording {
         for index in 0..self.versions.len() as u32 {
             let last = until[canonical_version(self, index) as usize];
             let created = &mut self.versions[index as usize];
-            created.lost_at = if created.acked_at.is_some() && last != SimTime::MAX { Some(last) } else { None };
+            let put = created.operation.filter(|_| created.acked_at.is_some());
+            created.lost_at = put.filter(|put| lost_puts.contains(&self.operations[*put as usize].id)).map(|_| last);
         }
     }
 

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use smallvec::SmallVec;
 
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Observer, Reception};
+use crate::cluster::observation::{Reception};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
@@ -36,11 +36,9 @@ pub(crate) use recorder::Recorder;
 /// Simulates a run and records it.
 pub(crate) fn record(config: &RunConfig) -> (Recording, RunEnd) {
     let mut recorder = Recorder::new(config);
-    let end = {
-        let mut observers: [&mut dyn Observer; 1] = [&mut recorder];
-        crate::cluster::run(config, &mut observers)
-    };
-    (recorder.finish(end.ended_at), end)
+    let mut checker = recorder.checker();
+    let end = crate::cluster::run(config, &mut [&mut recorder, &mut checker]);
+    (recorder.finish(end.ended_at, checker), end)
 }
 
 /// Simulates a run and records only what is needed for the highlights of `keys`, or of all keys if `None`. Messages and
@@ -49,8 +47,9 @@ pub(crate) fn record_highlights(config: &RunConfig, keys: Option<BTreeSet<KeyId>
     let mut recorder = Recorder::new(config);
     recorder.highlights_only = true;
     recorder.watched_keys = keys.clone().map(Vec::from_iter);
-    let end = crate::cluster::run(config, &mut [&mut KeyFilter::new(&mut recorder, keys)]);
-    recorder.finish(end.ended_at)
+    let mut checker = recorder.checker();
+    let end = crate::cluster::run(config, &mut [&mut KeyFilter::new(&mut recorder, keys), &mut checker]);
+    recorder.finish(end.ended_at, checker)
 }
 
 /// Everything that happened in a run. Indices (`u32`) refer to the lists of this struct.
@@ -317,7 +316,7 @@ pub struct CreatedVersion {
     pub parents: SmallVec<[WriteId; 1]>,
     /// When the write was acknowledged to its client.
     pub acked_at: Option<SimTime>,
-    /// For an acknowledged write, when the last copy or hint of this version and of all its descendants disappeared.
+    /// For a lost write, when the last copy or hint of this version and of all its descendants disappeared.
     pub lost_at: Option<SimTime>,
 }
 

@@ -1,4 +1,4 @@
-//! Tracks legitimate overwrites, so that they are not reported as lost writes.
+//! Tracks legitimate overwrites, because an overwritten write is lost only once its successor is.
 //!
 //! Under last write wins, a put or delete outside an update legitimately replaces every write of its key that began
 //! before it was acknowledged or first read. Time is measured as the number of operations started, which also orders
@@ -15,8 +15,6 @@ use crate::version::Version;
 pub(super) struct Overwrites {
     /// When each write was acknowledged or first read.
     visible_at: BTreeMap<u32, u32>,
-    /// When a replica last discarded the tombstone of each delete.
-    discarded_at: BTreeMap<u32, u32>,
 }
 
 fn operation_index(recording: &Recording, version: &Version) -> Option<u32> {
@@ -31,26 +29,15 @@ impl Overwrites {
         }
     }
 
-    /// Records that a replica dropped a tombstone without replacing it by a newer version. Other versions are ignored.
-    pub fn record_discarded(&mut self, recording: &Recording, version: &Version) {
-        if version.is_tombstone()
-            && let Some(operation) = operation_index(recording, version)
-        {
-            self.discarded_at.insert(operation, recording.operations.len() as u32);
-        }
-    }
-
-    /// Makes each version count as held for as long as a write that legitimately overwrote it was held. A discarded
-    /// tombstone counts as held forever. `held_until` is indexed by version. On entry, it gives for the first version
-    /// of each put the time until which that version or a descendant was held.
+    /// Makes each version count as held for as long as a write that legitimately overwrote it was held. `held_until` is
+    /// indexed by version. On entry, it gives for the first version of each put the time until which that version or a
+    /// descendant was held.
     pub fn extend_lifetimes(&self, recording: &Recording, held_until: &mut [SimTime]) {
         let mut bounds = Vec::new();
         for (write, index) in recording.operations.iter().zip(0..).filter(|(write, _)| !write.is_part) {
             let Some(&first_version) = write.created_versions.first() else { continue };
             let settled = self.visible_at.get(&index).copied();
             bounds.push((write.key, settled.unwrap_or(u32::MAX), held_until[first_version as usize]));
-            bounds
-                .extend(self.discarded_at.get(&index).map(|time| (write.key, settled.unwrap_or(*time), SimTime::MAX)));
         }
         crate::kernel::sort::ascending(&mut bounds);
         for index in (1..bounds.len()).rev() {

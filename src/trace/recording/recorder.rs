@@ -5,17 +5,16 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::highlights::StrandedCopies;
 use super::overwrites::Overwrites;
 use super::tokens::TokenHistory;
 use super::{
     CreatedVersion, Hint, HintOutcome, KeyBatch, KeyListing, ListingPurpose, Message, MessageRole, MessageStatus,
     Operation, PreferenceList, Recording, SpanKind, StateSpan, StorageChange,
 };
-use crate::check::delivery::DeliveryForecast;
+use crate::check::judge::{Judge, Wants};
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Ending, Finished, Header, Interest, Observation, Observer, Reception};
+use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -66,7 +65,6 @@ pub(crate) struct Recorder<'a> {
     /// The index and verdict of each stale read.
     stale_reads: Vec<(u32, ReadVerdict)>,
     overwrites: Overwrites,
-    stranded: StrandedCopies,
     /// Whether to omit data that only diagrams, pages and exports need.
     pub(super) highlights_only: bool,
     /// The keys whose events reach this recorder, or `None` for all keys.
@@ -92,38 +90,28 @@ impl<'a> Recorder<'a> {
             replica_requests: Map::default(),
             stale_reads: Vec::new(),
             overwrites: Overwrites::default(),
-            stranded: StrandedCopies::default(),
             highlights_only: false,
             watched_keys: None,
         }
     }
 
-    /// Returns the recording of a run that finished, or was stopped early, at `end`.
-    pub fn finish(mut self, end: SimTime) -> Recording {
+    /// Creates the checker that must observe the same run, because it decides which writes are lost.
+    pub fn checker(&self) -> Judge<'a> {
+        let mut checker = Judge::new(self.config, Wants::default());
+        checker.list_lost_writes();
+        checker
+    }
+
+    /// Returns the recording of a run that finished at `end`.
+    pub fn finish(mut self, end: SimTime, checker: Judge<'_>) -> Recording {
         self.recording.end = end;
         for span in &mut self.recording.spans {
             span.has_ended = span.to != SimTime::MAX;
             span.to = span.to.min(end);
         }
-        self.recording.collect_highlights(self.config, &self.stale_reads, &self.overwrites, &self.stranded);
+        let lost_puts = checker.finish().1.lost_puts.into_iter().collect();
+        self.recording.collect_highlights(self.config, &self.stale_reads, &self.overwrites, &lost_puts);
         self.recording
-    }
-
-    /// Records the copies and hints that will never reach an owner.
-    fn on_run_end(&mut self, ending: &Ending<'_>) {
-        let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return };
-        for (&(holder, key), &index) in &self.latest_changes {
-            if !forecast.will_deliver_copy(holder, key) {
-                self.stranded.copies.insert(index as usize);
-                self.stranded.in_flight.extend(forecast.in_flight_versions(key).cloned());
-            }
-        }
-        for (&(holder, _, hint), &index) in &self.hints {
-            if !forecast.will_deliver_hint(holder, hint.owner, hint.key) {
-                self.stranded.hints.insert(index as usize);
-                self.stranded.in_flight.extend(forecast.in_flight_versions(hint.key).cloned());
-            }
-        }
     }
 
     fn operation_mut(&mut self, op: OpId) -> Option<&mut Operation> {
@@ -384,20 +372,10 @@ impl<'a> Recorder<'a> {
 
     fn on_node_event(&mut self, site: EventSite, event: &NodeEvent, nodes: Inspector<'_>) {
         match event {
-            NodeEvent::Applied { key, by, version } => {
-                if nodes.get(site.1).is_some_and(|node| node.versions(*key).is_empty()) {
-                    self.overwrites.record_discarded(&self.recording, version);
-                }
+            NodeEvent::Applied { key, by, .. } => {
                 self.poll_key(site, *key, Some(*by), nodes);
             }
             NodeEvent::Reaped { key } => {
-                let before = self
-                    .latest_changes
-                    .get(&(site.1, *key))
-                    .map(|last| &self.recording.storage_changes[*last as usize].versions);
-                for old in before.iter().flat_map(|held| held.iter()) {
-                    self.overwrites.record_discarded(&self.recording, old);
-                }
                 self.poll_key(site, *key, None, nodes);
             }
             NodeEvent::Removed { key } | NodeEvent::CleanedUp { key } => self.poll_key(site, *key, None, nodes),
@@ -667,8 +645,8 @@ impl Observer for Recorder<'_> {
                 self.poll_suspects((now, node), nodes);
             }
             Observation::DataLost { node, crash, nodes } => self.on_data_lost((now, node), crash, nodes),
-            Observation::Over(ending) => self.on_run_end(ending),
-            Observation::WindowOpens { .. }
+            Observation::Over(_)
+            | Observation::WindowOpens { .. }
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }

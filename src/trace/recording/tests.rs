@@ -71,9 +71,10 @@ fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(Sim
     let events = crate::cluster::run(config, &mut []).events;
     let mut recorder = Recorder::new(config);
     let mut judge = Judge::new(config, Wants::default());
+    let mut checker = recorder.checker();
     let mut snapshots = Vec::new();
     let end = {
-        let mut observers: [&mut dyn Observer; 2] = [&mut recorder, &mut judge];
+        let mut observers: [&mut dyn Observer; 3] = [&mut recorder, &mut judge, &mut checker];
         let mut simulation = Simulation::new(config, &mut observers);
         let mut pending: Option<(SimTime, Snapshot)> = None;
         while simulation.step() {
@@ -91,7 +92,7 @@ fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(Sim
     };
     let (_, judged) = judge.finish();
     assert_eq!(end.events, events, "who watches changes nothing");
-    (recorder.finish(end.ended_at), snapshots, judged.lost.iter().sum())
+    (recorder.finish(end.ended_at, checker), snapshots, judged.lost.iter().sum())
 }
 
 /// Seeds that generate clusters with crashes, joins and siblings. The scenarios and settings below add rare cases:

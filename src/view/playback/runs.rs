@@ -68,9 +68,15 @@ pub(crate) fn record_run(
         return Err(InputError::new(reason).hint("use `trace` to print the run as text"));
     }
     let mut recorder = Recorder::new(config);
-    let run =
-        simulate_observed(config, 0, &Checks { properties, ..Checks::default() }.into(), false, vec![&mut recorder]);
-    let recording = recorder.finish(run.end.ended_at);
+    let mut checker = recorder.checker();
+    let run = simulate_observed(
+        config,
+        0,
+        &Checks { properties, ..Checks::default() }.into(),
+        false,
+        vec![&mut recorder, &mut checker],
+    );
+    let recording = recorder.finish(run.end.ended_at, checker);
     let violation =
         collect_violations(&recording, config, &run).into_iter().find(|violation| !violation.keys.is_empty());
     Ok(RecordedRun {

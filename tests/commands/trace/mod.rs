@@ -6,6 +6,7 @@
 
 mod diagrams;
 mod exports;
+mod lost_writes;
 
 use std::io::{BufRead, BufReader};
 

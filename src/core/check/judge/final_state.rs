@@ -363,6 +363,7 @@ impl Judge<'_> {
             if self.replicas.has_non_owner_copies(key) {
                 for write in self.stranded_writes(key, truth, ending) {
                     stranded.insert(write.put);
+                    self.metrics.lost_puts.extend(self.swept.represented_puts(write.op));
                     // Delivering the copy would not help a write that its owners have overwritten.
                     let is_overwritten = truth.loss_cause(write.put) == LossCause::LastWriteWins;
                     let cause = if is_overwritten { LossCause::LastWriteWins } else { LossCause::Stranded };
@@ -391,6 +392,7 @@ impl Judge<'_> {
                     self.metrics.overwritten += u64::from(put.acked_count);
                     continue;
                 }
+                self.metrics.lost_puts.extend(self.swept.represented_puts(put.op));
                 let cause = truth.loss_cause(put.put);
                 let is_hidden_by_tombstone = cause == LossCause::Tombstone
                     || cause == LossCause::LastWriteWins

@@ -31,7 +31,7 @@ use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
 use crate::store::InitialValues;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, equals_or_supersedes, order};
-pub(super) use compaction::DeferredFrees;
+pub(super) use compaction::SweptRecords;
 use log::{WriteLog, record_index};
 use loss_causes::LossCauses;
 use overwrites::{CoveredPuts, OPEN_BOUND};
@@ -317,14 +317,8 @@ impl KeyGroundTruth {
     }
 
     /// Records a client's write request. A blind write replaces existing data without reading it.
-    pub fn on_write_started(
-        &mut self,
-        op: OpId,
-        is_blind: bool,
-        deferred_frees: &mut DeferredFrees,
-        memo: &SetOpCache,
-    ) {
-        self.reserve_record(deferred_frees, memo);
+    pub fn on_write_started(&mut self, op: OpId, is_blind: bool, swept: &mut SweptRecords, memo: &SetOpCache) {
+        self.reserve_record(swept, memo);
         let request = self.log.begin_request(op);
         if is_blind {
             let timing = request.timing.get_or_insert_default();
@@ -589,7 +583,7 @@ impl KeyGroundTruth {
     /// Adds a record for an additional version of a request, or for an unknown request, and returns its index.
     #[cold]
     fn add_extra_record(&mut self, op: OpId, memo: &SetOpCache) -> usize {
-        self.reserve_record(&mut DeferredFrees::default(), memo);
+        self.reserve_record(&mut SweptRecords::default(), memo);
         let index = self.log.push(op);
         if let Some(request) = self.log.find_request(op) {
             self.log.writes[index].put = self.log.writes[request].put;

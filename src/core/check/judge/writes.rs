@@ -18,7 +18,7 @@ impl Judge<'_> {
         // An update's write builds on its read.
         let is_blind = self.config.node.versioning.puts_overwrite() && !is_update;
         let truth = self.truth.key_mut(key);
-        truth.on_write_started(op, is_blind, &mut self.deferred_frees, &self.memo);
+        truth.on_write_started(op, is_blind, &mut self.swept, &self.memo);
         if truth.may_have_lost_writes() {
             self.detect_early_losses(key);
         }

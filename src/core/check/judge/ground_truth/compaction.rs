@@ -8,6 +8,7 @@ use smallvec::{SmallVec, smallvec};
 use super::KeyGroundTruth;
 use super::log::{WriteLog, record_index};
 use super::overwrites::OPEN_BOUND;
+use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
@@ -22,23 +23,40 @@ type PerRecord<T> = SmallVec<[T; 32]>;
 /// Maximum number of versions awaiting deallocation.
 const MAX_DEFERRED_FREES: usize = 4096;
 
-/// Weak handles that pin the memory of dropped versions. Allocators are fastest when frees and allocations alternate,
-/// so one handle is freed per new version.
+/// What sweeps leave of the records that they remove.
 #[derive(Default)]
-pub struct DeferredFrees(Vec<WeakVersion>);
+pub struct SweptRecords {
+    /// Weak handles that pin the memory of dropped versions. Allocators are fastest when frees and allocations
+    /// alternate, so one handle is freed per new version.
+    handles: Vec<WeakVersion>,
+    /// The other puts that the record of a put represents. Kept only on request, because it grows with the run.
+    pub merged_puts: Option<Map<OpId, Vec<OpId>>>,
+}
 
-impl DeferredFrees {
+impl SweptRecords {
     fn add(&mut self, dropped: WeakVersion) {
-        if self.0.len() < MAX_DEFERRED_FREES {
-            self.0.push(dropped);
+        if self.handles.len() < MAX_DEFERRED_FREES {
+            self.handles.push(dropped);
         }
+    }
+
+    fn record_merge(&mut self, put: OpId, into: OpId) {
+        let Some(merged_puts) = &mut self.merged_puts else { return };
+        let mut puts = merged_puts.remove(&put).unwrap_or_default();
+        puts.push(put);
+        merged_puts.entry(into).or_default().extend(puts);
+    }
+
+    /// Returns the puts that the record of `put` represents, or none if merges are not being kept.
+    pub fn represented_puts(&self, put: OpId) -> impl Iterator<Item = OpId> {
+        self.merged_puts.iter().flat_map(move |merged| merged.get(&put).into_iter().flatten().copied().chain([put]))
     }
 
     /// Frees one handle and prefetches the next, whose memory a new version will probably reuse.
     #[inline]
     pub fn free_one(&mut self) {
-        self.0.pop();
-        if let Some(next) = self.0.last() {
+        self.handles.pop();
+        if let Some(next) = self.handles.last() {
             next.address().prefetch();
         }
     }
@@ -47,17 +65,17 @@ impl DeferredFrees {
 impl KeyGroundTruth {
     /// Makes room for another record. May renumber events.
     #[inline(always)]
-    pub(super) fn reserve_record(&mut self, deferred_frees: &mut DeferredFrees, memo: &SetOpCache) {
+    pub(super) fn reserve_record(&mut self, swept: &mut SweptRecords, memo: &SetOpCache) {
         if self.log.writes.len() == self.log.writes.capacity() {
-            self.sweep_or_grow(deferred_frees, memo);
+            self.sweep_or_grow(swept, memo);
         }
     }
 
     #[inline(never)]
-    fn sweep_or_grow(&mut self, deferred_frees: &mut DeferredFrees, memo: &SetOpCache) {
+    fn sweep_or_grow(&mut self, swept: &mut SweptRecords, memo: &SetOpCache) {
         let capacity = self.log.writes.len();
         if capacity >= MIN_SWEEP_LEN {
-            self.sweep(deferred_frees, memo);
+            self.sweep(swept, memo);
         }
         let writes = &mut self.log.writes;
         if 4 * (capacity - writes.len()) < capacity.max(1) {
@@ -67,14 +85,14 @@ impl KeyGroundTruth {
         }
     }
 
-    fn sweep(&mut self, deferred_frees: &mut DeferredFrees, memo: &SetOpCache) {
-        let is_referenced = self.release_dropped_versions(deferred_frees);
+    fn sweep(&mut self, swept: &mut SweptRecords, memo: &SetOpCache) {
+        let is_referenced = self.release_dropped_versions(swept);
         if 4 * is_referenced.iter().filter(|is_referenced| !**is_referenced).count() < is_referenced.len() {
             // The log has to grow anyway.
             return;
         }
         let fingerprints = self.membership_fingerprints();
-        let kept_before = self.log.merge_records(&is_referenced, &fingerprints);
+        let kept_before = self.log.merge_records(&is_referenced, &fingerprints, swept);
         let renumber = |event: &mut EventIndex| *event = kept_before[*event as usize];
         for delete in self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last) {
             renumber(&mut delete.put);
@@ -98,7 +116,7 @@ impl KeyGroundTruth {
     }
 
     /// Releases dropped versions. Returns, per record, whether a query may still refer to its events.
-    fn release_dropped_versions(&mut self, deferred_frees: &mut DeferredFrees) -> PerRecord<bool> {
+    fn release_dropped_versions(&mut self, swept: &mut SweptRecords) -> PerRecord<bool> {
         let WriteLog { writes, ended_count, .. } = &mut self.log;
         for index in 0..writes.len() {
             prefetch_entry(writes, index);
@@ -107,7 +125,7 @@ impl KeyGroundTruth {
         let mut is_referenced: PerRecord<bool> = smallvec![false; writes.len()];
         for (index, write) in writes.iter_mut().enumerate() {
             if let Some(dropped) = write.version.take_if(|version| version.is_gone()) {
-                deferred_frees.add(dropped);
+                swept.add(dropped);
                 write.version = write.stub.take().map(|stub| stub.weak()).filter(|stub| !stub.is_gone());
                 if write.version.is_none() {
                     write.past = EventSet::default();
@@ -194,7 +212,12 @@ impl KeyGroundTruth {
 impl WriteLog {
     /// Merges indistinguishable puts into one record. Returns the number of surviving events before each old event, and
     /// before the end.
-    fn merge_records(&mut self, is_referenced: &[bool], fingerprints: &[u64]) -> Vec<EventIndex> {
+    fn merge_records(
+        &mut self,
+        is_referenced: &[bool],
+        fingerprints: &[u64],
+        swept: &mut SweptRecords,
+    ) -> Vec<EventIndex> {
         self.old_requests = None;
         let writes = &mut self.writes;
         let mut merged = Map::default();
@@ -213,7 +236,10 @@ impl WriteLog {
                 Some(*merged.entry((fingerprints[index], write.content, write.early_loss)).or_insert(kept))
             };
             match target {
-                Some(target) if target < kept => writes[target].acked_count += acked,
+                Some(target) if target < kept => {
+                    swept.record_merge(write.op, writes[target].op);
+                    writes[target].acked_count += acked;
+                }
                 Some(_) => {
                     writes.swap(kept, index);
                     kept += 1;

@@ -33,7 +33,7 @@ impl Fixture {
         let op = OpId::of_session(SessionId(0), self.writes);
         let key = self.truth.key_mut(KEY);
         if key.log.find_request(op).is_none() {
-            key.on_write_started(op, false, &mut DeferredFrees::default(), &SetOpCache::default());
+            key.on_write_started(op, false, &mut SweptRecords::default(), &SetOpCache::default());
         }
         let issued = &mut self.issued[node as usize];
         let write = WriteInput {
@@ -157,7 +157,7 @@ fn blind_write_replaces_writes_acked_before_it_started() {
     fixture.truth.key_mut(KEY).on_write_started(
         OpId::of_session(SessionId(0), fixture.writes + 2),
         true,
-        &mut DeferredFrees::default(),
+        &mut SweptRecords::default(),
         &SetOpCache::default(),
     );
     let meanwhile = fixture.write_and_ack(1, &[]);
@@ -239,9 +239,9 @@ fn log_retains_recent_and_in_flight_requests() {
     let op = |number| OpId::of_session(SessionId(1), number);
     let mut key = KeyGroundTruth::default();
     let late = op(1_000);
-    key.on_write_started(late, false, &mut DeferredFrees::default(), &SetOpCache::default());
+    key.on_write_started(late, false, &mut SweptRecords::default(), &SetOpCache::default());
     for number in 0..40 {
-        key.on_write_started(op(number), false, &mut DeferredFrees::default(), &SetOpCache::default());
+        key.on_write_started(op(number), false, &mut SweptRecords::default(), &SetOpCache::default());
         key.log.end_request(op(number));
         let retained: Vec<u32> = (0..40).filter(|&other| key.log.find_request(op(other)).is_some()).collect();
         assert_eq!(retained, ((number + 1).saturating_sub(6)..=number).collect::<Vec<_>>());

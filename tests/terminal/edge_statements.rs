@@ -146,7 +146,8 @@ fn step_named_recovery_can_be_the_worst_fault() {
 
 #[test]
 fn peer_timeout_ignores_a_delay_that_links_override() {
-    for ends in [r#"["region:local", "region:local"]"#, r#"["all", "all"]"#] {
+    let in_two_links = r#"["n1", "all"], "delay": "1ms" }, { "between": [["n2", "n3", "n4"], ["n2", "n3", "n4"]]"#;
+    for ends in [r#"["region:local", "region:local"]"#, r#"["all", "all"]"#, in_two_links] {
         let place = scenario(&format!(
             r#""cluster": {{ "nodes": 4, "replication": {{ "r": 3 }} }}, "keys": {{ "K": {{ "value": "v" }} }},
             "network": {{ "client": "1ms", "within_region": "100ms", "links": [{{ "between": {ends}, "delay": "1ms" }}] }},

@@ -356,8 +356,9 @@ impl<'a> MetricContext<'a> {
             }
 
             Metric::SpreadViolations => count(run().members().final_ownership.spread_violations),
-            Metric::MinRacks => count(run().members().min_domains[0].into()),
-            Metric::MinRegions => count(run().members().min_domains[1].into()),
+            Metric::MinNodes => count(run().members().min_domains[0].into()),
+            Metric::MinRacks => count(run().members().min_domains[1].into()),
+            Metric::MinRegions => count(run().members().min_domains[2].into()),
             Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
             Metric::MovementCopies => number(moves(|m| m.had_to_move)),
             Metric::MovementTotalKeys => count(self.final_stats().map(|stats| stats.moved_keys).sum()),

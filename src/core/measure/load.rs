@@ -58,7 +58,7 @@ impl RingOwnership {
         (per_region, custom): (&[u32], Option<ring::CustomPlacement>),
         changes: &[Admin],
         prebuilt: Option<&ring::Ring>,
-    ) -> (RingOwnership, [u32; 2]) {
+    ) -> (RingOwnership, [u32; 3]) {
         if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
             return Default::default();
         }
@@ -155,15 +155,15 @@ impl LazyMemberLoads {
 #[derive(Clone, Debug)]
 pub(super) struct MemberLoads {
     pub final_ownership: RingOwnership,
-    /// The fewest racks, and the fewest regions, that hold the replicas of a range at the end.
-    pub min_domains: [u32; 2],
+    /// The fewest nodes, racks and regions that hold the replicas of a range at the end.
+    pub min_domains: [u32; 3],
     stable_ownership: RingOwnership,
     stored: Vec<u64>,
     capacity: Vec<f64>,
 }
 
 impl MemberLoads {
-    fn new(final_ownership: RingOwnership, min_domains: [u32; 2], capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
+    fn new(final_ownership: RingOwnership, min_domains: [u32; 3], capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
         // Nodes that join or leave are excluded from windows in which they served nothing.
         let mut stable_ownership = final_ownership.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());

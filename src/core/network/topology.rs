@@ -7,7 +7,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeMap, BinaryHeap};
 
 use petgraph::Direction::Incoming;
 use petgraph::graph::{Graph, NodeIndex};
@@ -16,7 +16,7 @@ use petgraph::visit::EdgeRef;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 
-use super::config::{Config, Delay, EndpointSet, LinkRule, Site};
+use super::config::{Config, Delay, EndpointSet, LinkRule, Place, Site};
 use super::leg::Leg;
 
 /// A vertex of the graph.
@@ -139,39 +139,46 @@ impl Topology {
     /// counts as the sum of its links' quantiles.
     pub fn slowest_between_nodes(&self, config: &Config, quantile: f64) -> f64 {
         let quantiles: Vec<_> = self.delays.iter().map(|delay| slowest_leg_between_nodes(quantile, delay)).collect();
-        let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
-        let mut candidates = Vec::new();
-        for &from in &regions {
-            let places = || config.nodes.iter().filter(|place| place.region == from);
-            let racks = BTreeSet::from_iter(places().map(|place| place.rack)).len();
-            if let Some(delay) = self.region_link(from, from).delay {
-                candidates.push(quantiles[delay]);
-            } else {
-                candidates.extend((racks > 1).then_some(quantiles[WITHIN_REGION_DELAY]));
-                candidates.extend((places().count() > racks).then_some(quantiles[WITHIN_RACK_DELAY]));
+        let links: Vec<_> = config.links.iter().filter(|link| !is_region_link(link) && link.delay.is_some()).collect();
+        let ends = representative_nodes(config, &links);
+
+        let default_delay = |from: Place, to: Place| match self.region_link(from.region, to.region).delay {
+            _ if from.region != to.region => {
+                let hops = self.route(from.region, to.region).windows(2);
+                hops.filter_map(|pair| self.region_link(pair[0], pair[1]).delay).map(|delay| quantiles[delay]).sum()
             }
-            for &to in &regions {
-                let hops = self.route(from, to).windows(2).filter_map(|pair| self.region_link(pair[0], pair[1]).delay);
-                candidates.push(hops.map(|delay| quantiles[delay]).sum());
-            }
-        }
-        let has_nodes = |endpoints: &EndpointSet| {
-            !endpoints.nodes.is_empty() || endpoints.regions.iter().any(|region| regions.contains(region))
+            Some(delay) => quantiles[delay],
+            None if from.rack == to.rack => quantiles[WITHIN_RACK_DELAY],
+            None => quantiles[WITHIN_REGION_DELAY],
         };
-        let has_all_nodes = |endpoints: &EndpointSet| {
-            let mut nodes = (0..).map(NodeId).zip(&config.nodes);
-            nodes.all(|(node, place)| endpoints.regions.contains(&place.region) || endpoints.nodes.contains(&node))
-        };
-        for link in config.links.iter().filter(|link| !is_region_link(link)) {
-            let Some(delay) = link.delay.as_ref().filter(|_| has_nodes(&link.from) && has_nodes(&link.to)) else {
-                continue;
+        // A later link overrides an earlier one.
+        let mut overridden = BTreeMap::new();
+        for link in links {
+            let delay = slowest_leg_between_nodes(quantile, link.delay.as_ref().expect("the link has a delay"));
+            let members = |set: &EndpointSet| {
+                Vec::from_iter(
+                    ends.iter().filter(|(node, place)| set.contains_node(*node, place.region)).map(|end| end.0),
+                )
             };
-            if has_all_nodes(&link.from) && has_all_nodes(&link.to) {
-                candidates.clear();
+            let receivers = members(&link.to);
+            for from in members(&link.from) {
+                for &to in &receivers {
+                    overridden.insert((from, to), delay);
+                    if link.symmetric {
+                        overridden.insert((to, from), delay);
+                    }
+                }
             }
-            candidates.push(slowest_leg_between_nodes(quantile, delay));
         }
-        candidates.into_iter().fold(0.0, f64::max)
+
+        let mut slowest: f64 = 0.0;
+        for &(from, from_place) in &ends {
+            for &(to, to_place) in ends.iter().filter(|(to, _)| *to != from) {
+                let delay = overridden.get(&(from, to)).copied();
+                slowest = slowest.max(delay.unwrap_or_else(|| default_delay(from_place, to_place)));
+            }
+        }
+        slowest
     }
 
     /// Returns the region links that are slower than routing through a third region, as `[from, via, to]`.
@@ -325,6 +332,30 @@ fn build_region_links(config: &Config, delays: &mut Vec<Delay>) -> Vec<RegionLin
         }
     }
     region_links
+}
+
+/// Returns enough nodes that their pairs have every delay: for each set of nodes that share a region and their `links`,
+/// two racks, and a pair within one rack. All racks are kept if one may span such sets and has its own delay.
+fn representative_nodes(config: &Config, links: &[&LinkRule]) -> Vec<(NodeId, Place)> {
+    let mut racks_by_class: BTreeMap<_, Vec<Vec<_>>> = BTreeMap::new();
+    for (node, &place) in (0..).map(NodeId).zip(&config.nodes) {
+        let sets = links.iter().flat_map(|link| [&link.from, &link.to]);
+        let class = (place.region, Vec::from_iter(sets.map(|set| set.contains_node(node, place.region))));
+        let racks: &mut Vec<Vec<(NodeId, Place)>> = racks_by_class.entry(class).or_default();
+        match racks.iter_mut().find(|rack| rack[0].1.rack == place.rack) {
+            Some(rack) => rack.push((node, place)),
+            None => racks.push(vec![(node, place)]),
+        }
+    }
+
+    let mut nodes = Vec::new();
+    for mut racks in racks_by_class.into_values() {
+        let largest = (0..racks.len()).max_by_key(|rack| racks[*rack].len()).unwrap_or(0);
+        racks.swap(0, largest);
+        racks.truncate(if links.is_empty() || config.within_rack.is_none() { 2 } else { usize::MAX });
+        nodes.extend(racks.iter().flat_map(|rack| rack.iter().take(2)));
+    }
+    nodes
 }
 
 /// Returns whether both ends of `rule` are whole regions.

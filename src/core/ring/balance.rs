@@ -60,8 +60,8 @@ fn mean(loads: &[f64]) -> f64 {
 /// possible if lists span regions. If all nodes share one rack, distinct nodes are enough.
 pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
     let nodes = &layout.config().nodes;
-    let racks = count_domains(nodes, ring.holders(), |node| node.rack);
-    let regions = count_domains(nodes, ring.holders(), |node| node.region);
+    let racks = count_domains(ring.holders(), &|node| nodes[node.index()].rack);
+    let regions = count_domains(ring.holders(), &|node| nodes[node.index()].region);
     let spread = layout.config().spread;
     let violates = |list: &[NodeId]| {
         if (list.len() as u32) < n {
@@ -72,29 +72,30 @@ pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
         }
         let too_few_regions = spread == Spread::Regions
             && layout.per_region().is_empty()
-            && count_domains(nodes, list, |node| node.region) < n.min(regions);
-        too_few_regions || count_domains(nodes, list, |node| node.rack) < n
+            && count_domains(list, &|node| nodes[node.index()].region) < n.min(regions);
+        too_few_regions || count_domains(list, &|node| nodes[node.index()].rack) < n
     };
     ring.range_ends().iter().filter(|&&segment| violates(ring.replicas_of(segment, n))).count() as u32
 }
 
-/// Returns the fewest racks, and the fewest regions, that hold the replicas of any range.
-pub(crate) fn min_domains(layout: &Layout, ring: &Ring, n: u32) -> [u32; 2] {
-    let fewest = |domain_of| {
+/// Returns the fewest nodes, racks and regions that hold the replicas of any range.
+pub(crate) fn min_domains(layout: &Layout, ring: &Ring, n: u32) -> [u32; 3] {
+    let nodes = &layout.config().nodes;
+    let fewest = |domain_of: &dyn Fn(NodeId) -> u32| {
         let mut fewest = u32::MAX;
         for &segment in ring.range_ends() {
-            fewest = fewest.min(count_domains(&layout.config().nodes, ring.replicas_of(segment, n), domain_of));
+            fewest = fewest.min(count_domains(ring.replicas_of(segment, n), domain_of));
             if fewest <= 1 {
                 break;
             }
         }
         if ring.range_ends().is_empty() { 0 } else { fewest }
     };
-    [fewest(|node| node.rack), fewest(|node| node.region)]
+    [fewest(&|node| node.0), fewest(&|node| nodes[node.index()].rack), fewest(&|node| nodes[node.index()].region)]
 }
 
-fn count_domains(nodes: &[super::NodeSpec], list: &[NodeId], domain_of: fn(&super::NodeSpec) -> u32) -> u32 {
-    let mut domains: smallvec::SmallVec<[u32; 8]> = list.iter().map(|node| domain_of(&nodes[node.index()])).collect();
+fn count_domains(list: &[NodeId], domain_of: &dyn Fn(NodeId) -> u32) -> u32 {
+    let mut domains: smallvec::SmallVec<[u32; 8]> = list.iter().map(|node| domain_of(*node)).collect();
     domains.sort_unstable();
     domains.dedup();
     domains.len() as u32

@@ -261,13 +261,15 @@ pub(super) fn reduced_replication(old: &Spec, new: &Spec) -> Option<(&'static st
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
 }
 
-/// If the worst-placed range spans fewer regions or racks than before, returns a row label and the `[old, new]` counts.
-/// Only the runs know that, because a policy may have placed the replicas.
+/// If the worst-placed range spans fewer regions, racks or nodes than before, returns a row label and the `[old, new]`
+/// counts. Only the runs know that, because a policy may have placed the replicas.
 pub(super) fn reduced_spread(runs: [&[StoredRun]; 2]) -> Option<(&'static str, [u32; 2])> {
-    [(1, "regions with copies"), (0, "racks with copies")].into_iter().find_map(|(index, label)| {
-        let [old, new] = runs.map(|runs| runs.iter().filter_map(|run| run.min_domains[index]).min());
-        (new? < old?).then_some((label, [old?, new?]))
-    })
+    [(2, "regions with copies"), (1, "racks with copies"), (0, "nodes with copies")].into_iter().find_map(
+        |(index, label)| {
+            let [old, new] = runs.map(|runs| runs.iter().filter_map(|run| run.min_domains[index]).min());
+            (new? < old?).then_some((label, [old?, new?]))
+        },
+    )
 }
 
 /// Counts the enabled mechanisms, out of hints and periodic anti-entropy, that deliver a missed write to a replica even

@@ -29,8 +29,8 @@ pub(super) struct StoredRun {
     pub harms: BTreeMap<CheckHarmKind, EventCount>,
     /// `lost.stranded`, if the run has that metric.
     pub stranded: Option<u64>,
-    /// `ring.min_racks` and `ring.min_regions`, if the run has those metrics.
-    pub min_domains: [Option<u32>; 2],
+    /// `ring.min_nodes`, `ring.min_racks` and `ring.min_regions`, if the run has those metrics.
+    pub min_domains: [Option<u32>; 3],
     /// The properties that the run's counts refute.
     pub violated: Vec<Property>,
     /// Whether the keys that differ at the end might still converge.
@@ -77,7 +77,8 @@ impl StoredRun {
             digest: digest.into(),
             harms,
             stranded: metric_value(&Metric::LostStranded).map(|count| count as u64),
-            min_domains: [Metric::MinRacks, Metric::MinRegions].map(|metric| Some(metric_value(&metric)? as u32)),
+            min_domains: [Metric::MinNodes, Metric::MinRacks, Metric::MinRegions]
+                .map(|metric| Some(metric_value(&metric)? as u32)),
             violated: refuting_metrics()
                 .filter(|(_, metric)| metric_value(metric) > Some(0.0))
                 .map(|(property, _)| property)

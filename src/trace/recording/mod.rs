@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use smallvec::SmallVec;
 
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Reception};
+use crate::cluster::observation::Reception;
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::*;
 use crate::check::judge::{Judge, Wants};
 use crate::cluster::Simulation;
+use crate::cluster::observation::Observer;
 use crate::scenario::build::run_config;
 use crate::scenario::generate::swarm;
 use crate::scenario::load;

@@ -184,3 +184,18 @@ fn durable_writes_gain_guarantee_but_milder_faults_do_not() {
         assert_eq!(changes["status"], "held");
     }
 }
+
+#[test]
+fn replicas_on_fewer_nodes_or_racks_lose_a_guarantee() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "clients": [{ "rate": "20/s" }],
+        "cluster": { "nodes": 4, "placement": { "spread": "partitions" }, "ring": { "owners": ["n1", "n2", "n3", "n4"] } } }"#;
+    let dir = crate::common::folder(&[("s.json", scenario)]);
+    let changes =
+        [("nodes", "", r#"--set ring.owners=["n1","n2","n1","n3","n4"]"#), ("racks", "--set racks=4", "--set racks=1")];
+    for (domain, old, new) in changes {
+        dir.run_ok(&format!("sweep s.json --seeds 5 -q -o old-{domain} {old}"));
+        dir.run_ok(&format!("sweep s.json --seeds 5 -q -o new-{domain} {new}"));
+        dir.assert_exit(&format!("compare old-{domain} new-{domain}"), 1, &[&format!("{domain} with copies")]);
+        dir.assert_exit(&format!("compare new-{domain} old-{domain}"), 0, &[]);
+    }
+}

@@ -22,7 +22,7 @@ fn one_polling_interval_is_not_a_regression() {
     assert_eq!(row["verdict"], "no change seen");
 
     let screen = crate::common::text(&place.run("compare 5 6 --details").stdout);
-    // The same label without the unit names the total.
+    // Without the unit, this label would also name the total.
     assert!(screen.contains("none: extra hops per operation "), "{screen}");
 }
 

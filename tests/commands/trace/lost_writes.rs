@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::common::random::TestRng;
-use crate::common::{folder, text};
+use crate::common::{TestRng, folder, search_size, text};
 
 /// Returns the number of lost writes according to `run`, and according to `trace`.
 fn lost_writes(scenario: &str) -> [usize; 2] {
@@ -58,5 +57,5 @@ fn assert_agreement(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn run_and_trace_agree_in_random_scenarios_with_deletes() {
-    assert_agreement(1..if std::env::var_os("FULL_SEARCHES").is_some() { 301 } else { 21 });
+    assert_agreement(1..search_size(21, 301));
 }

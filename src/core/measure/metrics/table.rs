@@ -227,6 +227,10 @@ metrics! {
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Mechanism(Ring), Unaffected;
+    /// The fewest nodes that hold the replicas of any range. Below N if one node holds several of them.
+    MinNodes = "ring.min_nodes" as "nodes of the worst-placed range",
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Mechanism(Ring), Unaffected;
     /// The fewest racks that hold the replicas of any range. Losing that many racks can lose data.
     MinRacks = "ring.min_racks" as "racks of the worst-placed range",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,

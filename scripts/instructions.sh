@@ -117,6 +117,13 @@ resuming() {
   small=${counts[0]} growth resume cost/resume duration=30s script.0.at=3s script.0.for=18s
 }
 
+# Deletes of a hot key whose tombstones expire, in an outage ten times as long.
+deleting() {
+  local counts
+  counts=($(count cost/deletes))
+  small=${counts[0]} growth deletes cost/deletes duration=40s script.0.for=36s
+}
+
 # Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs. A check may
 # find a violation, or use up its budget.
 each() {
@@ -124,7 +131,7 @@ each() {
     "${@:4}" >"$work/$1.log" 2>&1 || [[ "$?$4" = [13]check ]] || { cat "$work/$1.log" >&2; return 1; }
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
-export -f steady growth backlog siblings longer step crashes joining writers extending resuming each
+export -f steady growth backlog siblings longer step crashes joining writers extending resuming deleting each
 
 awk 'BEGIN {
   print "at_ms,op,key,size_bytes"
@@ -158,6 +165,7 @@ joining
 writers
 extending
 resuming
+deleting
 each crashes fault 20000 validate benches/cost/many-crashes.json
 each idle day 30 run benches/cost/idle.json --quiet --out $work/idle
 each power seed 60 check benches/power.json --seeds 60 --jobs 1
@@ -178,5 +186,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     if (verdict != "held") over = over sprintf("more than 3 %% above its figure: %s %s %s, %s against %s\n", $1, $2, $3, $4, old)
   }
   # Last, since the end of a log may be all that is shown.
-  END { printf "%s", over; exit held < 29 }' "$known" "$work/now"
+  END { printf "%s", over; exit held < 30 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

@@ -43,6 +43,8 @@ pub(super) struct KeyReplicas {
     pub vulnerable_chains: Vec<WriteChain>,
     /// Whether the live replicas differ.
     pub is_divergent: bool,
+    /// Whether the owners still cover every version that they covered at the last search for purged deletes.
+    pub has_kept_coverage: bool,
 }
 
 impl KeyReplicas {
@@ -61,6 +63,7 @@ impl KeyReplicas {
     /// Replaces a node's versions and returns the previous ones.
     #[inline(always)]
     pub fn replace_versions(&mut self, node: NodeId, siblings: Siblings) -> Siblings {
+        self.has_kept_coverage = false;
         match self.holders.iter_mut().find(|holder| holder.node == node) {
             Some(holder) => std::mem::replace(&mut holder.siblings, siblings),
             None => {
@@ -71,6 +74,7 @@ impl KeyReplicas {
     }
 
     fn set_owners(&mut self, owners: &[NodeId]) {
+        self.has_kept_coverage = false;
         self.holders.retain(|holder| {
             holder.is_owner = owners.contains(&holder.node);
             holder.is_owner || !holder.siblings.is_empty()

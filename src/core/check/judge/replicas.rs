@@ -190,6 +190,7 @@ impl Judge<'_> {
             self.sessions.last_active_at = self.now;
         }
         let key_replicas = self.replicas.key_mut(key);
+        let kept_coverage = key_replicas.has_kept_coverage;
         let before = key_replicas.replace_versions(node, siblings.clone());
         let is_vulnerable = !key_replicas.vulnerable_chains.is_empty();
         let scheme = self.scheme;
@@ -235,6 +236,10 @@ impl Judge<'_> {
         self.record_newest(key, version);
         if is_vulnerable && self.has_unflushed_data() {
             self.update_sync_after_apply(key, node, version);
+        }
+        if kept_coverage && scheme == Scheme::Dotted && siblings_cover(stored, version, scheme) {
+            // A dotted version covers everything that the versions it replaces did.
+            self.replicas.key_mut(key).has_kept_coverage = true;
         }
         if is_vulnerable && durable {
             self.resolve_vulnerable(key, DurabilityChange::Version(node, version), disks);

@@ -40,6 +40,8 @@ pub(super) struct WriteChain {
     synced: u32,
     /// An owner that cannot serve the next write, if one is known.
     sync_waits_for: Option<NodeId>,
+    /// False if the last search for purged deletes found that the last write is a value, or that an owner covers it.
+    may_be_purged: bool,
 }
 
 /// A change that may have made writes fully durable. A key may have thousands of siblings, and as many chains, so only
@@ -67,6 +69,7 @@ impl WriteChain {
             last.version = last.version.copy();
         }
         self.rest.push_back(write);
+        self.may_be_purged = true;
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &VulnerableWrite> {
@@ -175,6 +178,7 @@ impl Judge<'_> {
                     waits_for,
                     synced: 0,
                     sync_waits_for: None,
+                    may_be_purged: true,
                 });
             }
         }
@@ -289,7 +293,16 @@ impl Judge<'_> {
         let key_replicas = self.replicas.key_mut(key);
         let scheme = self.scheme;
         let mut chains = std::mem::take(&mut key_replicas.vulnerable_chains);
+        let has_kept_coverage = std::mem::replace(&mut key_replicas.has_kept_coverage, true);
         let is_done = |chain: &mut WriteChain| {
+            // In an outage, a hot key collects a chain for each sibling, and every write passes through here.
+            if chain.may_be_purged || !has_kept_coverage {
+                let last = &chain.last().version;
+                chain.may_be_purged = last.is_tombstone() && key_replicas.count_copies(last, scheme) == 0;
+            }
+            if !chain.may_be_purged {
+                return false;
+            }
             let last = &chain.last().version;
             // A value written after the delete may have a clock that the tombstone covers.
             let was_deleted = |stored: &Version| {
@@ -297,12 +310,10 @@ impl Judge<'_> {
                     && covers(last, stored, scheme)
                     && truth.find(stored).is_none_or(|write| truth.is_deleted(write.event))
             };
-            last.is_tombstone()
-                && key_replicas.count_copies(last, scheme) == 0
-                && !key_replicas
-                    .owners()
-                    .flat_map(|owner| disks.durable_versions(owner.node, key, &owner.siblings))
-                    .any(was_deleted)
+            !key_replicas
+                .owners()
+                .flat_map(|owner| disks.durable_versions(owner.node, key, &owner.siblings))
+                .any(was_deleted)
         };
         let done: Vec<WriteChain> = chains.extract_if(.., is_done).collect();
         key_replicas.vulnerable_chains = chains;

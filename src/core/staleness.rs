@@ -472,13 +472,8 @@ impl Staleness {
         // Under last write wins: when the latest such delete was sent.
         let mut deleted_until = None;
         let mut merged = None;
-        let mut checked = 0u32;
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
-                checked += 1;
-                if checked == MergedRead::MIN_ACKS {
-                    merged = MergedRead::new(read, self.scheme);
-                }
                 let is_covered = self.read_covers(read, lww_read, merged.as_deref(), ack)
                     || deleted.iter().rev().any(|past| past.covers(ack.dot))
                     || Some(ack.at) <= deleted_until
@@ -492,6 +487,9 @@ impl Staleness {
                     verdict.oldest_missed.copy_within(0..MISSED_SHOWN - 1, 1);
                     verdict.oldest_missed[0] = ack.at;
                     verdict.missed += 1;
+                    if verdict.missed == MergedRead::MIN_MISSED {
+                        merged = MergedRead::new(read, self.scheme);
+                    }
                     on_missed((ack.flags & INITIAL == 0).then_some(ack.put));
                 } else if ack.flags & SUPERSEDES_ALL != 0 {
                     return verdict;
@@ -552,8 +550,8 @@ struct MergedRead {
 }
 
 impl MergedRead {
-    /// Merging costs about as much as this many passes over the siblings.
-    const MIN_ACKS: u32 = 16;
+    /// Each missed write costs a pass over all siblings, and merging costs about as much as this many.
+    const MIN_MISSED: u32 = 16;
 
     /// Returns `None` if the past of the siblings cannot be merged without loss.
     #[cold]

@@ -109,8 +109,7 @@ pub fn start(cx: &mut Context) {
     let members: Vec<NodeId> = nodes.filter(|&node| cx.shared.changes.is_initial_member(node)).collect();
     let seeds = config.membership.seeds.len();
     let longest = longest_interval.unwrap_or(Span::MAX);
-    let compute = || mean_heartbeat_interval(members.len(), seeds, heartbeat_every, longest);
-    let mean = *cx.shared.mean_heartbeat_interval.get_or_insert_with(compute);
+    let mean = mean_heartbeat_interval(members.len(), seeds, heartbeat_every, longest);
     for peer in members.into_iter().filter(|&peer| peer != cx.id) {
         cx.memory.detector.assume_history(cx.now, peer, mean, window);
     }

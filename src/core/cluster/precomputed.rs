@@ -6,6 +6,8 @@
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::sampler::SamplerCache;
+use crate::kernel::time::Span;
+use crate::node::members::steady_state::{SteadyGossip, mean_heartbeat_interval};
 use crate::ring::{HashKind, Layout, Ring};
 
 use super::config::RunConfig;
@@ -15,12 +17,13 @@ use super::known_keys::KnownKeys;
 /// does not account for.
 const MAX_CACHED_KEYS: u32 = 1 << 17;
 
-/// Key hashes and sampling tables for network delays, computed once for many runs. The default is an empty cache.
+/// Key hashes, sampling tables and heartbeat histories, computed once for many runs. The default is an empty cache.
 #[derive(Debug, Default)]
 pub struct Precomputed {
     hashes: Option<(HashKind, KnownKeys, Vec<u128>)>,
     pub(super) delays: SamplerCache,
     ring: Option<(Layout, Ring)>,
+    heartbeat_interval: Option<(SteadyGossip, Span)>,
 }
 
 impl Precomputed {
@@ -35,6 +38,7 @@ impl Precomputed {
                 optional_delays.chain([&network.within_region]).flat_map(|delay| delay.legs.iter()),
             ),
             ring: None,
+            heartbeat_interval: steady_gossip(config).map(|gossip| (gossip, mean_heartbeat_interval(gossip))),
         }
     }
 
@@ -50,6 +54,11 @@ impl Precomputed {
         self.ring.as_ref().filter(|(layout, _)| {
             layout.matches_config(&config.ring, &config.node.per_region, config.placement.as_ref())
         })
+    }
+
+    /// Returns the mean interval between gossiped heartbeats before the run, if it is cached for `config`.
+    pub(super) fn heartbeat_interval(&self, config: &RunConfig) -> Option<Span> {
+        self.heartbeat_interval.filter(|&(gossip, _)| Some(gossip) == steady_gossip(config)).map(|(_, mean)| mean)
     }
 
     /// Returns the hash of each key's name, from the cache if it matches `config`.
@@ -68,6 +77,10 @@ impl Precomputed {
         };
         (0..config.keys.count()).map(hash).collect()
     }
+}
+
+fn steady_gossip(config: &RunConfig) -> Option<SteadyGossip> {
+    SteadyGossip::of(&config.node, config.ring.initial_members.len())
 }
 
 /// All caches compare equal, because configurations that differ only in their cache produce the same run.

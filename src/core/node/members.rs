@@ -22,4 +22,4 @@ mod phi;
 pub(super) mod ping;
 pub(crate) mod quiescence;
 pub(super) mod rumours;
-mod steady_state;
+pub(crate) mod steady_state;

@@ -11,6 +11,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::rng::Keyed;
 use crate::kernel::sampler::Sampler;
+use crate::kernel::time::Span;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
 use crate::node::members::quiescence::QuiescentLinks;
@@ -77,6 +78,8 @@ pub struct Shared {
     pub(crate) differences: OwnershipDiffCache,
     /// A cache of the ranges that each node owns on those rings, for anti-entropy.
     pub owned: OwnedRanges,
+    /// The mean interval between gossiped heartbeats before the run, once a node has needed it.
+    pub(crate) mean_heartbeat_interval: Option<Span>,
 }
 
 impl Shared {
@@ -125,6 +128,7 @@ impl Shared {
             rings: PlacementCache::default(),
             differences: OwnershipDiffCache::default(),
             owned: OwnedRanges::default(),
+            mean_heartbeat_interval: None,
             config,
         }
     }

@@ -24,7 +24,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::members::detector::CounterIncrease;
-use crate::node::members::steady_state::mean_heartbeat_interval;
+use crate::node::members::steady_state::{SteadyGossip, mean_heartbeat_interval};
 use crate::node::message::Message;
 use crate::node::{Context, Memory};
 use crate::protocol::config::Detector;
@@ -101,15 +101,14 @@ fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeI
 /// Gives an initial member the heartbeat history of a cluster that has run for long, unless the cluster is new.
 pub fn start(cx: &mut Context) {
     let config = &cx.shared.config;
-    let Detector::Phi { window, heartbeat_every, longest_interval, .. } = config.detector else { return };
-    if config.membership.just_started || cx.disk.incarnation > 0 || !cx.shared.changes.is_initial_member(cx.id) {
+    let Detector::Phi { window, .. } = config.detector else { return };
+    if cx.disk.incarnation > 0 || !cx.shared.changes.is_initial_member(cx.id) {
         return;
     }
     let nodes = (0..config.capacity.len() as u32).map(NodeId);
     let members: Vec<NodeId> = nodes.filter(|&node| cx.shared.changes.is_initial_member(node)).collect();
-    let seeds = config.membership.seeds.len();
-    let longest = longest_interval.unwrap_or(Span::MAX);
-    let mean = mean_heartbeat_interval(members.len(), seeds, heartbeat_every, longest);
+    let Some(gossip) = SteadyGossip::of(config, members.len()) else { return };
+    let mean = *cx.shared.mean_heartbeat_interval.get_or_insert_with(|| mean_heartbeat_interval(gossip));
     for peer in members.into_iter().filter(|&peer| peer != cx.id) {
         cx.memory.detector.assume_history(cx.now, peer, mean, window);
     }

@@ -4,32 +4,44 @@
 //! period in a large cluster. Simulating a full window of 1,000 rounds before each run would cost more than most runs.
 //! Instead, this module follows the counter of a single node, which costs one step per exchange.
 
-use std::cell::Cell;
 use std::cmp::Ordering;
 
 use crate::kernel::rng::derive;
 use crate::kernel::time::Span;
+use crate::protocol::config::{Config, Detector, HeartbeatMode};
 
 /// The number of intervals that the mean is taken over, which makes it accurate to about 0.5 %.
 const INTERVALS: u64 = 10_000;
 /// The rounds that are simulated before intervals count, and at least as many afterwards.
 const WARMUP_ROUNDS: u64 = 20;
 
-type Arguments = ([usize; 2], [Span; 2]);
-
-/// Returns the mean of the intervals up to `longest` at which a node sees a counter increase, in a healthy cluster of
-/// `members` nodes of which `seeds` are seeds. The rounds follow the rules of `counters`, without network delays.
-pub(crate) fn mean_heartbeat_interval(members: usize, seeds: usize, period: Span, longest: Span) -> Span {
-    // The result does not depend on the seed, and costs as much as a short run, so the runs of a search share it.
-    thread_local!(static LAST: Cell<Option<(Arguments, Span)>> = const { Cell::new(None) });
-    let arguments = ([members, seeds], [period, longest]);
-    let known = LAST.get().filter(|(last, _)| *last == arguments);
-    let mean = known.map_or_else(|| simulate(members, seeds, period, longest), |(_, mean)| mean);
-    LAST.set(Some((arguments, mean)));
-    mean
+/// The settings of a cluster that determine the mean interval.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct SteadyGossip {
+    members: usize,
+    seeds: usize,
+    period: Span,
+    longest: Span,
 }
 
-fn simulate(members: usize, seeds: usize, period: Span, longest: Span) -> Span {
+impl SteadyGossip {
+    /// Returns `None` unless the `members` of the cluster begin with a history of gossiped heartbeats.
+    pub(crate) fn of(config: &Config, members: usize) -> Option<SteadyGossip> {
+        match config.detector {
+            Detector::Phi { heartbeats: HeartbeatMode::Gossiped, heartbeat_every, longest_interval, .. }
+                if !config.membership.just_started =>
+            {
+                let longest = longest_interval.unwrap_or(Span::MAX);
+                Some(SteadyGossip { members, seeds: config.membership.seeds.len(), period: heartbeat_every, longest })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns the mean of the intervals up to `longest` at which a node sees a counter increase in a healthy cluster. The
+/// rounds follow the rules of `counters`, without network delays.
+pub(crate) fn mean_heartbeat_interval(SteadyGossip { members, seeds, period, longest }: SteadyGossip) -> Span {
     if members <= 2 {
         return period;
     }

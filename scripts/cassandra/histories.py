@@ -5,7 +5,6 @@ import itertools
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from math import inf
-from itertools import pairwise
 from typing import NamedTuple
 
 Measures = dict[str, float]
@@ -110,7 +109,7 @@ def bulk_seconds(deliveries: list[Event]) -> float:
     by_holder: dict[str, list[float]] = {}
     for event in deliveries:
         by_holder.setdefault(event.node, []).append(event.at)
-    gaps = ([later - earlier for earlier, later in pairwise(sorted(times))] for times in by_holder.values())
+    gaps = ([later - earlier for earlier, later in itertools.pairwise(sorted(times))] for times in by_holder.values())
     return max(sum(gap for gap in of_holder if gap <= 2) for of_holder in gaps)
 
 

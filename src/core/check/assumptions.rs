@@ -228,18 +228,14 @@ impl Property {
         use Property::*;
         match self {
             // A node that never recovers takes its replicas with it.
-            NoLostAcknowledgedWrites => {
-                const UNRECOVERABLE: &[Threat] = &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned];
-                const STRANDED: &[Threat] = &[HintsUndelivered, LeftoversKept, CopiesBeyondOwners];
-                &[
-                    FALSE_CAUSALITY,
-                    TIMESTAMP_MISORDERING,
-                    DATA_LOSS,
-                    &[HintsLimited, NoHints, TombstonesExpire],
-                    UNRECOVERABLE,
-                    STRANDED,
-                ]
-            }
+            NoLostAcknowledgedWrites => &[
+                FALSE_CAUSALITY,
+                TIMESTAMP_MISORDERING,
+                DATA_LOSS,
+                &[HintsLimited, NoHints, TombstonesExpire],
+                &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned],
+                &[HintsUndelivered, LeftoversKept, CopiesBeyondOwners],
+            ],
             NewestWriteWins => {
                 &[DATA_LOSS, INCOMPLETE_REPAIR, &[TombstonesExpire, NoHints, StrandedCopies], STRAY_WRITES]
             }

@@ -127,7 +127,7 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
 }
 
 /// The statically known state of a node at some point in the script.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct NodeState {
     /// The step that crashed the node, and the time at which it restarts, if scheduled.
     down: Option<(usize, Option<Span>)>,
@@ -146,17 +146,8 @@ struct NodeState {
 fn check_node_states(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
     let name_table = rules.name_table;
-    let mut states: Vec<NodeState> = name_table
-        .nodes
-        .iter()
-        .map(|node| NodeState {
-            down: None,
-            member: node.member,
-            changed_by: None,
-            uncertain: false,
-            may_have_exited: false,
-        })
-        .collect();
+    let mut states: Vec<NodeState> =
+        name_table.nodes.iter().map(|node| NodeState { member: node.member, ..NodeState::default() }).collect();
     let mut order: Vec<(Span, usize)> = Vec::new();
     for (index, step) in spec.script.iter().enumerate() {
         match step.at {

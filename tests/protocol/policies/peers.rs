@@ -1,6 +1,6 @@
 //! Tests policies that choose the peers of gossip and anti-entropy.
 
-use std::sync::{Arc, Mutex};
+use std::sync::mpsc;
 
 use dynamo_sim::{NodeId, PeerSelection, Policies, PolicyContext, Round, Scenario, Status};
 use serde_json::{Value as Json, json};
@@ -49,20 +49,19 @@ fn doubling_informs_all_nodes_in_log2_rounds() {
 #[test]
 fn policy_sees_round_number_and_candidates() {
     for field in FIELDS {
-        let seen = Arc::new(Mutex::new(Vec::new()));
-        let record = Arc::clone(&seen);
+        let (record, seen) = mpsc::channel();
         let policies = policy(move |round| {
             if round.own.node == NodeId(1) {
                 let peers =
                     round.candidates.iter().map(|peer| (peer.node.0, peer.rack, peer.is_seed, peer.is_suspected));
-                record.lock().unwrap().push((round.number, Vec::from_iter(peers)));
+                record.send((round.number, Vec::from_iter(peers))).unwrap();
             }
             round.candidates.iter().map(|peer| peer.node).collect()
         });
         let scenario = scenario(field, json!([{ "at": "2s", "crash": "n4" }]), &policies);
         let scenario = scenario.set("expect", r#"["gossip_is_exchanged","exchanges_repair"]"#).unwrap();
         assert_eq!(scenario.run().unwrap().status(), Status::Passed);
-        let seen = seen.lock().unwrap();
+        let seen: Vec<_> = seen.try_iter().collect();
         let candidates = |is_down| vec![(0, 0, true, false), (2, 0, false, false), (3, 1, false, is_down)];
         assert_eq!([&seen[0], &seen[9]], [&(0, candidates(false)), &(9, candidates(true))], "{field}");
     }

@@ -218,6 +218,7 @@ fn invalid_policy_is_named_with_its_mistake() {
 
 /// With `one_range`, the two ranges are compared in separate exchanges. The policy smuggles a key from one to the other.
 #[test]
+#[expect(clippy::disallowed_types, reason = "the policy cheats with global state")]
 fn key_of_another_range_is_refused() {
     static FIRST: std::sync::OnceLock<Entry> = std::sync::OnceLock::new();
     let policies = policy(|own, _| turn(None, &[*FIRST.get_or_init(|| own[0])], &[]));

@@ -138,7 +138,7 @@ fn is_inside_word(label: &str, offset: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{RELEASED_LABELS, to_current_wording};
-    use crate::view::figures::common::{metric_label, uppercase_first};
+    use crate::view::figures::common::{append_unit, metric_label, metric_name, uppercase_first};
     use crate::view::figures::edits::parse_rename_rule;
 
     #[test]
@@ -160,6 +160,7 @@ mod tests {
             let name = if earlier.contains("{op}") { name.replacen("{}", "get", 1) } else { name.into() };
             let earlier = uppercase_first(&earlier.replace("{stat}", "mean").replace("{op}", "get"));
             let column = super::parse_metric(&name.replace("{}", "mean")).expect(&name).column();
+            let earlier = append_unit((earlier, metric_name(&column).1));
             let rule = parse_rename_rule(&format!("{earlier}=Mine"), &[metric_label(&column)]);
             assert_eq!(rule.map(|(old, _)| old), Some(metric_label(&column)), "{earlier}");
         }

@@ -23,7 +23,7 @@ use crate::measure::metrics::HintCount;
 use crate::protocol::config::Deletes;
 use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Select, Selector, Spec};
+use crate::scenario::spec::{Action, Select, Selector, Spec, Targets};
 use crate::scenario::{Loaded, Setting};
 
 /// The minimum number of reads for a meaningful rate at full load. A sampled run, which simulates only some of the
@@ -356,29 +356,11 @@ fn harm_rank(row: &CaseRow) -> (u64, f64, f64) {
 
 /// Describes the nodes, racks or regions that a fault targets.
 fn describe_target(action: &Action) -> Option<String> {
-    let Selector(parts) = match action {
-        Action::Crash(crash) => &crash.nodes,
-        Action::Pause(pause) => &pause.nodes,
-        Action::Slow(slow) => &slow.nodes,
-        Action::Cut(cut) => cut.between.iter().flatten().next()?,
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Restart(_)
-        | Action::Wipe(_)
-        | Action::DiskError(_)
-        | Action::Skew(_)
-        | Action::Link(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => return None,
+    let facts = action.facts()?;
+    let Selector(parts) = match action.targets() {
+        Targets::Nodes(nodes) if facts.stops_nodes() || facts.slows_disk() => nodes,
+        Targets::Links { between, .. } if facts.blocks_messages() => between.iter().flatten().next()?,
+        Targets::Nodes(_) | Targets::Links { .. } | Targets::None => return None,
     };
     Some(match &parts[..] {
         few @ ([_] | [_, _]) => few.iter().map(target_name).collect::<Vec<_>>().join(" and "),

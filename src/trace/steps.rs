@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::filter::{Kind, LineTags};
 use super::{EventSite, Trace};
-use crate::cluster::config::{Action, Fault};
+use crate::cluster::config::Action;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
@@ -37,7 +37,7 @@ impl Trace<'_> {
     pub(super) fn on_fault(&mut self, now: SimTime, step: u32, is_start: bool) {
         let config = self.names.config;
         if config.network.connections.is_some()
-            && matches!(config.steps[step as usize].action, Action::Fault(Fault::Cut(_)))
+            && config.steps[step as usize].action.is_fault_that(|facts| facts.blocks_messages())
         {
             self.active_cuts = if is_start { self.active_cuts + 1 } else { self.active_cuts - 1 };
         }

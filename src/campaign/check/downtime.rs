@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::faults::step_fault;
-use crate::cluster::config::{Action, Fault, RunConfig, When};
+use crate::cluster::config::{Action, RunConfig, When};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
@@ -112,8 +112,7 @@ fn state_changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, StateChange,
             for &node in fault.nodes() {
                 // A crash of several nodes lasts until the last of them has restarted.
                 let later = restarts.iter().filter(|(time, nodes)| *time > result.from && nodes.contains(&node));
-                let restarted =
-                    if matches!(fault, Fault::Crash { .. }) { later.map(|(time, _)| *time).min() } else { None };
+                let restarted = if fault.facts().crashes() { later.map(|(time, _)| *time).min() } else { None };
                 changes.push((result.from, StateChange::Stop, node));
                 changes.extend(restarted.into_iter().chain(result.to).min().map(|to| (to, StateChange::Recover, node)));
             }

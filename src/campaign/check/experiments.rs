@@ -190,7 +190,7 @@ fn worst_runs<'a>(
 fn disable_faults(config: &mut RunConfig, only: Option<FaultKind>) {
     let is_selected = |action: &Action| is_fault(action) && (only.is_none() || only == fault_kind(action));
     for step in config.steps.iter_mut().filter(|step| is_selected(&step.action)) {
-        if matches!(step.action, Action::Admin { .. } | Action::Fault(Fault::Wipe { .. })) {
+        if !step.action.is_fault_that(|facts| facts.lasts) {
             step.lasts = Some(Dist::Constant(1));
         }
         step.action = Action::Fault(Fault::Skew { nodes: Vec::new(), clients: Vec::new(), by: 0 });

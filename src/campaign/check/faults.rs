@@ -194,10 +194,11 @@ fn could_harm(
     measured: &Measured,
     work_ends: Option<SimTime>,
 ) -> bool {
-    match (fault, work_ends) {
+    match work_ends {
         // For these faults, a hit is a changed timestamp or a lost key, which is an effect in itself.
-        (Fault::Skew { .. } | Fault::Wipe { .. }, _) | (_, None) => result.hits > 0,
-        (_, Some(work_ends)) => {
+        _ if fault.facts().skews_clocks || fault.facts().loses_data => result.hits > 0,
+        None => result.hits > 0,
+        Some(work_ends) => {
             // Clients that know of an outage send nothing, so operations can fail although the fault dropped no message
             // and has no hits.
             let has_effect = result.hits > 0 || fault.is_outage() && measured.failures_during(result) > 0;

@@ -1,7 +1,7 @@
 //! Finds the script steps that are part of normal operation, and so were in effect while latencies were measured.
 
 use crate::kernel::time::Span;
-use crate::scenario::spec::{Action, Spec, Step};
+use crate::scenario::spec::{Spec, Step};
 
 /// Returns the script's timed pauses, and its slowdowns that repeat or last for the whole run.
 pub fn background_stalls(spec: &Spec) -> Vec<Step> {
@@ -9,29 +9,11 @@ pub fn background_stalls(spec: &Spec) -> Vec<Step> {
 }
 
 fn is_background_stall(spec: &Spec, step: &Step) -> bool {
-    match step.action {
-        Action::Pause(_) => step.at.is_some() && step.for_.is_some(),
-        Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || lasts_whole_run(step, spec),
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Crash(_)
-        | Action::Restart(_)
-        | Action::Wipe(_)
-        | Action::DiskError(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Link(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => false,
+    let Some(facts) = step.action.facts() else { return false };
+    if facts.pauses() {
+        step.at.is_some() && step.for_.is_some()
+    } else {
+        facts.slows_disk() && (step.at.is_some() && step.repeat.is_some() || lasts_whole_run(step, spec))
     }
 }
 

@@ -3,7 +3,7 @@
 pub use dynamo_sim_data::narration::names::{group_names, step_name};
 
 use crate::check::expectation::Narrow;
-use crate::cluster::config::{Action, Fault, RunConfig, When};
+use crate::cluster::config::{Action, RunConfig, When};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::Scope;
 use crate::measure::humanize::timestamp;
@@ -33,21 +33,10 @@ pub(crate) fn describe_step(config: &RunConfig, step_index: u32) -> String {
     let suffix = if let When::At(time) = step.when { format!(" at {}", timestamp(time)) } else { String::new() };
     match &step.action {
         Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
-            format!("the {} of {}", fault_label(fault), names.nodes(fault.nodes()))
+            format!("the {} of {}", fault.facts().label, names.nodes(fault.nodes()))
         }
-        Action::Fault(fault) => format!("the {}{suffix}", fault_label(fault)),
+        Action::Fault(fault) => format!("the {}{suffix}", fault.facts().label),
         _ => format!("script.{step_index}"),
-    }
-}
-
-fn fault_label(fault: &Fault) -> &'static str {
-    match fault {
-        Fault::Slow { .. } => "slowdown",
-        Fault::DiskError { .. } => "disk error",
-        Fault::Skew { .. } => "clock skew",
-        Fault::Link { .. } => "bad link",
-        Fault::Load(_) => "load change",
-        Fault::Crash { .. } | Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Cut(_) => fault.name(),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::kernel::ids::NodeId;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
     Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Picks, Put, Replace,
-    ReplicaSource, Ring, Routing, RunTask, Select, Spec, Update,
+    ReplicaSource, Ring, Routing, RunTask, Select, Spec, Update, any_fault,
 };
 
 /// Returns the names of the listed nodes, or an empty list if the scenario gives only a node count.
@@ -176,20 +176,8 @@ fn remove_from_action(
         Action::Run(RunTask { node, with, .. }) => {
             !removed.contains(node) && !with.as_ref().is_some_and(|with| removed.contains(with))
         }
-        Action::Inspect(_)
-        | Action::Crash(_)
-        | Action::Restart(_)
-        | Action::Wipe(_)
-        | Action::Pause(_)
-        | Action::Slow(_)
-        | Action::DiskError(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Link(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => true,
+        Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Repair(_) => true,
+        Action::Replicate(_) | any_fault!() => true,
     }
 }
 

@@ -11,8 +11,8 @@ use crate::kernel::time::Span;
 use crate::scenario::decode::defaults;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{
-    Action, ClientGroup, Cut, DistSpec, FailuresKnown, Hedge, LinkFault, LoadBalancer, Mechanism, NodeEntry, Nodes,
-    OrUnlimited, RetryRule, Ring, Routing, Selector, Spec, Step,
+    Action, ClientGroup, DistSpec, FailuresKnown, Hedge, LoadBalancer, Mechanism, NodeEntry, Nodes, OrUnlimited,
+    RetryRule, Ring, Routing, Selector, Spec, Step, Targets,
 };
 
 /// Tries 1/8, 2/8, ... 7/8 of the run's duration and keeps the shortest that still fails. Repeats until none does.
@@ -259,11 +259,9 @@ pub(super) fn shrink_faults(search: &mut Search<'_>) {
 
 /// Returns the endpoint selectors of a cut or a link fault.
 fn endpoint_selectors(action: &mut Action) -> impl Iterator<Item = &mut Selector> {
-    let ends = match action {
-        Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
-            Some(between.iter_mut().flatten().chain(from).chain(to))
-        }
-        _ => None,
+    let ends = match action.targets_mut() {
+        Targets::Links { between, from, to } => Some(between.iter_mut().flatten().chain(from).chain(to)),
+        Targets::Nodes(_) | Targets::None => None,
     };
     ends.into_iter().flatten()
 }

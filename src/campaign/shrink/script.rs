@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{
-    Action, Crash, Cut, Delete, DiskError, LinkFault, Name, NodesOnly, Put, PutContext, RepairRanges, Select, Selector,
-    Skew, Slow, Spec, Step, Wipe,
+    Action, Delete, Name, Put, PutContext, RepairRanges, Select, Selector, Spec, Step, Targets,
 };
 
 /// Returns the number of operations and the number of faults in the script.
@@ -76,32 +75,16 @@ pub(super) fn remove_unknown_clients(spec: &mut Spec) {
 /// Replaces each part of the selectors of cuts, links and faults with the parts that `replace` returns. Steps and links
 /// that then select nothing are removed.
 pub(super) fn rewrite_selectors(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Select>) {
-    spec.script.retain_mut(|step| match &mut step.action {
-        Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
-            rewrite_endpoints(between, from, to, replace)
+    spec.script.retain_mut(|step| {
+        let has_targets = match step.action.targets_mut() {
+            Targets::Links { between, from, to } => rewrite_endpoints(between, from, to, replace),
+            Targets::Nodes(nodes) => rewrite_selector(nodes, replace),
+            Targets::None => true,
+        };
+        match &mut step.action {
+            Action::Repair(RepairRanges { with: Some(with), .. }) => has_targets && rewrite_selector(with, replace),
+            _ => has_targets,
         }
-        Action::Crash(Crash { nodes, .. })
-        | Action::Restart(NodesOnly { nodes })
-        | Action::Cleanup(NodesOnly { nodes })
-        | Action::Wipe(Wipe { nodes, .. })
-        | Action::Pause(NodesOnly { nodes })
-        | Action::Slow(Slow { nodes, .. })
-        | Action::DiskError(DiskError { nodes, .. })
-        | Action::Skew(Skew { nodes, .. }) => rewrite_selector(nodes, replace),
-        Action::Repair(RepairRanges { nodes, with }) => {
-            rewrite_selector(nodes, replace) && with.as_mut().is_none_or(|with| rewrite_selector(with, replace))
-        }
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Run(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => true,
     });
     let links = &mut spec.network.links;
     links.retain_mut(|link| rewrite_endpoints(&mut link.between, &mut link.from, &mut link.to, replace));

@@ -98,7 +98,7 @@ threats! {
     ChangesUntold = "nodes join or leave with gossip off, so nodes may disagree on who owns a key",
     NoSeeds = "without seed nodes the cluster can split into two rings",
     FewGossipRounds = "`settle` is too short for all nodes to learn of a join or leave (20 gossip rounds)",
-    Suffering = "the scenario has message loss or a `link`, `slow` or `disk_error` fault",
+    Suffering = "the scenario has message loss or a fault such as `link`, `slow` or `disk_error`",
     MergesPickOne = "clients resolve set or counter siblings by keeping only one sibling",
     Shedding = "storage queues shed requests",
     CpuQueues = "`cluster.cpu` is set, so requests can time out waiting for the CPU",

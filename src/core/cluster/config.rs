@@ -27,7 +27,7 @@ use crate::{network, protocol, ring};
 
 use super::known_keys::{KnownKeys, Literal};
 
-pub use faults::{Fault, Load, WipeWhat};
+pub use faults::{Fault, FaultFacts, Load, WipeWhat};
 
 /// The time at which a step of the script begins.
 #[derive(Clone, PartialEq, Debug)]
@@ -158,6 +158,11 @@ pub enum Action {
 }
 
 impl Action {
+    /// Returns whether the action is a fault of which `fact` holds.
+    pub fn is_fault_that(&self, fact: impl Fn(&FaultFacts) -> bool) -> bool {
+        matches!(self, Action::Fault(fault) if fact(fault.facts()))
+    }
+
     /// Returns whether the action is a fault or a membership change, after which the cluster has to recover.
     pub fn disturbs(&self) -> bool {
         matches!(self, Action::Fault(_) | Action::Admin { .. })

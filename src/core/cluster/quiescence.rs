@@ -150,17 +150,7 @@ impl Environment<'_> {
     /// quiescence.
     pub(super) fn end_quiescence_for_fault(&mut self, fault: &Fault, begins: bool) {
         // Rounds may be skipped only while it is certain whether each heartbeat would arrive in time.
-        let is_degrading = match fault {
-            Fault::Link { .. } | Fault::Slow { .. } => true,
-            Fault::Crash { .. }
-            | Fault::Wipe { .. }
-            | Fault::Pause { .. }
-            | Fault::DiskError { .. }
-            | Fault::Skew { .. }
-            | Fault::Cut(_)
-            | Fault::Load(_) => false,
-        };
-        if is_degrading {
+        if fault.facts().delays_messages() {
             let count = &mut self.quiescence.degrading_fault_count;
             *count = if begins { *count + 1 } else { *count - 1 };
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::NodeId;
 use crate::network::CutSpec;
 use crate::network::config::EndpointSet;
@@ -23,15 +23,15 @@ impl ReachabilityFault {
 
     fn from_action(action: &Action) -> Option<ReachabilityFault> {
         let Action::Fault(fault) = action else { return None };
-        match fault {
-            Fault::Cut(cuts) => Some(ReachabilityFault::Partition(cuts.clone())),
-            Fault::Link { ends, .. } => Some(ReachabilityFault::DegradedLink(ends.clone())),
-            Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => {
-                Some(ReachabilityFault::DegradedNodes(nodes.clone()))
-            }
-            Fault::Crash { .. } | Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Skew { .. } | Fault::Load(_) => {
-                None
-            }
+        let facts = fault.facts();
+        if facts.blocks_messages() {
+            Some(ReachabilityFault::Partition(fault.links().to_vec()))
+        } else if let [ends] = fault.links() {
+            Some(ReachabilityFault::DegradedLink(ends.clone()))
+        } else if facts.affects_messages() || facts.slows_disk() || facts.fails_disk() {
+            Some(ReachabilityFault::DegradedNodes(fault.nodes().to_vec()))
+        } else {
+            None
         }
     }
 

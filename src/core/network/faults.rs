@@ -167,6 +167,8 @@ impl Slowdown {
 /// The active faults, and healed cuts that can still affect in-flight messages.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NetworkFaults {
+    /// The faults of all kinds that have begun and not ended.
+    active: Vec<FaultId>,
     cuts: Vec<Cut>,
     links: Vec<LinkFault>,
     slow: Vec<SlowNodes>,
@@ -174,6 +176,10 @@ pub(super) struct NetworkFaults {
 }
 
 impl NetworkFaults {
+    pub fn begin(&mut self, id: FaultId) {
+        self.active.push(id);
+    }
+
     pub fn add_cut(&mut self, paths: &PathTable, id: FaultId, spec: &CutSpec) {
         let directions = Directions::new(paths, spec);
         self.cuts.push(Cut { id, directions, ended_at: SimTime::MAX, retain_until: SimTime::MAX });
@@ -202,18 +208,20 @@ impl NetworkFaults {
 
     /// Heals a fault. `latest_arrival` is when the last message in flight arrives.
     pub fn remove(&mut self, now: SimTime, id: FaultId, latest_arrival: SimTime) {
-        self.links.retain(|fault| fault.id != id);
-        self.slow.retain(|fault| fault.id != id);
-        for cut in self.cuts.iter_mut().filter(|cut| cut.id == id && cut.ended_at == SimTime::MAX) {
+        let NetworkFaults { active, cuts, links, slow, hits: _ } = self;
+        active.retain(|other| *other != id);
+        links.retain(|fault| fault.id != id);
+        slow.retain(|fault| fault.id != id);
+        for cut in cuts.iter_mut().filter(|cut| cut.id == id && cut.ended_at == SimTime::MAX) {
             cut.ended_at = now;
             cut.retain_until = latest_arrival;
         }
-        self.cuts.retain(|cut| cut.retain_until >= now);
+        cuts.retain(|cut| cut.retain_until >= now);
     }
 
     /// Returns whether no fault is active and no healed cut can affect a message in flight.
     pub fn is_empty(&self) -> bool {
-        self.cuts.is_empty() && self.links.is_empty() && self.slow.is_empty()
+        self.active.is_empty() && self.cuts.is_empty() && self.links.is_empty() && self.slow.is_empty()
     }
 
     /// Returns whether there are no cuts, either active or retained for in-flight messages.

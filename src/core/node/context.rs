@@ -81,7 +81,7 @@ impl Context<'_> {
 
     /// Returns whether storage neither takes time nor fails, so that no job has to go through its queue.
     pub fn has_instant_storage(&self) -> bool {
-        self.shared.instant_storage && self.hardware.disk_error.is_none()
+        self.shared.instant_storage && !self.hardware.has_disk_fault && self.hardware.disk_error.is_none()
     }
 
     /// Returns whether this node's failure detector considers `peer` alive. A node always trusts itself.

@@ -277,7 +277,7 @@ fn summarize_fault(
             && config
                 .steps
                 .get(fault.step as usize)
-                .is_some_and(|step| matches!(step.action, Action::Fault(Fault::Cut(_)))),
+                .is_some_and(|step| step.action.is_fault_that(|facts| facts.blocks_messages())),
         loses_data: config.steps.get(fault.step as usize).is_some_and(|step| match step.action {
             Action::Fault(Fault::Crash { disk, .. }) => disk != DiskFate::Kept || config.node.storage.buffer.is_some(),
             _ => false,

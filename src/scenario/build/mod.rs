@@ -334,20 +334,14 @@ impl<'a> Builder<'a> {
         for (index, step) in steps.iter().enumerate() {
             let times = step.repeat.map_or(1, |(_, times)| u64::from(times));
             let Action::Fault(fault) = &step.action else { continue };
-            let (nodes, incarnations, identities) = match fault {
-                Fault::Crash { nodes, disk: DiskFate::Kept, .. } => (nodes, times, 0),
-                Fault::Crash { nodes, .. } => (nodes, times, times),
-                Fault::Wipe { nodes, .. } => (nodes, 0, times),
-                Fault::Pause { .. }
-                | Fault::Slow { .. }
-                | Fault::DiskError { .. }
-                | Fault::Skew { .. }
-                | Fault::Cut(_)
-                | Fault::Link { .. }
-                | Fault::Load(_) => continue,
-            };
+            let incarnations = if fault.facts().crashes() { times } else { 0 };
+            let loses_tail = matches!(fault, Fault::Crash { disk: DiskFate::TailLost, .. });
+            let identities = if loses_tail || fault.destroys_durable_data() { times } else { 0 };
+            if incarnations + identities == 0 {
+                continue;
+            }
             let path = if index < script_steps { format!("script.{index}") } else { "chaos".into() };
-            for node in nodes {
+            for node in fault.nodes() {
                 let (crashes, losses) = &mut counts[node.index()];
                 *crashes += incarnations;
                 *losses += identities;

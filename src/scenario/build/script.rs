@@ -125,7 +125,11 @@ impl Builder<'_> {
                 node: self.node_id(&run.node),
                 with: run.with.as_ref().map(|with| self.node_id(with)),
             },
-            fault => to::Action::Fault(self.build_fault(&action_path, fault)),
+            _ => {
+                let fault = self.build_fault(&action_path, action);
+                debug_assert_eq!(Some(fault.facts()), action.facts(), "a fault has the facts of its action");
+                to::Action::Fault(fault)
+            }
         }
     }
 

@@ -1,7 +1,7 @@
 //! Builds windows: named time intervals to measure in (`docs/reference/expectations.md`).
 
 use super::Builder;
-use crate::cluster::config::{Action, Fault, Step, Window, WindowSpan};
+use crate::cluster::config::{Action, Step, Window, WindowSpan};
 use crate::kernel::time::SimTime;
 
 /// The maximum number of windows in a run, because each operation records its windows in a 64-bit mask.
@@ -61,7 +61,7 @@ impl Builder<'_> {
 fn has_duration(step: &Step) -> bool {
     match &step.action {
         Action::Admin { .. } | Action::Repair { .. } => true,
-        Action::Fault(fault) => !matches!(fault, Fault::Wipe { .. }),
+        Action::Fault(fault) => fault.facts().lasts,
         Action::Operation(_)
         | Action::Inspect(_)
         | Action::Restart(_)

@@ -29,14 +29,11 @@ pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
     Some(format!("{name}{description} {}{suffix}", describe_timing(step, is_open_ended)))
 }
 
-/// Returns a table label for the period in which a crash or pause lasts, such as `n2 down`. Returns `None` unless the
+/// Returns a table label for the period in which a fault lasts, such as `n2 down`. Returns `None` unless the
 /// step selects a single node, rack or region with a short name.
 pub(crate) fn phase_name(step: &Step) -> Option<String> {
-    let (nodes, state) = match &step.action {
-        Action::Crash(crash) => (&crash.nodes, "down"),
-        Action::Pause(pause) => (&pause.nodes, "paused"),
-        _ => return None,
-    };
+    let state = step.action.facts()?.phase?;
+    let nodes = step.action.nodes()?;
     let [Select::Node(name) | Select::Rack(name) | Select::Region(name)] = &nodes.0[..] else { return None };
     (name.len() <= 8).then(|| format!("{name} {state}"))
 }

@@ -16,7 +16,6 @@ use popularity::Popularity;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::Detector;
-use crate::protocol::disk::DiskFate;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
@@ -92,26 +91,9 @@ fn moved_key_fraction(spec: &Spec, name_table: &NameTable) -> f64 {
         |nodes: &Selector| name_table.nodes_of(nodes).map_or(1.0, |nodes| nodes.len() as f64 * node_fraction);
     let step_fraction = |step: &Step| match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) => node_fraction,
-        Action::Crash(crash) if crash.disk == DiskFate::Lost => selected_fraction(&crash.nodes),
-        Action::Wipe(wipe) => selected_fraction(&wipe.nodes),
         Action::Replicate(_) => 1.0,
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Crash(_)
-        | Action::Restart(_)
-        | Action::Pause(_)
-        | Action::Slow(_)
-        | Action::DiskError(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Link(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Load(_) => 0.0,
+        action if action.destroys_data() => action.nodes().map_or(1.0, selected_fraction),
+        _ => 0.0,
     };
     let moves_randomly = spec.failures.is_some() || spec.chaos.as_ref().is_some_and(moves_data);
     if moves_randomly { 1.0 } else { spec.script.iter().map(step_fraction).sum::<f64>().min(1.0) }

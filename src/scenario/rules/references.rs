@@ -73,6 +73,27 @@ fn check_clients(rules: &mut RuleChecker<'_>) {
     }
 }
 
+fn check_targets(rules: &mut RuleChecker<'_>, action_path: &str, action: &Action) {
+    match action.targets() {
+        Targets::None => {}
+        Targets::Nodes(nodes) => {
+            let allows_clients = action.is_fault_that(|facts| facts.skews_clocks);
+            rules.check_selector(&format!("{action_path}.nodes"), nodes, allows_clients);
+        }
+        Targets::Links { between, from, to } => {
+            if let Some(between) = between {
+                check_fault_groups(rules, action_path, between, action.is_outage());
+            }
+            if let Some(end) = from {
+                rules.check_selector(&format!("{action_path}.from"), end, true);
+            }
+            if let Some(end) = to {
+                rules.check_selector(&format!("{action_path}.to"), end, true);
+            }
+        }
+    }
+}
+
 /// Checks the nodes, selectors and other steps that a step refers to.
 fn check_step(rules: &mut RuleChecker<'_>, index: usize) {
     let spec = rules.spec;
@@ -80,6 +101,7 @@ fn check_step(rules: &mut RuleChecker<'_>, index: usize) {
     let path = rules.step_paths[index].clone();
     let action = &step.action;
     let action_path = format!("{path}.{}", action.name());
+    check_targets(rules, &action_path, action);
     match action {
         Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => {
             check_operation(rules, &action_path, index)
@@ -87,25 +109,6 @@ fn check_step(rules: &mut RuleChecker<'_>, index: usize) {
         Action::Inspect(inspect) => {
             if let Some(node) = &inspect.node {
                 rules.require_node(&format!("{action_path}.node"), node);
-            }
-        }
-        Action::Crash(Crash { nodes, .. })
-        | Action::Restart(NodesOnly { nodes })
-        | Action::Wipe(Wipe { nodes, .. })
-        | Action::Pause(NodesOnly { nodes })
-        | Action::Slow(Slow { nodes, .. })
-        | Action::DiskError(DiskError { nodes, .. })
-        | Action::Cleanup(NodesOnly { nodes }) => rules.check_selector(&format!("{action_path}.nodes"), nodes, false),
-        Action::Skew(Skew { nodes, .. }) => rules.check_selector(&format!("{action_path}.nodes"), nodes, true),
-        Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
-            if let Some(between) = between {
-                check_fault_groups(rules, &action_path, between, matches!(action, Action::Cut(_)));
-            }
-            if let Some(end) = from {
-                rules.check_selector(&format!("{action_path}.from"), end, true);
-            }
-            if let Some(end) = to {
-                rules.check_selector(&format!("{action_path}.to"), end, true);
             }
         }
         Action::Join(admin) | Action::Leave(admin) => {
@@ -121,13 +124,12 @@ fn check_step(rules: &mut RuleChecker<'_>, index: usize) {
                 rules.require_node(&format!("{action_path}.via"), via);
             }
         }
-        Action::Repair(RepairRanges { nodes, with }) => {
-            rules.check_selector(&format!("{action_path}.nodes"), nodes, false);
+        Action::Repair(RepairRanges { with, .. }) => {
             if let Some(with) = with {
                 rules.check_selector(&format!("{action_path}.with"), with, false);
             }
         }
-        Action::Replicate(_) | Action::Load(_) => {}
+        Action::Restart(_) | Action::Cleanup(_) | Action::Replicate(_) | any_fault!() => {}
         Action::Run(run) => {
             rules.resolve_node(&format!("{action_path}.node"), &run.node);
             if let Some(with) = &run.with {

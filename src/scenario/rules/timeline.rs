@@ -174,9 +174,6 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
                     state.uncertain = true;
                 }
             }
-            Action::DiskError(_) => {
-                affected_nodes(rules, step).into_iter().for_each(|node| states[node].uncertain = true)
-            }
             Action::Crash(Crash { nodes, .. }) => {
                 let until = step.for_.map(|length| Span(start.0.saturating_add(length.0)));
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
@@ -218,22 +215,8 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
                 set_membership(rules, &format!("{path}.replace.node"), &replace.node, false, index, &mut states);
                 set_membership(rules, &format!("{path}.replace.with"), &replace.with, true, index, &mut states);
             }
-            Action::Get(_)
-            | Action::Put(_)
-            | Action::Delete(_)
-            | Action::Update(_)
-            | Action::Inspect(_)
-            | Action::Wipe(_)
-            | Action::Pause(_)
-            | Action::Slow(_)
-            | Action::Skew(_)
-            | Action::Cut(_)
-            | Action::Link(_)
-            | Action::Run(_)
-            | Action::Cleanup(_)
-            | Action::Repair(_)
-            | Action::Replicate(_)
-            | Action::Load(_) => {}
+            // Such as a disk error, which may or may not stop its nodes.
+            _ => affected_nodes(rules, step).into_iter().for_each(|node| states[node].uncertain = true),
         }
     }
 }
@@ -247,35 +230,23 @@ fn joins_may_fail(spec: &Spec) -> bool {
 /// Returns the nodes whose state a step may change.
 fn affected_nodes(rules: &RuleChecker<'_>, step: &Step) -> Vec<usize> {
     let name_table = rules.name_table;
-    let all_nodes = || (0..name_table.nodes.len()).collect::<Vec<_>>();
-    match &step.action {
-        Action::DiskError(_) if !rules.spec.cluster.storage.stops_on_error => Vec::new(),
-        Action::Crash(Crash { nodes, .. })
-        | Action::Restart(NodesOnly { nodes })
-        | Action::DiskError(DiskError { nodes, .. }) => match name_table.nodes_of(nodes) {
+    let action = &step.action;
+    if let Some(nodes) = action.nodes()
+        && (matches!(action, Action::Restart(_)) || rules.spec.cluster.storage.may_crash_on(action))
+    {
+        return match name_table.nodes_of(nodes) {
             Some(nodes) => nodes.into_iter().collect(),
-            None => all_nodes(),
-        },
+            None => (0..name_table.nodes.len()).collect(),
+        };
+    }
+    match action {
         Action::Join(admin) | Action::Leave(admin) => name_table.node(&admin.node).into_iter().collect(),
         Action::Replace(replace) => {
             name_table.node(&replace.node).into_iter().chain(name_table.node(&replace.with)).collect()
         }
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Wipe(_)
-        | Action::Pause(_)
-        | Action::Slow(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Link(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => Vec::new(),
+        Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) | Action::Inspect(_) => Vec::new(),
+        Action::Restart(_) | Action::Run(_) | Action::Cleanup(_) | Action::Repair(_) => Vec::new(),
+        Action::Replicate(_) | any_fault!() => Vec::new(),
     }
 }
 

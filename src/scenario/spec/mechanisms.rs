@@ -565,8 +565,7 @@ words! {
 impl Storage {
     /// Returns whether `action` may terminate its nodes' processes: a crash, or a disk error with `stops_on_error`.
     pub(crate) fn may_crash_on(&self, action: &super::Action) -> bool {
-        matches!(action, super::Action::Crash(_))
-            || self.stops_on_error && matches!(action, super::Action::DiskError(_))
+        action.is_fault_that(|facts| facts.may_crash(self.stops_on_error))
     }
 
     /// Returns the number of workers for reads and for writes; `None` means unlimited. Unless `workers_per` is

@@ -11,9 +11,11 @@ use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::outcome::{StepExpect, check_expect};
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use super::recovery_timing::{AfterRepr, InTurn};
+use crate::cluster::config::FaultFacts;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Quorum;
+use crate::protocol::disk::DiskFate;
 use crate::scenario::syntax::json::Node;
 use crate::scenario::values::containers::{Map, OrNever};
 use crate::scenario::values::names::{Name, Selector, parse_name};
@@ -71,7 +73,7 @@ enum ActionKind {
     /// A client request.
     Operation,
     /// An injected fault.
-    Fault,
+    Fault(&'static FaultFacts),
     /// An admin command that changes the membership.
     Command,
     /// Any other action, such as an inspection, a restart or a round of background work.
@@ -79,7 +81,7 @@ enum ActionKind {
 }
 
 macro_rules! actions {
-    ($( $(#[doc = $doc:literal])+ $field:ident => $variant:ident($ty:ty), $kind:ident; )+) => {
+    ($( $(#[doc = $doc:literal])+ $field:ident => $variant:ident($ty:ty), $kind:ident $(($facts:ident))?; )+) => {
         /// The action of a step. In a file, each variant is a field of the step.
         #[derive(Clone, Debug, PartialEq)]
         pub enum Action { $( $(#[doc = $doc])+ $variant($ty), )+ }
@@ -109,7 +111,7 @@ macro_rules! actions {
             }
 
             fn kind(&self) -> ActionKind {
-                match self { $( Action::$variant(_) => ActionKind::$kind, )+ }
+                match self { $( Action::$variant(_) => ActionKind::$kind $((&FaultFacts::$facts))?, )+ }
             }
         }
     };
@@ -127,23 +129,23 @@ actions! {
     /// Reads internal state; needs no client and changes nothing. Takes either `key` or `node`.
     inspect => Inspect(Inspect), Other;
     /// Processes stop and lose their memory; with `for` they restart.
-    crash => Crash(Crash), Fault;
+    crash => Crash(Crash), Fault(CRASH);
     /// Crashed processes start again.
     restart => Restart(NodesOnly), Other;
     /// Running nodes lose data: all of it, unless `keys` or `fraction` is given.
-    wipe => Wipe(Wipe), Fault;
+    wipe => Wipe(Wipe), Fault(WIPE);
     /// Processes stop, then resume.
-    pause => Pause(NodesOnly), Fault;
+    pause => Pause(NodesOnly), Fault(PAUSE);
     /// Nodes slow down.
-    slow => Slow(Slow), Fault;
+    slow => Slow(Slow), Fault(SLOW);
     /// Disks return errors.
-    disk_error => DiskError(DiskError), Fault;
+    disk_error => DiskError(DiskError), Fault(DISK_ERROR);
     /// Clocks are offset.
-    skew => Skew(Skew), Fault;
+    skew => Skew(Skew), Fault(SKEW);
     /// A network partition, which also drops messages in flight. Takes `between`, or `from` and `to`.
-    cut => Cut(Cut), Fault;
+    cut => Cut(Cut), Fault(CUT);
     /// Links lose, duplicate or delay messages.
-    link => Link(LinkFault), Fault;
+    link => Link(LinkFault), Fault(LINK);
     /// A node becomes a member.
     join => Join(Admin), Command;
     /// A member leaves the ring.
@@ -160,7 +162,58 @@ actions! {
     /// The replication factor changes on all nodes; no data moves.
     replicate => Replicate(Replicate), Other;
     /// Changes the request rate of clients, or concentrates their requests on one key.
-    load => Load(LoadChange), Fault;
+    load => Load(LoadChange), Fault(LOAD);
+}
+
+/// A pattern for all faults. It keeps a `match` over the other actions exhaustive.
+macro_rules! any_fault {
+    () => {
+        Action::Crash(_)
+            | Action::Wipe(_)
+            | Action::Pause(_)
+            | Action::Slow(_)
+            | Action::DiskError(_)
+            | Action::Skew(_)
+            | Action::Cut(_)
+            | Action::Link(_)
+            | Action::Load(_)
+    };
+}
+pub(crate) use any_fault;
+
+/// The selectors of an action, by shared or mutable reference.
+pub(crate) enum Targets<Nodes, Between, End> {
+    /// The action has no selector, but may name single nodes.
+    None,
+    Nodes(Nodes),
+    Links {
+        between: Between,
+        from: End,
+        to: End,
+    },
+}
+
+/// Expands to the `Targets` of an action, with the mutability of the reference to it.
+macro_rules! targets {
+    ($action:expr) => {
+        match $action {
+            Action::Crash(Crash { nodes, .. })
+            | Action::Wipe(Wipe { nodes, .. })
+            | Action::Slow(Slow { nodes, .. })
+            | Action::DiskError(DiskError { nodes, .. })
+            | Action::Skew(Skew { nodes, .. })
+            | Action::Repair(RepairRanges { nodes, .. })
+            | Action::Pause(NodesOnly { nodes })
+            | Action::Restart(NodesOnly { nodes })
+            | Action::Cleanup(NodesOnly { nodes }) => Targets::Nodes(nodes),
+            Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
+                Targets::Links { between, from, to }
+            }
+            Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => Targets::None,
+            Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Replicate(_) => Targets::None,
+            Action::Inspect(_) | Action::Run(_) | Action::Load(_) => Targets::None,
+        }
+    };
 }
 
 impl Step {
@@ -254,30 +307,59 @@ impl Action {
         self.kind() == ActionKind::Operation
     }
 
+    pub(crate) fn targets(&self) -> Targets<&Selector, &Option<Vec<Selector>>, &Option<Selector>> {
+        targets!(self)
+    }
+
+    pub(crate) fn targets_mut(&mut self) -> Targets<&mut Selector, &mut Option<Vec<Selector>>, &mut Option<Selector>> {
+        targets!(self)
+    }
+
+    /// Returns the action's `nodes` field, if it has one.
+    pub(crate) fn nodes(&self) -> Option<&Selector> {
+        match self.targets() {
+            Targets::Nodes(nodes) => Some(nodes),
+            Targets::Links { .. } | Targets::None => None,
+        }
+    }
+
+    /// Returns `None` unless the action is a fault.
+    pub(crate) fn facts(&self) -> Option<&'static FaultFacts> {
+        match self.kind() {
+            ActionKind::Fault(facts) => Some(facts),
+            ActionKind::Operation | ActionKind::Command | ActionKind::Other => None,
+        }
+    }
+
+    /// Returns whether the action is a fault of which `fact` holds.
+    pub(crate) fn is_fault_that(&self, fact: impl Fn(&FaultFacts) -> bool) -> bool {
+        self.facts().is_some_and(fact)
+    }
+
     /// Returns whether the action is a fault.
     pub fn is_fault(&self) -> bool {
-        self.kind() == ActionKind::Fault
+        self.facts().is_some()
     }
 
     /// Returns whether the action is a fault or a membership command, which disrupts a cluster as a fault does.
     pub fn disturbs(&self) -> bool {
-        matches!(self.kind(), ActionKind::Fault | ActionKind::Command)
+        matches!(self.kind(), ActionKind::Fault(_) | ActionKind::Command)
     }
 
     /// Returns whether the action makes some nodes completely unresponsive to others while it lasts.
     pub(crate) fn is_outage(&self) -> bool {
-        use Action::*;
-        match self {
-            Crash(_) | Pause(_) | Cut(_) => true,
-            Wipe(_) | Slow(_) | DiskError(_) | Skew(_) | Link(_) | Load(_) => false,
-            Get(_) | Put(_) | Delete(_) | Update(_) | Inspect(_) | Restart(_) => false,
-            Join(_) | Leave(_) | Replace(_) | Run(_) | Cleanup(_) | Repair(_) | Replicate(_) => false,
-        }
+        self.is_fault_that(FaultFacts::is_outage)
     }
 
     /// Returns whether the action is a fault that can have a duration.
     pub fn may_last(&self) -> bool {
-        self.is_fault() && !matches!(self, Action::Wipe(_))
+        self.is_fault_that(|facts| facts.lasts)
+    }
+
+    /// Returns whether the action destroys data that has been flushed to disk.
+    pub(crate) fn destroys_data(&self) -> bool {
+        self.is_fault_that(|facts| facts.loses_data)
+            || matches!(self, Action::Crash(Crash { disk: DiskFate::Lost, .. }))
     }
 }
 
@@ -298,14 +380,13 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     );
     let may_repeat = action.is_fault() || matches!(action, Action::Repair(_));
     reject_if("repeat", step.repeat.is_some() && !may_repeat, "only faults and repairs can be repeated");
-    let is_node_fault = matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_));
+    let takes_turns = action.is_fault_that(|facts| facts.takes_turns);
     let is_rolling = step.in_turn.is_some();
-    let is_wipe = matches!(action, Action::Wipe(_));
-    let unsupported = "applies only to crash, pause, slow, disk_error and wipe steps";
-    reject_if("in_turn", is_rolling && !is_node_fault && !is_wipe, unsupported);
+    let unsupported = "applies only to faults of nodes, such as crash, pause, slow, disk_error and wipe";
+    reject_if("in_turn", is_rolling && !takes_turns, unsupported);
     reject_if(
         "in_turn",
-        is_rolling && is_node_fault && step.for_.is_none(),
+        is_rolling && takes_turns && action.may_last() && step.for_.is_none(),
         "requires `for`, the duration of each turn",
     );
     reject_if("client", step.client.is_some() && !action.is_operation(), "applies only to client operations");

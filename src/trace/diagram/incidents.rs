@@ -156,7 +156,7 @@ impl IncidentCollector<'_> {
                 }
             }
             // Crashes and pauses of shown nodes are drawn from each node's own span, by `add_outage`.
-            Fault::Crash { .. } | Fault::Pause { .. } if !is_elsewhere => {}
+            _ if fault.stops_nodes() && !is_elsewhere => {}
             _ => self.add_rules(span.from, span.has_ended.then_some(span.to), &self.names.action(action)),
         }
     }

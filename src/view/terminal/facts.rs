@@ -194,7 +194,8 @@ fn describe_fault(run: &SingleRunSummary, fault: &FaultOutcome) -> String {
         ("wipe", hits) => format!("deleted {}", pluralize(hits, "key")),
         ("skew", hits) => format!("changed {}", pluralize(hits, "timestamp")),
         ("disk_error", hits) => format!("caused {}", pluralize(hits, "disk error")),
-        (_, hits) => format!("affected {}", pluralize(hits, "request")),
+        ("load", hits) => format!("affected {}", pluralize(hits, "request")),
+        (_, hits) => format!("took effect {}", pluralize(hits, "time")),
     };
     let nodes = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
     let from = duration_ms(fault.from_ms);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::config::{Action, Fault, RunConfig, When};
+use crate::cluster::config::{Action, RunConfig, When};
 use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
@@ -94,8 +94,9 @@ fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
         let (every, times) = step.repeat.unwrap_or((Span::ZERO, 1));
         let nth = |round: u32| start.map(|start| add_ns(start, every.0 as f64 * f64::from(round)));
         let end_of = |time: SimTime| match &step.action {
-            Action::Fault(Fault::Wipe { .. }) => Some(time),
-            Action::Fault(_) => step.lasts.as_ref().map(|duration| add_ns(time, duration.mean())),
+            Action::Fault(fault) if fault.facts().lasts => {
+                step.lasts.as_ref().map(|duration| add_ns(time, duration.mean()))
+            }
             _ => Some(time),
         };
         ends.push(nth(times.saturating_sub(1)).and_then(end_of));
@@ -103,10 +104,10 @@ fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
             let mut add =
                 |time, change, nodes: &[NodeId]| changes.extend(nodes.iter().map(|node| (time, change, *node)));
             match step.action {
-                Action::Fault(Fault::Crash { ref nodes, .. } | Fault::Pause { ref nodes }) => {
-                    add(time, NodeChange::Stop, nodes);
+                Action::Fault(ref fault) if fault.stops_nodes() => {
+                    add(time, NodeChange::Stop, fault.nodes());
                     if let Some(end) = end_of(time) {
-                        add(end, NodeChange::Resume, nodes);
+                        add(end, NodeChange::Resume, fault.nodes());
                     }
                 }
                 Action::Restart(ref nodes) => add(time, NodeChange::Resume, nodes),
@@ -116,16 +117,8 @@ fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
                     add(time, NodeChange::Leave, &[old]);
                     add(time, NodeChange::Join, &[new]);
                 }
-                Action::Fault(
-                    Fault::Wipe { .. }
-                    | Fault::Slow { .. }
-                    | Fault::DiskError { .. }
-                    | Fault::Skew { .. }
-                    | Fault::Cut(_)
-                    | Fault::Link { .. }
-                    | Fault::Load(_),
-                ) => {}
-                Action::Operation(_)
+                Action::Fault(_)
+                | Action::Operation(_)
                 | Action::Inspect(_)
                 | Action::Cleanup(_)
                 | Action::Run { .. }

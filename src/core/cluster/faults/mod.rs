@@ -59,7 +59,7 @@ enum Transition {
 }
 
 impl Faults {
-    /// Begins a script step's fault, and schedules its end after `duration`, if given. A wipe ends immediately.
+    /// Begins a script step's fault, and schedules its end after `duration`, if given and if the fault lasts.
     pub fn begin(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, duration: Option<Span>) {
         let fault_index = self.records.len() as u32;
         self.records.push(FaultRecord {
@@ -84,7 +84,7 @@ impl Faults {
         self.records[fault_index as usize].client_baseline = Some(client_effect_count(env, fault));
         env.on_connections_changed(script);
         script.fail_joins_with_crashed_source(env);
-        if matches!(fault, Fault::Wipe { .. }) {
+        if !fault.facts().lasts {
             self.end(env, script, fault_index);
         } else if let Some(duration) = duration {
             env.schedule(duration, Event::FaultEnds { fault: fault_index });
@@ -123,21 +123,42 @@ impl Faults {
         self.active.is_empty()
     }
 
-    /// Applies or reverts a fault.
+    /// Applies or reverts a fault, with the consequences that follow from its facts.
     fn transition(&mut self, env: &mut Environment<'_>, script: &mut Script, fault_index: u32, transition: Transition) {
+        let fault = step_fault(env.config, self.records[fault_index as usize].step);
+        let facts = fault.facts();
+        let begins = transition == Transition::Begin;
+        let is_local = facts.stops_nodes() || facts.delays_messages() && fault.links().is_empty();
+        env.end_quiescence_for_fault(fault, begins);
+        env.shared.quiescent_links.on_fault(env.now, is_local.then(|| fault.nodes()), begins);
+        if facts.affects_messages() {
+            match transition {
+                Transition::Begin => env.transport.network.begin_fault(FaultId(fault_index)),
+                Transition::End => env.transport.network.remove_fault(env.now, FaultId(fault_index)),
+            }
+        }
+        self.apply_effect(env, script, fault_index, transition);
+        if facts.fails_disk() {
+            for &node in fault.nodes() {
+                let has_fault = self.active_on_node(env.config, node).any(|fault| fault.facts().fails_disk());
+                env.nodes[node.index()].hardware.has_disk_fault = has_fault;
+                if !begins && env.config.node.storage.stops_on_error {
+                    resume(env, script, node, fault_index);
+                }
+            }
+        }
+    }
+
+    /// Applies or reverts what is particular to a kind of fault.
+    fn apply_effect(
+        &mut self,
+        env: &mut Environment<'_>,
+        script: &mut Script,
+        fault_index: u32,
+        transition: Transition,
+    ) {
         let id = FaultId(fault_index);
         let fault = step_fault(env.config, self.records[fault_index as usize].step);
-        let affected_nodes = match fault {
-            Fault::Crash { nodes, .. } | Fault::Pause { nodes } | Fault::Slow { nodes, .. } => Some(&nodes[..]),
-            Fault::Wipe { .. }
-            | Fault::DiskError { .. }
-            | Fault::Skew { .. }
-            | Fault::Cut(_)
-            | Fault::Link { .. }
-            | Fault::Load(_) => None,
-        };
-        env.end_quiescence_for_fault(fault, transition == Transition::Begin);
-        env.shared.quiescent_links.on_fault(env.now, affected_nodes, transition == Transition::Begin);
         match (fault, transition) {
             (Fault::Crash { nodes, disk, announced, silent }, Transition::Begin) => {
                 if !silent {
@@ -178,9 +199,8 @@ impl Faults {
                     self.records[fault_index as usize].hits +=
                         if transition == Transition::Begin { affected } else { 0 };
                 }
-                match transition {
-                    Transition::Begin => env.transport.network.set_slow(id, nodes, *network),
-                    Transition::End => env.transport.network.remove_fault(env.now, id),
+                if transition == Transition::Begin {
+                    env.transport.network.set_slow(id, nodes, *network);
                 }
             }
 
@@ -192,9 +212,6 @@ impl Faults {
                         _ => None,
                     });
                     env.nodes[node.index()].hardware.disk_error = errors.last();
-                    if transition == Transition::End && env.config.node.storage.stops_on_error {
-                        resume(env, script, node, fault_index);
-                    }
                 }
             }
 
@@ -212,7 +229,8 @@ impl Faults {
             (Fault::Link { ends, degrade }, Transition::Begin) => {
                 env.transport.network.add_link_fault(id, ends, degrade.clone());
             }
-            (Fault::Cut(_) | Fault::Link { .. }, Transition::End) => env.transport.network.remove_fault(env.now, id),
+            // The network has already removed them.
+            (Fault::Cut(_) | Fault::Link { .. }, Transition::End) => {}
 
             // The event loop passes load changes to the clients.
             (Fault::Load(_), Transition::Begin | Transition::End) => {}
@@ -225,7 +243,7 @@ impl Faults {
     pub fn stop_on_disk_error(&mut self, env: &mut Environment<'_>, script: &mut Script, node: NodeId) {
         let is_node_disk_error = |fault_index: &&u32| {
             let fault = step_fault(env.config, self.records[**fault_index as usize].step);
-            matches!(fault, Fault::DiskError { nodes, .. } if nodes.contains(&node))
+            fault.facts().fails_disk() && fault.nodes().contains(&node)
         };
         if !env.processes.is_up(node) {
             return;
@@ -267,27 +285,18 @@ impl Faults {
     }
 
     fn is_crash(&self, config: &RunConfig, fault_index: u32) -> bool {
-        matches!(step_fault(config, self.records[fault_index as usize].step), Fault::Crash { .. })
+        step_fault(config, self.records[fault_index as usize].step).facts().crashes()
     }
 
     /// Returns whether a fault is a pause, after which the process handles its deferred inputs.
     pub fn is_pause(&self, config: &RunConfig, fault_index: u32) -> bool {
-        matches!(step_fault(config, self.records[fault_index as usize].step), Fault::Pause { .. })
+        step_fault(config, self.records[fault_index as usize].step).facts().pauses()
     }
 
-    /// Returns the active slowdowns and disk faults of a node, oldest first.
+    /// Returns the active faults of a node, oldest first.
     fn active_on_node<'c>(&self, config: &'c RunConfig, node: NodeId) -> impl Iterator<Item = &'c Fault> {
         let active = self.active.iter().map(|fault_index| &self.records[*fault_index as usize]);
-        active.map(|fault| step_fault(config, fault.step)).filter(move |fault| match fault {
-            Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => nodes.contains(&node),
-            Fault::Crash { .. }
-            | Fault::Wipe { .. }
-            | Fault::Pause { .. }
-            | Fault::Skew { .. }
-            | Fault::Cut(_)
-            | Fault::Link { .. }
-            | Fault::Load(_) => false,
-        })
+        active.map(|fault| step_fault(config, fault.step)).filter(move |fault| fault.nodes().contains(&node))
     }
 
     /// Restarts crashed nodes on an administrator's command. Paused processes resume only when their pause ends.
@@ -325,8 +334,7 @@ impl Faults {
     /// Returns how often a fault has taken effect so far.
     fn hits(&self, env: &Environment<'_>, fault_index: u32) -> u64 {
         // A disk fault's hits are its errors, even if it has stopped the node.
-        let is_disk =
-            matches!(step_fault(env.config, self.records[fault_index as usize].step), Fault::DiskError { .. });
+        let is_disk = step_fault(env.config, self.records[fault_index as usize].step).facts().fails_disk();
         let missed =
             if is_disk { 0 } else { env.processes.fault_hits(fault_index, |node| env.skipped_request_count(node)) };
         let hits = self.records[fault_index as usize].hits + self.counter_increase(env, fault_index);
@@ -354,33 +362,20 @@ fn step_fault(config: &RunConfig, step: u32) -> &Fault {
 
 /// Returns the nodes whose counters show how often a fault took effect.
 fn monitored_nodes<'c>(env: &Environment<'c>, fault: &'c Fault) -> &'c [NodeId] {
-    match fault {
-        Fault::Slow { nodes, storage, .. } if *storage != 1.0 && !env.shared.instant_storage => nodes,
-        Fault::DiskError { nodes, .. } | Fault::Skew { nodes, .. } => nodes,
-        Fault::Crash { .. }
-        | Fault::Wipe { .. }
-        | Fault::Pause { .. }
-        | Fault::Slow { .. }
-        | Fault::Cut(_)
-        | Fault::Link { .. }
-        | Fault::Load(_) => &[],
-    }
+    let slows_accesses = matches!(fault, Fault::Slow { storage, .. } if *storage != 1.0) && !env.shared.instant_storage;
+    if slows_accesses || fault.facts().fails_disk() || fault.facts().skews_clocks { fault.nodes() } else { &[] }
 }
 
 /// Reads the node's counter that shows the effects of a fault: failed accesses for a disk fault, skewed timestamps for
 /// clock skew, and the storage accesses that have begun for a slowdown.
 fn node_effect_count(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
     let node = &env.nodes[node.index()];
-    match fault {
-        Fault::DiskError { .. } => node.hardware.disk_errors,
-        Fault::Skew { .. } => node.hardware.skewed_stamps,
-        Fault::Crash { .. }
-        | Fault::Wipe { .. }
-        | Fault::Pause { .. }
-        | Fault::Slow { .. }
-        | Fault::Cut(_)
-        | Fault::Link { .. }
-        | Fault::Load(_) => node.stats.queue_tasks,
+    if fault.facts().fails_disk() {
+        node.hardware.disk_errors
+    } else if fault.facts().skews_clocks {
+        node.hardware.skewed_stamps
+    } else {
+        node.stats.queue_tasks
     }
 }
 
@@ -392,13 +387,7 @@ fn client_effect_count(env: &Environment<'_>, fault: &Fault) -> u64 {
             clients.iter().map(|group| env.client_clocks[group.index()].skewed_timestamps).sum()
         }
         Fault::Load(_) => env.load_step_operations,
-        Fault::Crash { .. }
-        | Fault::Wipe { .. }
-        | Fault::Pause { .. }
-        | Fault::Slow { .. }
-        | Fault::DiskError { .. }
-        | Fault::Cut(_)
-        | Fault::Link { .. } => 0,
+        _ => 0,
     }
 }
 

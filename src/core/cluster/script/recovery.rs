@@ -155,18 +155,9 @@ impl RecoveryTracker {
     /// have caused hints. Nodes that were down throughout are excluded, since their hints would exist anyway.
     fn separated_nodes(env: &Environment<'_>, step: u32, started_at: SimTime) -> Vec<NodeId> {
         let Action::Fault(fault) = &env.config.steps[step as usize].action else { return Vec::new() };
-        let cuts = match fault {
-            Fault::Cut(cuts) => &cuts[..],
-            Fault::Link { ends, degrade } if may_cause_hints(env.config, degrade) => std::slice::from_ref(ends),
-            Fault::Crash { .. }
-            | Fault::Wipe { .. }
-            | Fault::Pause { .. }
-            | Fault::Slow { .. }
-            | Fault::DiskError { .. }
-            | Fault::Skew { .. }
-            | Fault::Link { .. }
-            | Fault::Load(_) => &[],
-        };
+        if matches!(fault, Fault::Link { degrade, .. } if !may_cause_hints(env.config, degrade)) {
+            return Vec::new();
+        }
         let was_running = |node: NodeId| !env.processes.is_down(node) || env.processes.crashed_at(node) > started_at;
         let members_in = |side: &EndpointSet| {
             let members =
@@ -176,7 +167,7 @@ impl RecoveryTracker {
                 .collect::<Vec<_>>()
         };
         let mut separated = BTreeSet::new();
-        for cut in cuts {
+        for cut in fault.links() {
             let sides: Vec<_> = cut.sides().into_iter().map(members_in).filter(|side| !side.is_empty()).collect();
             // A partition between clients and nodes causes no hints.
             if sides.len() > 1 {
@@ -230,11 +221,8 @@ fn may_cause_hints(config: &RunConfig, degrade: &Degrade) -> bool {
 /// only when it times out.
 fn late_hint_delay(config: &RunConfig, step: u32) -> Span {
     let Action::Fault(fault) = &config.steps[step as usize].action else { return Span::ZERO };
-    let loses_messages = match fault {
-        Fault::Crash { .. } | Fault::Cut(_) | Fault::Link { .. } => true,
-        Fault::DiskError { .. } => config.node.storage.stops_on_error,
-        Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Slow { .. } | Fault::Skew { .. } | Fault::Load(_) => false,
-    };
+    let facts = fault.facts();
+    let loses_messages = facts.may_lose_messages() || facts.may_crash(config.node.storage.stops_on_error);
     if loses_messages { config.longest_hint_delay() } else { Span::ZERO }
 }
 

@@ -6,7 +6,7 @@ use super::clients::duration_bounds;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::name_table::{NameTable, step_indices};
-use crate::scenario::spec::{Action, Spec, Step, TurnBy};
+use crate::scenario::spec::{Action, Spec, Step, TurnBy, any_fault};
 use crate::scenario::values::names::{Select, Selector};
 
 const UNKNOWN: u64 = u64::MAX;
@@ -59,9 +59,9 @@ impl StepTime {
     }
 }
 
-/// Returns whether the cluster can recover only after the step ends. A clock skew needs no recovery.
+/// Returns whether the cluster can recover only after the step ends.
 fn must_end(step: &Step) -> bool {
-    step.action.may_last() && !matches!(step.action, Action::Skew(_))
+    step.action.is_fault_that(|facts| facts.lasts && facts.needs_recovery)
 }
 
 /// The start and end times of all steps of a script.
@@ -255,12 +255,11 @@ impl<'a> Timeline<'a> {
             return Some([0, timeout.map_or(UNKNOWN, |timeout| timeout.0.saturating_mul(requests))]);
         }
         let per_turn = match &step.action {
-            Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_) => step.for_?.0,
-            Action::Skew(_) | Action::Cut(_) | Action::Link(_) | Action::Load(_) => step.for_?.0,
+            fault if fault.may_last() => step.for_?.0,
             Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) | Action::Run(_) => {
                 return Some([0, UNKNOWN]);
             }
-            Action::Inspect(_) | Action::Restart(_) | Action::Wipe(_) | Action::Cleanup(_) | Action::Replicate(_) => 0,
+            Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Replicate(_) | any_fault!() => 0,
             Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => {
                 unreachable!("an operation has its timeout")
             }
@@ -317,15 +316,6 @@ const EVERY_NODE: &str = "*";
 
 /// Returns the node selector of an action that applies to each of its nodes separately.
 fn node_selector(action: &Action) -> Option<&Selector> {
-    match action {
-        Action::Crash(crash) => Some(&crash.nodes),
-        Action::Restart(target) | Action::Pause(target) => Some(&target.nodes),
-        Action::Slow(slow) => Some(&slow.nodes),
-        Action::DiskError(error) => Some(&error.nodes),
-        Action::Wipe(wipe) => Some(&wipe.nodes),
-        Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) | Action::Inspect(_) => None,
-        Action::Skew(_) | Action::Cut(_) | Action::Link(_) | Action::Load(_) => None,
-        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => None,
-        Action::Run(_) | Action::Cleanup(_) | Action::Repair(_) | Action::Replicate(_) => None,
-    }
+    let is_per_node = matches!(action, Action::Restart(_)) || action.is_fault_that(|facts| facts.takes_turns);
+    if is_per_node { action.nodes() } else { None }
 }

@@ -2,7 +2,6 @@
 
 use super::KeySetFacts;
 use crate::protocol::config::Flush;
-use crate::protocol::disk::DiskFate;
 use crate::scenario::name_table::{NodeInfo, any_action};
 use crate::scenario::spec::*;
 
@@ -31,7 +30,7 @@ impl KeySetFacts<'_> {
 
     pub(super) fn may_lose_data(&self) -> bool {
         let crash_loses_disk = |chaos: &Chaos| chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0);
-        self.any_in_script_or_chaos(destroys_data, |chaos| chaos.wipe != Mechanism::Off)
+        self.any_in_script_or_chaos(Action::destroys_data, |chaos| chaos.wipe != Mechanism::Off)
             || self.spec.chaos.as_ref().is_some_and(crash_loses_disk)
     }
 
@@ -69,7 +68,8 @@ impl KeySetFacts<'_> {
     /// count.
     pub(super) fn is_degraded(&self) -> bool {
         let chaos_degrades = |chaos: &Chaos| chaos.link != Mechanism::Off || chaos.slow != Mechanism::Off;
-        self.loses_messages() || self.any_in_script_or_chaos(is_degradation, chaos_degrades)
+        let degrades = |action: &Action| action.is_fault_that(|facts| facts.threatens_availability);
+        self.loses_messages() || self.any_in_script_or_chaos(degrades, chaos_degrades)
     }
 
     pub(super) fn has_faults(&self) -> bool {
@@ -92,57 +92,5 @@ impl KeySetFacts<'_> {
                 |chaos| chaos.join != Mechanism::Off,
             )
             && (self.has_topology_aware_lists() || self.name_table().nodes.windows(2).any(differ))
-    }
-}
-
-fn destroys_data(action: &Action) -> bool {
-    match action {
-        Action::Wipe(_) => true,
-        Action::Crash(crash) => crash.disk == DiskFate::Lost,
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Restart(_)
-        | Action::Pause(_)
-        | Action::Slow(_)
-        | Action::DiskError(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Link(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => false,
-    }
-}
-
-fn is_degradation(action: &Action) -> bool {
-    match action {
-        Action::Link(_) | Action::DiskError(_) | Action::Slow(_) => true,
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Crash(_)
-        | Action::Restart(_)
-        | Action::Wipe(_)
-        | Action::Pause(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => false,
     }
 }

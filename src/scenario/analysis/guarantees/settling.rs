@@ -71,11 +71,15 @@ impl KeySetFacts<'_> {
 
     /// Returns how long connections may stay stalled after the last network partition or packet loss.
     pub(super) fn max_stall(&self) -> Span {
-        let has_cuts =
-            self.any_in_script_or_chaos(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
-        let has_link_faults = self
-            .any_in_script_or_chaos(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
-        if has_cuts || has_link_faults || self.loses_messages() {
+        let has_cuts = self.any_in_script_or_chaos(
+            |action| action.is_fault_that(|facts| facts.blocks_messages()),
+            |chaos| chaos.cut != Mechanism::Off,
+        );
+        let has_lossy_faults = self.any_in_script_or_chaos(
+            |action| action.is_fault_that(|facts| facts.may_lose_messages()),
+            |chaos| chaos.link != Mechanism::Off,
+        );
+        if has_cuts || has_lossy_faults || self.loses_messages() {
             self.timing.max_stall(has_cuts, self.spec.duration.unwrap_or(Span::MAX))
         } else {
             Span::ZERO

@@ -100,7 +100,7 @@ impl KeySetFacts<'_> {
             TombstonesExpireApart => {
                 self.may_forget_deletes()
                     && !self.has(NoTombstones)
-                    && any_action(self.spec, |action| matches!(action, Action::Skew(_)))
+                    && any_action(self.spec, |action| action.is_fault_that(|facts| facts.skews_clocks))
             }
             FaultsStay => self.has_unhealed_faults(),
             FaultsStayForHints => hints.is_some() && self.has_unhealed_faults(),

@@ -414,11 +414,7 @@ fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
 
 fn delays_responses(config: &RunConfig, step: u32) -> bool {
     let RunAction::Fault(fault) = &config.steps[step as usize].action else { return false };
-    match fault {
-        Fault::Crash { silent, .. } => *silent,
-        Fault::Pause { .. } | Fault::Slow { .. } | Fault::Cut(_) | Fault::Link { .. } => true,
-        Fault::Wipe { .. } | Fault::DiskError { .. } | Fault::Skew { .. } | Fault::Load(_) => false,
-    }
+    matches!(fault, Fault::Crash { silent: true, .. }) || fault.facts().pauses() || fault.facts().affects_messages()
 }
 
 /// Returns whether a crash began during a membership change that did not fail.
@@ -460,13 +456,12 @@ fn allocates_in_two_racks(spec: &Spec) -> bool {
 }
 
 fn has_disk_error(config: &RunConfig) -> bool {
-    config.steps.iter().any(|step| matches!(step.action, RunAction::Fault(Fault::DiskError { .. })))
+    config.steps.iter().any(|step| step.action.is_fault_that(|facts| facts.fails_disk()))
 }
 
 /// Returns whether a network partition includes clients, and requests have timed out.
 fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
-    let is_client_cut =
-        |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(includes_clients));
+    let is_client_cut = |action: &RunAction| matches!(action, RunAction::Fault(fault) if fault.is_outage() && fault.links().iter().any(includes_clients));
     config.steps.iter().any(|step| is_client_cut(&step.action)) && timeout_count(run, MetricOp::Ops) > 0.0
 }
 

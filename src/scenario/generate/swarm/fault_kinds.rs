@@ -29,21 +29,22 @@ impl FaultKind {
     pub const ALL: [FaultKind; 10] =
         [Crash, PowerFailure, Pause, Slow, Cut, Link, LostDisk, Skew, MembershipChange, DiskError];
 
-    /// Classifies a random or scripted fault. `check` uses the kind to count faults and to report which ones caused a
+    /// Classifies a fault by its effect. `check` uses the kind to count faults and to report which ones caused a
     /// failure, so every fault needs one. Returns `None` for a load change, which `check` does not count as a fault.
     pub fn from_fault(fault: &Fault) -> Option<FaultKind> {
-        Some(match fault {
-            Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,
-            Fault::Crash { disk: DiskFate::TailLost, announced: false, .. } => PowerFailure,
-            Fault::Crash { .. } => Crash,
-            Fault::Pause { .. } => Pause,
-            Fault::Slow { .. } => Slow,
-            Fault::DiskError { .. } => DiskError,
-            Fault::Skew { .. } => Skew,
-            Fault::Cut(_) => Cut,
-            Fault::Link { .. } => Link,
-            Fault::Load(_) => return None,
-        })
+        let facts = fault.facts();
+        let kinds = [
+            (fault.destroys_durable_data(), LostDisk),
+            (matches!(fault, Fault::Crash { disk: DiskFate::TailLost, announced: false, .. }), PowerFailure),
+            (facts.crashes(), Crash),
+            (facts.pauses(), Pause),
+            (facts.fails_disk(), DiskError),
+            (facts.slows_disk(), Slow),
+            (facts.blocks_messages(), Cut),
+            (facts.affects_messages(), Link),
+            (facts.skews_clocks, Skew),
+        ];
+        kinds.into_iter().find(|(applies, _)| *applies).map(|(_, kind)| kind)
     }
 
     /// Returns whether this kind of fault can destroy data even while no client is active.

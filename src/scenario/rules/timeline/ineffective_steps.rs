@@ -70,26 +70,7 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
                 "has no effect because disk latency is not modelled; set `cluster.storage.read` and `write`",
             )]
         }
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Crash(_)
-        | Action::Restart(_)
-        | Action::Wipe(_)
-        | Action::Pause(_)
-        | Action::DiskError(_)
-        | Action::Skew(_)
-        | Action::Cut(_)
-        | Action::Link(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => Vec::new(),
+        _ => Vec::new(),
     };
     rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, reason)| (field, reason)).collect()
 }
@@ -124,29 +105,9 @@ fn ineffective_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'sta
 
 /// Returns the selectors of a fault.
 fn fault_selectors(action: &Action) -> Vec<&Selector> {
-    match action {
-        Action::Crash(Crash { nodes, .. })
-        | Action::Wipe(Wipe { nodes, .. })
-        | Action::Pause(NodesOnly { nodes })
-        | Action::Slow(Slow { nodes, .. })
-        | Action::DiskError(DiskError { nodes, .. })
-        | Action::Skew(Skew { nodes, .. }) => vec![nodes],
-        Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
-            between.iter().flatten().chain(from).chain(to).collect()
-        }
-        Action::Get(_)
-        | Action::Put(_)
-        | Action::Delete(_)
-        | Action::Update(_)
-        | Action::Inspect(_)
-        | Action::Restart(_)
-        | Action::Join(_)
-        | Action::Leave(_)
-        | Action::Replace(_)
-        | Action::Run(_)
-        | Action::Cleanup(_)
-        | Action::Repair(_)
-        | Action::Replicate(_)
-        | Action::Load(_) => Vec::new(),
+    match action.targets() {
+        Targets::Nodes(nodes) if action.is_fault() => vec![nodes],
+        Targets::Links { between, from, to } => between.iter().flatten().chain(from).chain(to).collect(),
+        Targets::Nodes(_) | Targets::None => Vec::new(),
     }
 }

@@ -14,7 +14,6 @@ mod headings;
 mod metric_tables;
 mod nines;
 mod notes;
-mod operations;
 mod recommendation;
 mod reproduction;
 mod run;

@@ -273,10 +273,11 @@ const GOLDEN: &str = "\
      0 ms  alice: put K = v1 via A → ok {A: 1} in 4 ms
   ✓ 20 ms  bob: get K via A → v1 {A: 1} in 4 ms
 
-       count  success  p50 ms  p99 ms  p99.9 ms  max ms
-  get      1     100%       –       –         –       4
-  put      1     100%       –       –         –       4
-  \"–\" means too few samples: p50 needs 20, p99 1,000, p99.9 10,000
+              ops   max
+  whole run     2
+    get         1     4
+    put         1     4
+  latencies in ms
 
   failed       0
   lost writes  0

@@ -32,11 +32,11 @@ fn closed_loop_clients_get_coordinated_omission_warning() {
     );
 }
 
-/// Returns the cells of the row for `phase` in the gets section of the detailed table.
+/// Returns the count, P50, P99 and maximum of the gets in a phase, from the detailed table.
 fn get_phase_cells<'a>(run: &'a FileRun, phase: &str) -> Vec<&'a str> {
-    let (_, gets) = run.details.split_once("max ms get ").expect("the table begins with gets");
-    let table = gets.split(' ').take_while(|word| *word != "failed");
-    table.skip_while(|word| *word != phase).skip(1).take(6).collect()
+    let (_, table) = run.details.split_once("P99 max whole run ").expect("the table begins with the whole run");
+    let rows = table.split(' ').take_while(|word| *word != "latencies");
+    rows.skip_while(|word| *word != phase).skip_while(|word| *word != "get").skip(1).take(4).collect()
 }
 
 #[test]
@@ -47,11 +47,11 @@ fn run_prints_percentiles_before_during_and_after_fault() {
     let [before, during, after] = ["before", "during", "after"].map(|phase| {
         let (cells, stored) = (get_phase_cells(&slowed, phase), &slowed.summary["windows"][phase]);
         assert_eq!(stored["get.count"], number(cells[0]), "{phase}: {}", slowed.output);
-        for (cell, column) in [(2, "p50"), (3, "p99"), (5, "max")] {
+        for (cell, column) in [(1, "p50"), (2, "p99"), (3, "max")] {
             let stored = stored[format!("get.latency.{column}_ms")].as_f64().expect("the window has it");
             assert!((number(cells[cell]) / stored - 1.0).abs() < 0.01, "{phase} {column}: {}", slowed.output);
         }
-        (number(cells[0]), number(cells[3]))
+        (number(cells[0]), number(cells[2]))
     });
     assert_eq!(before.0 + during.0 + after.0, slowed.metric("get.count"));
     assert!(during.1 > 5.0 * before.1.max(after.1), "{}", slowed.output);

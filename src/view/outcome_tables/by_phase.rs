@@ -3,7 +3,7 @@
 use super::clients::ClientRows;
 use super::labels::window_label;
 use super::measure::{self, Measure, RowSource};
-use super::{DetailLevel, Sheet, SheetRow, findings, legend, whole_run};
+use super::{DetailLevel, Sheet, SheetRow, by_operation, findings, legend, whole_run};
 use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, for_setting, windows};
 use crate::results::setup::Setup;
 use crate::results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
@@ -16,6 +16,15 @@ pub(in crate::view) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> 
         sheet.legend.extend(legend::run_p999_note(&run.outcomes));
         if sheet.rows.len() > 1 && run.faults.iter().any(|fault| fault.in_warmup) {
             sheet.legend.push("the fault window includes the warm-up".into());
+        }
+    }
+    if level == DetailLevel::Full && run.outcomes.iter().any(|outcome| outcome.count > 0) {
+        let windows = listed_windows(&run.outcomes, level);
+        let outcomes = listed_outcomes(&run.outcomes, &windows, &ClientRows::new(&run.outcomes, &windows, level));
+        let labelled = outcomes.into_iter().map(|outcome| (row_label(outcome, run.setup.as_ref()), outcome));
+        by_operation::expand(&mut sheet, run, &Vec::from_iter(labelled));
+        if !has_table {
+            sheet.legend.insert(0, "latencies in ms".into());
         }
     }
     sheet.findings = findings::for_run(run, has_table);
@@ -44,17 +53,9 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingSummary>, setup: Option
     if table.iter().all(|outcome| outcome.count < OPERATIONS_MIN * runs) {
         return Sheet::default();
     }
-    let mut windows = windows(table);
-    if level == DetailLevel::Full && windows != [Window::Whole] {
-        windows.insert(0, Window::Whole);
-    }
+    let windows = listed_windows(table, level);
     let clients = ClientRows::new(table, &windows, level);
-    let mut shown = Vec::new();
-    for window in &windows {
-        for name in clients.names(&[*window]) {
-            shown.extend(table.iter().find(|outcome| outcome.window == *window && outcome.clients == name));
-        }
-    }
+    let mut shown = listed_outcomes(table, &windows, &clients);
     if level == DetailLevel::Standard && !whole_run::extra_percentiles(table).is_empty() {
         shown.extend(table.iter().find(|outcome| outcome.window == Window::Whole && outcome.covers_all_clients()));
     }
@@ -80,6 +81,24 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingSummary>, setup: Option
     sheet.legend.extend(legend::during_note(&windows, setup));
     sheet.legend.extend(clients.unlisted_notes());
     sheet
+}
+
+fn listed_windows(table: &[Outcome], level: DetailLevel) -> Vec<Window> {
+    let mut windows = windows(table);
+    if level == DetailLevel::Full && windows != [Window::Whole] {
+        windows.insert(0, Window::Whole);
+    }
+    windows
+}
+
+fn listed_outcomes<'a>(table: &'a [Outcome], windows: &[Window], clients: &ClientRows) -> Vec<&'a Outcome> {
+    let mut listed = Vec::new();
+    for window in windows {
+        for name in clients.names(&[*window]) {
+            listed.extend(table.iter().find(|outcome| outcome.window == *window && outcome.clients == name));
+        }
+    }
+    listed
 }
 
 fn row_label(outcome: &Outcome, setup: Option<&Setup>) -> String {

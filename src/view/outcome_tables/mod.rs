@@ -3,6 +3,7 @@
 //! This module selects the rows and columns and formats the cells; the terminal and the HTML page render the resulting
 //! [`Sheet`]. A number is omitted only if it is zero everywhere, or known to be the same as before the fault.
 
+mod by_operation;
 pub(super) mod by_phase;
 pub(super) mod by_setting;
 mod clients;

@@ -2,7 +2,6 @@
 
 use std::fmt::Write;
 
-use super::operations::write_operations;
 use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, header, metric_tables, notes,
     script, sheet, step_label, verdict_symbol, write_paragraph,
@@ -42,9 +41,6 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
     sheet::write(&mut out, &outcomes, width);
     if let Some(sentence) = facts::describe_recovery(run) {
         write_paragraph(&mut out, "  ", 2, &sentence, width, "");
-    }
-    if is_detailed && let Some(overview) = &run.overview {
-        write_operations(&mut out, run, overview, width);
     }
     let mut displayed: Vec<_> = outcomes.columns.into_iter().flat_map(|column| column.queries).collect();
     // Metrics requested with `--show` get a line even if the table has them, except in the short output of a scenario

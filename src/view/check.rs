@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 use super::check_format::{
     coverage_line, decision_line, inconclusive_line, property_table, totals_line, violation_line,
 };
+use super::outcome_tables::DetailLevel;
 use crate::campaign::Status;
 use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
@@ -19,7 +20,7 @@ use crate::campaign::harms::refutation::wrong_rule_message;
 use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
-use crate::measure::humanize::{capitalize, pluralize, precise_percent, with_commas};
+use crate::measure::humanize::{capitalize, pluralize, precise_percent, truncated_list, with_commas};
 use crate::results::command::assignments;
 use crate::scenario::decode::Decode;
 use crate::scenario::generate::swarm::{FaultKind, Remedy};
@@ -265,22 +266,36 @@ impl Report<'_> {
             }
         }
 
-        for ruling in self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)) {
-            let sign = if ruling.decision.verdict() == Verdict::Broken { '✗' } else { '?' };
-            lines.push(format!("{sign} {}", decision_line(ruling)));
+        lines.extend(self.other_verdict_lines(DetailLevel::Full));
+        lines
+    }
+
+    /// Lists what follows the violations: verdicts that span seeds, and the inconclusive and passed expectations.
+    fn other_verdict_lines(&self, level: DetailLevel) -> Vec<String> {
+        let is_full = level == DetailLevel::Full;
+        let limit = if is_full { usize::MAX } else { summary::MAX_SHOWN_VIOLATIONS };
+        let violations = self.seeds.violations();
+        let unpassed: Vec<_> = self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)).collect();
+        let mut lines = Vec::new();
+        for ruling in unpassed.iter().take(limit) {
+            let sign = if ruling.decision.verdict() == Verdict::Broken { "✗ " } else { "? " };
+            lines.extend(wrap_with_label(sign, &decision_line(ruling)));
         }
-        lines.extend(inconclusive_line(self.seeds));
+        if violations.len().max(unpassed.len()) > limit {
+            lines.push("  use --details to see the rest".into());
+        }
+        lines.extend(inconclusive_line(self.seeds).iter().flat_map(|text| wrap_with_label("? ", text)));
 
         let is_unresolved = |name: &str| {
             violations.iter().any(|(violated, _)| *violated == name) || self.seeds.inconclusive.contains_key(name)
         };
         let passed = self.passed_expectations(&is_unresolved);
-        if !passed.is_empty() {
-            lines.push(format!("✓ passed: {}", Vec::from_iter(passed).join(", ")));
+        if !passed.is_empty() && (is_full || self.outcome.verdict != Status::Passed) {
+            lines.extend(wrap_with_label("✓ passed: ", &truncated_list(passed.iter().map(String::as_str), limit)));
         }
         let (bugs, passed_count) = self.self_check_lines(&is_unresolved);
         lines.extend(bugs);
-        if passed_count > 0 {
+        if is_full && passed_count > 0 {
             lines.push(format!("✓ simulator self-checks: {passed_count} passed"));
         }
         lines

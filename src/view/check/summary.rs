@@ -10,18 +10,19 @@ use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, S
 use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::harms::uncounted_losses_note;
 use crate::campaign::nines::refers_to_nines;
+use crate::check::Property;
 use crate::check::expectation::{Expectation, Subject};
-use crate::check::{Property, Verdict};
 use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
 use crate::scenario::generate::swarm::{FaultKind, Remedy};
-use crate::view::check_format::{coverage_line, decision_line, inconclusive_line, totals_line, truncate_example};
+use crate::view::check_format::{coverage_line, totals_line, truncate_example};
+use crate::view::outcome_tables::DetailLevel;
 
 /// The maximum number of lines in the summary: the height of a terminal, minus the usual notes and the throughput line
 /// that the CLI adds.
 const MAX_LINES: usize = 17;
 
 /// The maximum number of violations in the summary.
-const MAX_SHOWN_VIOLATIONS: usize = 3;
+pub(super) const MAX_SHOWN_VIOLATIONS: usize = 3;
 
 impl Report<'_> {
     /// Formats a summary of the check that fits on one screen.
@@ -212,28 +213,7 @@ impl Report<'_> {
                 }
             }
         }
-        let unpassed: Vec<_> = self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)).collect();
-        for ruling in unpassed.iter().take(MAX_SHOWN_VIOLATIONS) {
-            lines.extend(wrap_with_label(
-                if ruling.decision.verdict() == Verdict::Broken { "✗ " } else { "? " },
-                &decision_line(ruling),
-            ));
-        }
-        if violations.len().max(unpassed.len()) > MAX_SHOWN_VIOLATIONS {
-            lines.push("  use --details to see the rest".into());
-        }
-        lines.extend(inconclusive_line(self.seeds).iter().flat_map(|text| wrap_with_label("? ", text)));
-        let is_unresolved = |name: &str| {
-            violations.iter().any(|(violated, _)| *violated == name) || self.seeds.inconclusive.contains_key(name)
-        };
-        let passed = self.passed_expectations(&is_unresolved);
-        if self.outcome.verdict != Status::Passed && !passed.is_empty() {
-            lines.extend(wrap_with_label(
-                "✓ passed: ",
-                &truncated_list(passed.iter().map(String::as_str), MAX_SHOWN_VIOLATIONS),
-            ));
-        }
-        lines.extend(self.self_check_lines(&is_unresolved).0);
+        lines.extend(self.other_verdict_lines(DetailLevel::Standard));
         lines
     }
 

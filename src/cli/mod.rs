@@ -46,8 +46,6 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-#[cfg(debug_assertions)]
-use clap::builder::PossibleValue;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::{BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies, Scenario, Seeds, Status, parse};
@@ -80,7 +78,7 @@ struct Arguments {
     max_memory: Option<u64>,
     /// Activate a seeded bug, to check that a property detects it
     #[cfg(debug_assertions)]
-    #[arg(long, global = true, value_name = "ID", value_parser = mutant_id_parser(), ignore_case = true, help_heading = "Seeded bugs")]
+    #[arg(long, global = true, value_name = "ID", value_parser = parse_mutant_id, hide = true)]
     mutant: Option<String>,
 }
 
@@ -335,10 +333,16 @@ fn parse_assignment(text: &str) -> Result<(String, String), ValueError> {
     }
 }
 
-/// Returns a parser that accepts the IDs of seeded bugs and lists their descriptions in the help.
+/// Returns the ID of a seeded bug, or an error that lists them all.
 #[cfg(debug_assertions)]
-fn mutant_id_parser() -> clap::builder::PossibleValuesParser {
-    crate::seeded_bugs().map(|bug| PossibleValue::new(bug.id).help(bug.about)).collect::<Vec<_>>().into()
+fn parse_mutant_id(text: &str) -> Result<String, String> {
+    match crate::seeded_bugs().find(|bug| bug.id.eq_ignore_ascii_case(text)) {
+        Some(bug) => Ok(bug.id.into()),
+        None => {
+            let list: String = crate::seeded_bugs().map(|bug| format!("\n  {}  {}", bug.id, bug.about)).collect();
+            Err(format!("the seeded bugs are:{list}"))
+        }
+    }
 }
 
 /// Runs the program.
@@ -534,6 +538,17 @@ mod tests {
         let parse_mutant = |id| Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "--mutant", id]);
         assert_eq!(parse_mutant("m07").is_ok(), cfg!(debug_assertions));
         assert!(parse_mutant("M99").is_err());
+    }
+
+    #[test]
+    #[cfg(debug_assertions)]
+    fn seeded_bugs_are_listed_by_an_error_and_not_by_the_help() {
+        let output = |arguments: &[&str]| Arguments::try_parse_from(arguments).err().unwrap().to_string();
+        let error = output(&["dynamo-sim", "check", "--mutant", "none"]);
+        let help = output(&["dynamo-sim", "--help"]) + &output(&["dynamo-sim", "check", "--help"]);
+        for bug in crate::seeded_bugs() {
+            assert!(error.contains(&bug.about) && !help.contains(&bug.about), "{}", bug.id);
+        }
     }
 
     #[test]

@@ -57,7 +57,7 @@ if [ ! -x "$tools/actionlint-$version/bin/actionlint" ] && command -v micromamba
   micromamba create --quiet --yes --prefix "$tools/actionlint-$version" --channel conda-forge "actionlint=$version"
 fi
 PATH=$PATH:$tools/actionlint-$version/bin
-workflows=(.github/workflows/*.yml)
+workflows=(.github/workflows/*.yml examples/github/*.yml)
 if command -v actionlint >/dev/null; then
   lint actionlint ${#workflows[@]} actionlint "${workflows[@]}"
 else

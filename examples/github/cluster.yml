@@ -1,6 +1,10 @@
 # Copy this file to .github/workflows/, and adapt the values of `env`.
 name: cluster
-on: pull_request
+on:
+  pull_request:
+  # A pull request can use the cache of the main branch, but not that of another pull request.
+  push:
+    branches: [main]
 permissions:
   contents: read
 env:
@@ -18,9 +22,29 @@ env:
   # If no client writes, choose another bound, since this one is then inconclusive.
   DRILL_BOUNDS: lost.writes = 0
 jobs:
-  simulate:
+  build:
     runs-on: ubuntu-latest
     steps:
+      - uses: actions/cache@v5
+        id: program
+        with:
+          path: ~/.cargo/bin/dynamo-sim
+          key: dynamo-sim-${{ runner.os }}-${{ runner.arch }}-${{ env.DYNAMO_SIM_REV }}
+      - name: Build the program
+        if: steps.program.outputs.cache-hit != 'true'
+        run: |
+          rustup toolchain install stable --profile minimal
+          cargo +stable install --locked --profile fast --git "$DYNAMO_SIM_GIT" --rev "$DYNAMO_SIM_REV" dynamo-sim
+  simulate:
+    needs: build
+    if: github.event_name == 'pull_request'
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/cache/restore@v5
+        with:
+          path: ~/.cargo/bin/dynamo-sim
+          key: dynamo-sim-${{ runner.os }}-${{ runner.arch }}-${{ env.DYNAMO_SIM_REV }}
+          fail-on-cache-miss: true
       - uses: actions/checkout@v7
         with:
           fetch-depth: 2
@@ -31,22 +55,6 @@ jobs:
           if [ ! -f "$RUNNER_TEMP/base/$BASE" ]; then
             printf 'The base branch has no %s yet, so nothing is compared.\n\n' "$BASE" >> "$GITHUB_STEP_SUMMARY"
           fi
-      - uses: actions/cache/restore@v5
-        id: program
-        with:
-          path: ~/.cargo/bin/dynamo-sim
-          key: dynamo-sim-${{ runner.os }}-${{ runner.arch }}-${{ env.DYNAMO_SIM_REV }}
-      - name: Build the program
-        if: steps.program.outputs.cache-hit != 'true'
-        run: |
-          rustup toolchain install stable --profile minimal
-          cargo +stable install --locked --profile fast --git "$DYNAMO_SIM_GIT" --rev "$DYNAMO_SIM_REV" dynamo-sim
-      - name: Save it before a check can fail
-        if: steps.program.outputs.cache-hit != 'true'
-        uses: actions/cache/save@v5
-        with:
-          path: ~/.cargo/bin/dynamo-sim
-          key: ${{ steps.program.outputs.cache-primary-key }}
       - name: Scenarios as written, with their SLAs
         run: |
           dynamo-sim run "$SCENARIOS"/*.json --seeds "$SEEDS" -o results/pr --format markdown >> "$GITHUB_STEP_SUMMARY"

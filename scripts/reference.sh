@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Plays what the pages and figures in results/reference/ are made of and writes them anew. With --check: fails where they
-# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [scorecard] [cart] [course] [fan_out] [paper] [intervals] [fit] [nines] [error-rates] [scale] [machines]
-# Without names the ledger and the figures. The others take many minutes and have a short form in `cargo test`.
+# Regenerates the pages in results/reference/ and the images of the manual. With --check, fails where they would differ.
+# Usage: scripts/reference.sh [--check] [NAME...], with the names at the end of this file. Without names: the ledger and the
+# quick figures. `images` stands for every committed image, except docs/merkle-tree.svg, which is drawn by hand. Other pages
+# take many minutes, and have a short form in `cargo test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export UPDATE_GOLDEN=1
@@ -10,13 +11,15 @@ if [ "${1:-}" = --check ]; then
   shift
 fi
 [ $# -gt 0 ] || set -- ledger figure scorecard cart course
+[ "$*" != images ] || set -- ledger figure scorecard cart course availability fan_out paper nines_figure policies cassandra screenshots
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# Writes or compares a figure that was drawn into a file.
+# Writes or compares a figure that was drawn into a file. Usage: keep FILE [FOLDER]
 keep() {
-  if [ -n "${UPDATE_GOLDEN:-}" ]; then cp "$1" results/reference/; else cmp "$1" "results/reference/$(basename "$1")"; fi
+  local folder=${2:-results/reference}
+  if [ -n "${UPDATE_GOLDEN:-}" ]; then cp "$1" "$folder/"; else cmp "$1" "$folder/$(basename "$1")"; fi
 }
 
 # The figures of the README and of docs/drills.md, from the commands that they show. README_RESULTS names a folder that has their results already.
@@ -86,11 +89,51 @@ fan_out() {
   keep "$work/fan-out.svg"
 }
 
-# Nines beside known values, and what racks and regions buy.
-nines() {
-  scripts/test.sh --test suite nines::exact_values::reference -- --ignored
+# The cookbook's failed reads beside the binomial formula, from the files that it shows.
+availability() {
+  local name
+  for name in availability.json binomial.awk; do
+    sed -n "/^<!-- file: $name -->$/,/^\`\`\`$/p" docs/cookbook.md | sed '1,2d;$d' >"$work/$name"
+  done
+  LC_ALL=C awk -f "$work/binomial.awk" >"$work/binomial.csv"
+  cargo run --release --quiet -- sweep "$work/availability.json" --quiet --out "$work/availability"
+  cargo run --release --quiet -- plot "$work/availability" --y harms.failed_operations.fraction --x p --y-axis log,0.01%..100% \
+    --reference "$work/binomial.csv" --rename 'p=Share of time that a node is down, p' --rename r=R \
+    --width 140mm --font-size 9pt --no-title --out "$work/availability.svg" >/dev/null
+  keep "$work/availability.svg"
+}
+
+# What racks and regions buy.
+nines_figure() {
   cargo run --release --quiet -- nines racks-and-regions --quiet --out "$work/nines"
   keep "$work/nines/nines-against-copies.svg"
+}
+
+# The figures of docs/rust.md and docs/policies.md.
+policies() {
+  cargo run --release --quiet --example policy -- sweep replica-selection --seeds 10 --quiet --out "$work/selection" \
+    --set 'sweep.axes.order.values=["random","least_outstanding","policy:expected_wait"]'
+  cargo run --release --quiet -- plot "$work/selection" --figure latency-get --out "$work/policy.svg" >/dev/null
+  cargo run --release --quiet --example sync -- sweep examples/sync/reconciliation.json --quiet --out "$work/sync"
+  cargo run --release --quiet -- plot "$work/sync" --figure cost --y-axis log --rename algorithm= \
+    --rename 'differing_keys=Differing keys, of 100,000' --title 'Set reconciliation against Merkle trees' \
+    --out "$work/reconciliation.svg" >/dev/null
+  keep "$work/policy.svg" docs
+  keep "$work/reconciliation.svg" docs
+}
+
+# Screenshots depend on the browser and its fonts, so they are never compared. PLAYGROUND names one that is built already.
+screenshots() {
+  [ -n "${UPDATE_GOLDEN:-}" ] || return 0
+  page() { cargo run --release --quiet -- trace "${@:2}" --format html --out "$work/$1.html" >/dev/null; }
+  page playback cart-split-brain --where variant=missed
+  page quorum-choice quorum-choice
+  page ring ring-example --set sweep=null
+  [ -n "${PLAYGROUND:-}" ] || scripts/playground.sh
+  [ -d wasm/page/node_modules/playwright-core ] || (cd wasm/page && npm ci --silent)
+  node wasm/page/pictures.mjs "$work" docs
+  ONLY='a first visitor' node wasm/page/cluster/test.mjs "${PLAYGROUND:-target/playground.html}" "$work"
+  cp "$work/cluster.png" docs/live-cluster.png
 }
 
 for page in "$@"; do
@@ -103,7 +146,15 @@ for page in "$@"; do
     pbs | intervals) scripts/test.sh --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) scripts/test.sh --test suite error_rates:: -- --ignored ;;
     fit) scripts/test.sh --test suite fit::reference -- --ignored ;;
-    figure | scorecard | cart | course | fan_out | paper | nines) "$page" ;;
+    figure | scorecard | cart | course | availability | fan_out | paper | nines_figure | policies | screenshots) "$page" ;;
+    nines)
+      scripts/test.sh --test suite nines::exact_values::reference -- --ignored
+      nines_figure
+      ;;
+    cassandra)
+      cargo build --release --quiet
+      if [ -n "${UPDATE_GOLDEN:-}" ]; then scripts/cassandra/report.py; else scripts/cassandra/report.py --check; fi
+      ;;
     # With the Python package of scripts/python.sh. Numbers of a machine are not compared.
     scale)
       cargo build --release --quiet

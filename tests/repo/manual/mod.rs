@@ -130,6 +130,13 @@ fn readme_opens_with_image_and_clean_output() {
 }
 
 #[test]
+fn readme_is_short() {
+    let readme = read_page("README.md");
+    let words: usize = readme.split("```").step_by(2).map(|prose| prose.split_whitespace().count()).sum();
+    assert!(words <= 900, "{words} words outside the code blocks");
+}
+
+#[test]
 fn manual_has_no_long_lines() {
     for name in [pages(), pages_in("results/reference/")].concat() {
         let text = read_page(&name);

@@ -1,8 +1,8 @@
 //! The exhaustive search of `check`. It runs every small execution on a scenario's cluster: first those without a
 //! fault, then those with one, and so on (`docs/methods/stories.md`).
 //!
-//! An execution, which the manual calls a *story*, is a script of a few operations on one key. It is an ordinary
-//! scenario, and uses the same protocol code and checker as any other run.
+//! An execution is a script of a few operations on one key. It is an ordinary scenario, and uses the same protocol code
+//! and checker as any other run.
 
 mod cases;
 mod clients;

@@ -24,6 +24,7 @@ pub(super) enum Format {
     /// Lines are packed and have a checksum. The metrics are identified only by a hash of their names.
     Five = 5,
     /// Lines as in format 5. The first line has all names, the build and the data files.
+    /// Later builds of version 0.2.0 also store the operation counts of windows.
     Six = 6,
     /// Adds the latencies of windows and groups, and any fault that outlasted the load.
     Seven = 7,
@@ -41,7 +42,7 @@ pub(super) enum Format {
     Thirteen = 13,
     /// Stores a run's facts and ineffective faults under their own names.
     Fourteen = 14,
-    /// Histograms hold times beyond 4,000 s.
+    /// Histograms hold times beyond 4,000 s, and are kept per group, region and phase.
     Fifteen = 15,
     /// Adds the elapsed time of durations that had not ended.
     Sixteen = 16,

@@ -28,6 +28,7 @@ fn classify_change(before: Cell, later: Cell, stat: Stat) -> LatencyChange {
 }
 
 /// Returns whether P50 and P99 are known to match their pre-fault values, and no higher statistic contradicts that.
+/// The maximum may at most double.
 pub(crate) fn are_latencies_unchanged(table: &[Outcome], later: &Outcome, class: OpClass) -> bool {
     let Some(before) = find(table, later.setting, Window::Before, &later.clients) else { return false };
     if before.operation(class).is_none() && later.operation(class).is_none() {

@@ -1,4 +1,6 @@
 //! Decides which client groups and regions get their own rows.
+//!
+//! In a large table, a region differs only if its failures or stale reads do.
 
 use std::collections::BTreeSet;
 

@@ -2,6 +2,18 @@
 //!
 //! Any message may be late, so the user's delays are irrelevant. With constant delays, a late message is always
 //! overtaken by the following operations, and always arrives before any timeout.
+//!
+//! Let T be the shortest cluster or client timeout, capped at 100 ms:
+//!
+//! | what | takes |
+//! |---|---|
+//! | a message | T/1000, and twice that between regions |
+//! | a late read response | T/20 |
+//! | a hint, a range transfer message, or a write from a `buffer` to disk | T/5 |
+//! | a late write or read repair | T/2 |
+//!
+//! An acknowledged write may survive only in a late message, for example after a disk loss. No further write starts
+//! until that message arrives, because the checker would mistake the write for lost.
 
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;

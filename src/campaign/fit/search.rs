@@ -1,4 +1,7 @@
 //! Searches for the best fit and for equally good alternatives, within a budget of evaluations.
+//!
+//! The search starts with pauses in 2 % of storage accesses. If validation rejects the fit, the search restarts with
+//! almost no pauses. If the second fit is rejected too, the scenario's delays are kept.
 
 use std::ops::Range;
 

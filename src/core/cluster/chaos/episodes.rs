@@ -3,6 +3,9 @@
 //! Most harm needs two faults to meet, such as a write that reaches one replica and the loss of that replica's disk.
 //! Independent faults rarely do. This module chooses only times and nodes. `draw` turns them into faults, and drops
 //! those that would exceed a limit. Neither knows which properties are expected.
+//!
+//! Half of the related faults hit the same nodes as their episode's first fault. Half of the runs end their episodes
+//! early, with one last fault. In runs under 18 s, the minimum duration of a fault shrinks with the run.
 
 use super::draw::sample as sample_dist;
 use super::{Candidates, ChaosConfig, Class, Search};

@@ -1,5 +1,8 @@
 //! Skips hint scans and anti-entropy rounds while a sampled run is quiescent and they can find nothing: no node holds a
 //! hint, and all replicas are equal. The skipped exchanges still count (`docs/methods/drills.md`).
+//!
+//! Nothing is skipped while a tombstone is waiting to expire, and skipping ends at the next request. Rounds with
+//! `pairs` set to `all` or `one_range`, or with a policy, are always simulated.
 
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::kernel::time::{SimTime, Span};

@@ -5,6 +5,16 @@
 //! in Cassandra: φ = −log10 P(no heartbeat for t) = t / mean × log10 e. So a threshold of 8 convicts after 18.42 mean
 //! intervals, wrongly once in 10^8 heartbeats if intervals are exponential. `heartbeat` and `counters` send the
 //! heartbeats, and `detector` applies the threshold.
+//!
+//! The `phi-accrual` example checks the detector against the following calculation:
+//!
+//! - With 30 % of heartbeats lost, the mean interval is 1/0.7 s. Phi reaches the example's threshold of 1 after ln 10
+//!   mean intervals, or 3.29 s.
+//! - A node's timer checks phi at a fixed offset u after each heartbeat is due, uniform in [0, 1) s across pairs of
+//!   nodes. If u exceeds 0.29, three lost heartbeats (probability 0.3³) cause a suspicion; otherwise it takes four
+//!   (0.3⁴).
+//! - A suspicion lasts 1 − u s until the next heartbeat, plus on average 0.3/0.7 s for further losses. Probability ×
+//!   duration × 0.7 received heartbeats per second, averaged over u, gives 1.26 % of the time under suspicion.
 
 use crate::kernel::prefetch::prefetch;
 use crate::kernel::time::{SimTime, Span};

@@ -4,6 +4,11 @@
 //! Any message from the suspected peer clears the suspicion. If announcements are configured, as in
 //! `riak_core_node_watcher`, only the peer's announcement that it is up does so. A node announces itself when it
 //! restarts, periodically, and in answer to a peer's announcement.
+//!
+//! For speed, pings that are certain to succeed are counted but not simulated. They are simulated while a fault affects
+//! the network, the sender or the receiver, and for `every` + `timeout` afterwards. They are always simulated if the
+//! network has loss, bandwidth limits or `links`, or if a round trip exceeds the timeout with probability 10⁻¹² or
+//! more.
 
 use std::collections::VecDeque;
 

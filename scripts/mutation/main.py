@@ -1,4 +1,9 @@
-"""Builds a random sample of mechanical mutants into one program, and runs `check` and tests with each."""
+"""Builds a random sample of mechanical mutants into one program, and runs `check` and tests with each.
+
+A mutant is caught if a seed or test fails, panics, or exceeds its CPU or memory limit. Those that survive `check` meet
+the core's unit tests, `QUICK_TESTS` and `TESTS`. To run any other test against mutant 7, set `MUTATION=7` in
+`target/mutation/tree`.
+"""
 
 import argparse
 import json

@@ -1,5 +1,28 @@
 //! The public API, re-exported from the crate root. The command line and the Python and WebAssembly bindings use only
 //! this layer.
+//!
+//! A command delegates to lower modules named after it, such as `campaign::check`, and to those listed here:
+//!
+//! - `run`: `campaign::runs`, `results::single_run`.
+//! - `--out`, `--force`: `results::folders`, `api::files::overwrite_guard`.
+//! - `--show`, `series`, `show`: `check::query`, `measure::series`, `scenario::show`, `campaign::aggregate::slice`,
+//!   `results::lookup`, `view::figures::custom`.
+//! - `--show tail`: `cluster::critical_path` finds where each operation waited, `measure::tail` sums the waits, and
+//!   `results::summary::latency_breakdown` stores the sums.
+//! - `sweep`, `merge`: `campaign::aggregate`, `statistics`, `advice::frontier`; `results::ongoing`, `journal`, `merge`,
+//!   `sweep`.
+//! - `choose`, `--precision`: in `campaign::advice`, `evidence` reads the runs, `bounds` and `sequential_test` evaluate
+//!   them, and `sampling` plans the next round of seeds.
+//! - `drill`: `scenario::generate::drills` generates a sweep, `campaign::runs::region_timeline` records its runs by
+//!   region, and `results::cases` builds the table.
+//! - The output of `run`, `sweep` and `choose`: `view::terminal`; `view::topics` summarises each mechanism.
+//! - Warnings, guarantees, `compare`: `scenario::analysis::effects`.
+//! - `check`: `scenario::generate::swarm` samples configurations, `campaign::check` aggregates the runs, and
+//!   `view::check` displays them. `check::properties` and `check::assumptions` define properties and preconditions.
+//! - `replay`: `api::results::stored_scenario` restores a stored scenario, and `api::results::reproduction` repeats all
+//!   its runs.
+//! - `check --exhaustive`, explanations: `campaign::exhaustive` searches, and `view::exhaustive` displays the result.
+//!   `trace::explain` finds out why a write is missing.
 
 mod check;
 mod error;

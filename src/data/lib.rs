@@ -3,6 +3,9 @@
 //!
 //! It is a separate crate so that per-row work is optimised while the code above it compiles quickly. Only the items
 //! that `dynamo-sim` re-exports are a stable API.
+//!
+//! Each kind of input has one parser: `text` decodes files, `files::sheet` locates a table's header and data, and
+//! `quantity` parses numbers with units.
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 

@@ -1,5 +1,9 @@
 //! Holds users' policies: as factories in a configuration, and as instances in a run. A policy that panics or returns
 //! an invalid result ends the run, with an error that names the policy.
+//!
+//! Each run creates its own policies, so a configuration holds only a policy's name, parameters and constructor. The
+//! `Source` that supplies a scenario's text also supplies its policies. Request counting, heartbeats and timers stay in
+//! the core, so the auditor works with any policy. `python/src/policy` implements the policy traits for Python classes.
 
 use std::any::Any;
 use std::fmt;

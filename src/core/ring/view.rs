@@ -4,6 +4,9 @@
 //! nearly equal views and compare them every second; therefore a view is an immutable list of shared chunks with a hash
 //! of each and of all. Equal views have equal hashes, a superset is adopted by cloning its pointer, and a merge copies
 //! only the chunks that differ.
+//!
+//! Tokens are fixed before the run, so the set determines the node's ring, and nodes need not gossip token maps as in
+//! the paper. Traffic metrics still count gossip messages at their real size.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 

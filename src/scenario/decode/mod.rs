@@ -6,6 +6,9 @@
 //!
 //! The generic functions here are instantiated for every scenario field, so type-independent work is kept in
 //! non-generic functions that are compiled once.
+//!
+//! The decoder is custom rather than derived, because it must report all errors together, each with its line, column,
+//! path and closest valid name.
 
 mod schema;
 pub(crate) mod unsupported_features;

@@ -17,6 +17,23 @@
 //! | `clients`, `stale_reads`, `fault_log` | no unexplained failure, stale read or message loss |
 //! | `pacing`, `update_restarts` | clients: hedging, backoff and retry budgets |
 //! | `metrics` | independent recomputation of the metrics |
+//!
+//! Each of these anomalies needs one of the listed causes:
+//!
+//! - **A replica drops a version:** A newer version arrived. The version was an expired tombstone. The key's new owners
+//!   confirmed that they have the version. A `cleanup` ran. A crash or wipe destroyed the version.
+//! - **A node deletes a hint:** A newer hint arrived. The owner acknowledged the hint. The hint or its tombstone
+//!   expired. The disk was lost.
+//! - **A read misses an acknowledged write:** The read and write quorums did not overlap, because R + W ≤ N, a stand-in
+//!   responded, or the owners changed. They overlapped, but every shared node has lost the write. Timestamps, or
+//!   truncated or merged clocks, hide the write.
+//! - **An operation fails:** Too many replicas were suspected or failed. The timeout expired. The write conflicted. A
+//!   fault prevented the client from reaching any node.
+//! - **A replica fails a request:** The disk had an error. A queue or the hint store was full. The hint window had
+//!   passed. The node had restarted and was waiting for its hints.
+//! - **A message is lost:** A network partition, configured packet loss or the script dropped the message. The receiver
+//!   had crashed.
+//! - **A task runs late:** The process was paused, and ran the task when it resumed.
 
 /// Reports a violation unless the condition holds. The message is prefixed with the node's or client's name.
 macro_rules! require {

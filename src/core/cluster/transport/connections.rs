@@ -3,6 +3,8 @@
 //!
 //! Each direction stalls separately, so a one-way partition stays one-way. Client connections follow their drivers'
 //! rules instead. Random loss is handled in `packet_loss`.
+//!
+//! Messages that wait for a retransmission are buffered at the receiver, so the `network` module needs no queue.
 
 use std::collections::BTreeMap;
 

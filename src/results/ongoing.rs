@@ -22,6 +22,8 @@ use crate::campaign::aggregate::{Aggregate, Record, Rows};
 pub const REPORT: &str = "report.partial";
 
 /// The name to which a journal is moved if its first line was lost.
+///
+/// If NUL bytes have overwritten the first line of its journal, a shard renames the file to this and starts over.
 pub(crate) const QUARANTINED_JOURNAL: &str = "journal.damaged.partial";
 
 /// Options for resuming a sweep.

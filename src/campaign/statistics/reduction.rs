@@ -220,7 +220,7 @@ fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptio
         mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(0.0), high))
     };
     // Compare with the unweighted mean of the runs. Closed-loop clients send the most operations in their fast runs,
-    // which can then outweigh the slow runs in the pooled value.
+    // which can then outweigh the slow runs in the pooled value. A difference of over a quarter is reported.
     let has_outlier_seeds = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * distance_to_limit + 1e-12;
     Some(Cell { range: min_max(&values), has_outlier_seeds, ..Cell::new((value, interval), Statistic::Pooled) })
 }

@@ -1,4 +1,10 @@
 //! Renders the metrics that accompany the client outcomes: those from `show`, bounds and mechanisms.
+//!
+//! A varied mechanism gets a column for its most important metric that differs between settings. Those columns, and the
+//! ones that `show` names, precede the client outcomes.
+//!
+//! A fault adds columns for the time to sync and the keys still out of sync, and a join or leave one for the data
+//! moved. If a fault lasts until the load ends, the time to sync appears only with `--details`.
 
 use super::headings::Headings;
 use super::{compact, sheet, write_paragraph};

@@ -1,7 +1,5 @@
 //! Samples the frequency, length and severity of faults around their defaults, for the fields of `chaos` that the user
 //! leaves unset.
-//!
-//! The default intervals and durations of independent faults are scaled by 0.3 to 3.
 
 use super::Swarm;
 use super::sampler::FieldSampler;

@@ -94,9 +94,13 @@ fn milliseconds(text: &str) -> Option<f64> {
     units.iter().find(|(name, _)| *name == unit).map(|(_, ms)| number * ms)
 }
 
-/// Returns the cell of `row` in the "time to sync" column. The cell and its heading are right-aligned.
+/// Returns the cell of `row` in the "time to sync" column, which is a line below the table if all rows are equal. The
+/// cell and its heading are right-aligned.
 fn sync_cell(screen: &str, row: &str) -> Option<String> {
     const HEADING: &str = "time to sync";
+    if let Some((_, rest)) = screen.split_once(&format!("{HEADING} acknowledged writes: ")) {
+        return rest.split([';', '\n']).next().map(String::from);
+    }
     let mut lines = screen.lines().skip_while(|line| !line.contains(&format!("   {HEADING}")));
     let width = lines.next()?.split_once(HEADING)?.0.chars().count() + HEADING.len();
     let cells: String = lines.find(|line| line.starts_with(&format!("  {row}  ")))?.chars().take(width).collect();

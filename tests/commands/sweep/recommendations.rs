@@ -250,7 +250,8 @@ fn nrw_tradeoff_example_has_four_dominated_settings() {
     let dominated = frontier(&sweep).dominated.into_iter();
     let dominated =
         dominated.map(|entry| [entry.setting].into_iter().chain(entry.by).map(name).collect::<Vec<_>>().join(" "));
-    assert_eq!(dominated.collect::<Vec<_>>(), ["222 212 322", "323 313", "332 322", "333 313 323"]);
+    // A setting with N=3 cannot dominate one with N=2, because replicas are a cost.
+    assert_eq!(dominated.collect::<Vec<_>>(), ["222 212", "323 313", "332 322", "333 313 323"]);
 }
 
 #[test]

@@ -125,6 +125,18 @@ fn network_options_take_effect() {
     ]);
 }
 
+/// Anti-entropy writes the wiped keys back during the fault, and no client sends a request.
+#[test]
+fn background_work_counts_no_disk_errors() {
+    let run = simulate(
+        r#"{ "version": 2, "duration": "3s", "keys": { "K": { "value": "v" } },
+          "cluster": { "nodes": 3, "anti_entropy": { "every": "500ms" }, "storage": { "read": "1ms", "write": "1ms" } },
+          "script": [ { "at": "0s", "for": "2s", "disk_error": { "nodes": "n1", "on": "both" } }, { "at": "100ms", "wipe": "n1" } ] }"#,
+        &[],
+    );
+    assert_eq!([run.end.faults[0].hits, run.end.faults[1].hits], [0, 1]);
+}
+
 #[test]
 fn fault_options_take_effect() {
     let faulty = |fault: &str| {

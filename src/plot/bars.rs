@@ -1,11 +1,12 @@
 //! Draws grouped bars with their error bars. Bars are hatched so that they can be distinguished without colour.
 
 use crate::arrows::{UP, draw_open_end};
-use crate::canvas::{At, Canvas};
-use crate::draw::{BLACK, GRAY, PAPER, WHOLE, fill_rect, series_color};
+use crate::canvas::{At, Canvas, WHOLE, fill_rect};
+use crate::draw::series_color;
 use crate::figure::{Axis, Panel, Scale, Series, SeriesStyle};
 use crate::font::{SMALL, width};
 use crate::layout::PanelLayout;
+use crate::palette::{BLACK, GRAY, PAPER};
 use crate::style::Style;
 
 /// The fraction of a category's width that its bars fill.

@@ -71,7 +71,7 @@ pub trait Canvas {
     /// Draws a polyline that is `width` pixels wide.
     fn line(&mut self, points: &[At], color: Color, width: f64, dashes: Dashes);
 
-    /// Draws the marker of a series. `number` is an index into `draw::MARKERS`.
+    /// Draws the marker of a series. `number` is an index into `markers::MARKERS`.
     fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color);
 
     /// Draws text with its baseline at `at`.
@@ -92,4 +92,8 @@ impl Canvas for NullCanvas {
     fn line(&mut self, _: &[At], _: Color, _: f64, _: Dashes) {}
     fn mark(&mut self, _: At, _: usize, _: bool, _: Color, _: Color) {}
     fn text(&mut self, _: &str, _: At, _: Align, _: f64, _: Color) {}
+}
+
+pub fn fill_rect(from: At, to: At, color: Color, canvas: &mut dyn Canvas) {
+    canvas.area(&[from, (to.0, from.1), to, (from.0, to.1)], color);
 }

@@ -1,134 +1,28 @@
-//! Draws a chart on any [`Canvas`], at the positions computed by [`Layout`]. Also defines the shared palette and
-//! markers.
+//! Draws a chart on any [`Canvas`], at the positions computed by [`Layout`].
 
 use serde_json::{Value as Json, json};
 
 use super::arrows::Arrow;
 use super::axis::AxisMapping;
 use super::bars;
-pub use super::canvas::WHOLE;
-use super::canvas::{Align, At, Canvas, Color, Dashes};
 use super::clip::PlotArea;
 use super::escaped;
-use super::font::{BODY_SIZE, SMALL, TITLE, width};
+use super::font::{BODY_SIZE, SMALL, width};
 use super::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels};
-use super::layout::{Frame, LINE_HEIGHT, Layout, PanelLayout, TIGHT_LINE_HEIGHT, legend_entry, truncate_setting_name};
+use super::layout::{Layout, PanelLayout, legend_entry, truncate_setting_name};
 use super::line_labels::{is_line, truncate_line_name};
 use crate::arrows::{RIGHT, UP, draw_open_end};
+use crate::canvas::{Align, At, Canvas, Color, Dashes, WHOLE, fill_rect};
 use crate::downsample::downsample_panel;
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
+use crate::markers::DOT_RADIUS;
+use crate::palette::{BLACK, FINE_GRID, GRAY, GRID, PAPER, SHADE};
+use crate::sheet::{TIGHT_LINE_HEIGHT, heading, notes};
 use crate::style::Style;
+use crate::svg::round_to_tenth;
 
-/// The background colour.
-pub const PAPER: Color = Color::solid("paper", (255, 255, 255));
-/// The colour of text and axes.
-pub const BLACK: Color = Color::solid("ink", (20, 20, 20));
-/// The colour of secondary text and lines.
-pub const GRAY: Color = Color::solid("soft", (95, 95, 95));
-/// The colour of grid lines.
-pub const GRID: Color = Color::solid("rule", (218, 218, 218));
-const FINE_GRID: Color = GRID.clear(0.4);
-pub(crate) const SHADE: Color = GRAY.clear(0.14);
-
-/// The colour-blind-safe palette of Okabe and Ito (2008), without its yellow, which is too light for lines on white.
-pub const COLORS: [Color; 7] = [
-    Color::solid("c0", (0, 114, 178)),
-    Color::solid("c1", (213, 94, 0)),
-    Color::solid("c2", (0, 158, 115)),
-    Color::solid("c3", (204, 121, 167)),
-    Color::solid("c4", (230, 159, 0)),
-    Color::solid("c5", (86, 180, 233)),
-    Color::solid("c6", (0, 0, 0)),
-];
-
-/// Darker variants of the palette, which give text enough contrast.
-pub const TEXT_COLORS: [Color; 7] = [
-    Color::solid("t0", (0, 99, 156)),
-    Color::solid("t1", (179, 79, 0)),
-    Color::solid("t2", (0, 122, 89)),
-    Color::solid("t3", (164, 72, 124)),
-    Color::solid("t4", (143, 98, 0)),
-    Color::solid("t5", (31, 118, 168)),
-    Color::solid("t6", (0, 0, 0)),
-];
-
-/// The dash pattern for each colour, so that lines can be told apart without colour.
-pub(crate) const DASHES: [Dashes; 7] = [WHOLE, (9, 4), (3, 3), (18, 4), (6, 2), (12, 8), (2, 5)];
-
-/// Half the width of a dot.
-const DOT_RADIUS: f64 = 4.6;
-/// Width of the line around a dot.
-pub const MARKER_STROKE_WIDTH: f64 = 1.4;
 /// A line with at most this many points gets a marker at each point.
 const MAX_MARKERS_PER_LINE: usize = 26;
-
-/// The marker shape for each colour, centred on the origin: circle, square, triangle, diamond, wedge, cross and
-/// hexagon.
-pub const MARKERS: [&[At]; 7] = [
-    &[
-        (1.0, 0.0),
-        (0.924, 0.383),
-        (0.707, 0.707),
-        (0.383, 0.924),
-        (0.0, 1.0),
-        (-0.383, 0.924),
-        (-0.707, 0.707),
-        (-0.924, 0.383),
-        (-1.0, 0.0),
-        (-0.924, -0.383),
-        (-0.707, -0.707),
-        (-0.383, -0.924),
-        (0.0, -1.0),
-        (0.383, -0.924),
-        (0.707, -0.707),
-        (0.924, -0.383),
-    ],
-    &[(-0.88, -0.88), (0.88, -0.88), (0.88, 0.88), (-0.88, 0.88)],
-    &[(0.0, -1.15), (1.05, 0.8), (-1.05, 0.8)],
-    &[(0.0, -1.25), (1.25, 0.0), (0.0, 1.25), (-1.25, 0.0)],
-    &[(0.0, 1.15), (-1.05, -0.8), (1.05, -0.8)],
-    &[
-        (-0.4, -1.15),
-        (0.4, -1.15),
-        (0.4, -0.4),
-        (1.15, -0.4),
-        (1.15, 0.4),
-        (0.4, 0.4),
-        (0.4, 1.15),
-        (-0.4, 1.15),
-        (-0.4, 0.4),
-        (-1.15, 0.4),
-        (-1.15, -0.4),
-        (-0.4, -0.4),
-    ],
-    &[(-1.1, 0.0), (-0.55, -0.95), (0.55, -0.95), (1.1, 0.0), (0.55, 0.95), (-0.55, 0.95)],
-];
-
-/// Returns half the width of a marker. Markers on lines are small.
-pub fn marker_size(is_small: bool) -> f64 {
-    if is_small { 3.2 } else { DOT_RADIUS }
-}
-
-/// Draws the title and the subtitle.
-pub fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
-    let mut y = frame.margin + TITLE * 0.8;
-    for line in &frame.title {
-        canvas.text(line, (frame.margin, y), Align::Left, TITLE, BLACK);
-        y += 26.0;
-    }
-    y -= 4.0;
-    for line in &frame.subtitle {
-        canvas.text(line, (frame.margin, y), Align::Left, BODY_SIZE, GRAY);
-        y += 19.0;
-    }
-}
-
-/// Draws the notes, with the first baseline at `first_baseline`.
-pub fn notes(frame: &Frame, first_baseline: f64, canvas: &mut dyn Canvas) {
-    for (index, note) in frame.notes.iter().enumerate() {
-        canvas.text(note, (frame.margin, first_baseline + index as f64 * LINE_HEIGHT), Align::Left, SMALL, GRAY);
-    }
-}
 
 /// Returns the width and the dashes of a line.
 fn stroke(series: &Series) -> (f64, Dashes) {
@@ -242,18 +136,6 @@ fn axis_attributes(axis: &Axis, label: &str, mapping: &AxisMapping, spacing: f64
     format!("class=\"ticks\" {}", json_attribute("axis", &json))
 }
 
-/// Returns the SVG attributes of an area that shows a tooltip on a page. A click on the area selects its setting.
-pub fn tooltip_attributes(area: Rect, setting: Option<u64>, tip: &str) -> String {
-    let [left, top, right, bottom] = [area.x, area.y, area.x + area.width, area.y + area.height].map(round_to_tenth);
-    let setting = setting.map_or(String::new(), |setting| format!(" class=\"row\" data-setting=\"{setting}\""));
-    format!("data-area=\"{left} {top} {right} {bottom}\" data-tip=\"{}\"{setting}", escaped(tip))
-}
-
-/// Rounds to a tenth of a pixel, which is precise enough.
-pub fn round_to_tenth(value: f64) -> f64 {
-    (value * 10.0).round() / 10.0
-}
-
 /// Returns the SVG attributes of a series: its name, and its points as `[x, y, left, top, interval of x, interval of y,
 /// label, setting]`. Missing values at the end of a point are omitted.
 fn series_attributes(series: &Series, points: &[At]) -> String {
@@ -278,10 +160,6 @@ fn point_data(point: &Point, at: At) -> Json {
 /// Returns the colour of a series as it is drawn.
 pub fn series_color(series: &Series) -> Color {
     Style::from_index(series.color).color().clear(if series.pale { 0.5 } else { 1.0 })
-}
-
-pub fn fill_rect(from: At, to: At, color: Color, canvas: &mut dyn Canvas) {
-    canvas.area(&[from, (to.0, from.1), to, (from.0, to.1)], color);
 }
 
 /// Draws the grid lines, and the break that separates zeros on a logarithmic axis.

@@ -6,8 +6,9 @@ use crate::canvas::{At, Canvas, NullCanvas};
 use crate::facets::{self, Facets, LabelPlacement};
 use crate::figure::Figure;
 use crate::grids::{self, Grids};
-use crate::layout::{Frame, Layout, RenderOptions, Sheet};
+use crate::layout::Layout;
 use crate::scorecard::{self, Scorecard};
+use crate::sheet::{self, Frame, RenderOptions, Sheet};
 use crate::stacks::{self, StackedBarChart};
 use crate::strips::{self, StripChart};
 use crate::svg::Svg;
@@ -134,9 +135,9 @@ impl Drawing {
 
         let size = (frame.width, height(stretch).max(target_height.unwrap_or(0.0)));
         let paint = move |canvas: &mut dyn Canvas| {
-            draw::heading(&frame, canvas);
+            sheet::heading(&frame, canvas);
             let end = body(&frame, stretch, canvas);
-            draw::notes(&frame, end + NOTES_GAP, canvas);
+            sheet::notes(&frame, end + NOTES_GAP, canvas);
         };
         (size, Box::new(paint))
     }

@@ -3,6 +3,7 @@
 
 #![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
+mod labels;
 mod layout;
 mod lines;
 mod panel;

@@ -1,9 +1,9 @@
 //! The legend below a drawing. It is part of the drawing, so a figure without title and notes can still be read.
 
-use crate::canvas::{Align, At, Canvas, Color, Dashes};
-use crate::draw::{BLACK, GRAY, PAPER, WHOLE, fill_rect};
+use crate::canvas::{Align, At, Canvas, Color, Dashes, WHOLE, fill_rect};
 use crate::font::{SMALL, width, wrapped};
-use crate::layout::{Frame, LINE_HEIGHT};
+use crate::palette::{BLACK, GRAY, PAPER};
+use crate::sheet::{Frame, LINE_HEIGHT};
 use crate::style::Style;
 
 /// An entry of a legend.
@@ -111,7 +111,7 @@ fn draw_symbol(symbol: &LegendSymbol, entries: &[LegendEntry], (x, y): (f64, f64
         LegendSymbol::Reference(index) => draw_reference_line(&line, *index, canvas),
         LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
         LegendSymbol::Series(index) => draw_series_line(&line, *index, canvas),
-        LegendSymbol::Shade => fill_rect((x, y - 10.0), (x + 22.0, y + 2.0), crate::draw::SHADE, canvas),
+        LegendSymbol::Shade => fill_rect((x, y - 10.0), (x + 22.0, y + 2.0), crate::palette::SHADE, canvas),
         LegendSymbol::Band => {
             fill_rect((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
             let (color, width) = line_style(BLACK, entries);

@@ -24,6 +24,8 @@ mod labels;
 mod layout;
 pub mod legend;
 mod line_labels;
+mod markers;
+mod palette;
 #[cfg(not(target_family = "wasm"))]
 mod pdf;
 #[cfg(not(target_family = "wasm"))]
@@ -32,6 +34,7 @@ mod reference;
 mod released;
 pub mod scorecard;
 mod seconds;
+mod sheet;
 pub mod stacks;
 pub mod strips;
 mod style;
@@ -44,12 +47,12 @@ use svg::Svg;
 
 #[doc(hidden)]
 pub use crate::released::root::*;
-pub use canvas::{Align, At, Canvas, Color, Dashes};
-pub use draw::{BLACK, GRAY, GRID, PAPER, WHOLE};
+pub use canvas::{Align, At, Canvas, Color, Dashes, WHOLE};
 pub use drawing::{Caption, Drawing};
 pub use font::{SMALL, TITLE, fitting, has_glyph, width, wrapped};
-pub use layout::{RenderOptions, Sheet};
+pub use palette::{BLACK, GRAY, GRID, PAPER};
 pub use reference::ReferencePanels;
+pub use sheet::{RenderOptions, Sheet};
 pub use style::{STYLE_NAMES, Style};
 pub use svg::marks;
 

@@ -7,9 +7,9 @@ use ab_glyph::{Font, GlyphId};
 use pdf_writer::types::{CidFontType, FontFlags, LineJoinStyle, SystemInfo, UnicodeCmap};
 use pdf_writer::{Content, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
 
-use crate::canvas::{Align, At, Canvas, Color, Dashes};
-use crate::draw::{MARKER_STROKE_WIDTH, MARKERS, WHOLE, marker_size};
+use crate::canvas::{Align, At, Canvas, Color, Dashes, WHOLE};
 use crate::font::{FONT_BYTES, font, units_per_em, width};
+use crate::markers::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
 
 /// The six-letter prefix identifies a font subset, so that an including document does not mistake it for all of DejaVu
 /// Sans.

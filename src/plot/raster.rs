@@ -12,8 +12,8 @@ use plotters::style::{FontStyle, FontTransform, register_font};
 
 use super::bitmap::Bitmap;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
-use super::draw::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
 use super::font::{FONT_BYTES, line_height_em, width};
+use super::markers::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
 
 /// The number of output pixels for each pixel of the figure, along each axis.
 const SCALE: usize = 2;

@@ -4,11 +4,11 @@
 
 use crate::axis::{format_tick, nice_step};
 use crate::bars;
-use crate::canvas::{Align, At, Canvas};
-use crate::draw::{BLACK, GRAY, GRID, TEXT_COLORS, WHOLE};
+use crate::canvas::{Align, At, Canvas, WHOLE};
 use crate::figure::{Form, Series, SeriesStyle};
 use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
-use crate::layout::{Frame, LINE_HEIGHT, TIGHT_LINE_HEIGHT};
+use crate::palette::{BLACK, GRAY, GRID, TEXT_COLORS};
+use crate::sheet::{Frame, LINE_HEIGHT, TIGHT_LINE_HEIGHT};
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct StackedBarChart {

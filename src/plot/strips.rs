@@ -3,11 +3,11 @@
 #![allow(missing_docs, reason = "the field names are self-explanatory")]
 
 use crate::axis::{AxisMapping, AxisPadding};
-use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{self, BLACK, COLORS, GRAY, GRID, WHOLE, fill_rect};
+use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
 use crate::figure::{Axis, Form, Scale};
 use crate::font::{BODY_SIZE, SMALL, fitting, width};
-use crate::layout::{Frame, LINE_HEIGHT, Sheet};
+use crate::palette::{BLACK, COLORS, GRAY, GRID};
+use crate::sheet::{self, Frame, LINE_HEIGHT, Sheet};
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct StripChart {
@@ -106,9 +106,9 @@ impl Layout {
 
 /// Draws the whole figure, with its title and notes.
 pub(crate) fn figure(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
-    draw::heading(&layout.frame, canvas);
+    sheet::heading(&layout.frame, canvas);
     draw_groups(figure, layout, canvas);
-    draw::notes(&layout.frame, layout.notes, canvas);
+    sheet::notes(&layout.frame, layout.notes, canvas);
 }
 
 /// Draws the legend, the strips and their axes.

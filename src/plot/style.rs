@@ -1,7 +1,7 @@
 //! Maps a series' style index to a colour, marker shape and dash pattern.
 
 use crate::canvas::{Color, Dashes};
-use crate::draw::{COLORS, DASHES, TEXT_COLORS};
+use crate::palette::{COLORS, DASHES, TEXT_COLORS};
 
 /// The number of options for each of colour, marker and dash pattern.
 const OPTION_COUNT: usize = COLORS.len();

@@ -10,9 +10,10 @@ use std::fmt::Write;
 use ab_glyph::{Font, OutlineCurve};
 
 use super::canvas::{Align, At, Canvas, Color, Dashes};
-use super::draw::{MARKER_STROKE_WIDTH, MARKERS, marker_size, round_to_tenth};
 use super::escaped;
 use super::font::{font, glyphs, units_per_em, width};
+use super::labels::Rect;
+use super::markers::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
 
 /// The attributes that all lines share.
 const LINE_ATTRIBUTES: &str = "fill=\"none\" stroke-linejoin=\"round\"";
@@ -91,6 +92,18 @@ pub fn marks() -> String {
         )
     };
     MARKERS.iter().enumerate().map(mark).collect()
+}
+
+/// Returns the SVG attributes of an area that shows a tooltip on a page. A click on the area selects its setting.
+pub fn tooltip_attributes(area: Rect, setting: Option<u64>, tip: &str) -> String {
+    let [left, top, right, bottom] = [area.x, area.y, area.x + area.width, area.y + area.height].map(round_to_tenth);
+    let setting = setting.map_or(String::new(), |setting| format!(" class=\"row\" data-setting=\"{setting}\""));
+    format!("data-area=\"{left} {top} {right} {bottom}\" data-tip=\"{}\"{setting}", escaped(tip))
+}
+
+/// Rounds to a tenth of a pixel, which is precise enough.
+pub fn round_to_tenth(value: f64) -> f64 {
+    (value * 10.0).round() / 10.0
 }
 
 fn format_points(points: &[At]) -> String {

@@ -2,11 +2,11 @@
 
 #![allow(missing_docs, reason = "the field names are self-explanatory")]
 
-use crate::canvas::{Align, Canvas};
-use crate::draw::{BLACK, GRAY, WHOLE};
+use crate::canvas::{Align, Canvas, WHOLE};
 use crate::font::{SMALL, fitting, max_text_width, wrapped};
 use crate::grids::Cell;
-use crate::layout::{Frame, TIGHT_LINE_HEIGHT};
+use crate::palette::{BLACK, GRAY};
+use crate::sheet::{Frame, TIGHT_LINE_HEIGHT};
 
 /// The gap between two columns.
 const GAP: f64 = 14.0;

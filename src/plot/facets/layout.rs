@@ -5,12 +5,12 @@ use super::panel::{self, PlacedPanel};
 use super::{Facet, Facets, LabelPlacement, LineKind};
 use crate::axis::{AxisMapping, AxisPadding, nice_step};
 use crate::canvas::{Align, Canvas};
-use crate::draw::BLACK;
 use crate::figure::{Axis, Scale};
 use crate::font::{BODY_SIZE, SMALL, max_text_width, width, wrapped};
 use crate::labels::Rect;
-use crate::layout::{Frame, Sheet, TIGHT_LINE_HEIGHT};
 use crate::legend;
+use crate::palette::BLACK;
+use crate::sheet::{Frame, Sheet, TIGHT_LINE_HEIGHT};
 
 /// The gap between two panels.
 pub const PANEL_GAP: f64 = 10.0;

@@ -4,12 +4,12 @@ use super::layout::{PANEL_GAP, ZERO_BAND_HEIGHT};
 use super::{Dot, Facet, Facets, Guide, LabelPlacement, LineKind, lines};
 use crate::apart;
 use crate::axis::{AxisMapping, Tick};
-use crate::canvas::{Align, At, Canvas, Color};
+use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
 use crate::clip::PlotArea;
-use crate::draw::{BLACK, GRAY, GRID, PAPER, WHOLE, fill_rect};
 use crate::font::{SMALL, fitting, max_text_width, width, wrapped};
 use crate::labels::{Rect, spread_labels};
-use crate::layout::TIGHT_LINE_HEIGHT;
+use crate::palette::{BLACK, GRAY, GRID, PAPER};
+use crate::sheet::TIGHT_LINE_HEIGHT;
 
 /// The height in which guides bend towards their labels.
 pub const GUIDE_BEND_HEIGHT: f64 = 8.0;
@@ -143,12 +143,12 @@ pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
     }
     for shade in &placed.panel.shades {
         let from = placed.x.to_pixel(shade.from);
-        fill_rect((from, top), (placed.x.to_pixel(shade.to).max(from + 1.5), bottom), crate::draw::SHADE, canvas);
+        fill_rect((from, top), (placed.x.to_pixel(shade.to).max(from + 1.5), bottom), crate::palette::SHADE, canvas);
     }
     let off_axis_guides: Vec<_> =
         placed.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()).collect();
     if !off_axis_guides.is_empty() {
-        fill_rect((placed.off_axis_left(), top), (right, bottom), crate::draw::SHADE, canvas);
+        fill_rect((placed.off_axis_left(), top), (right, bottom), crate::palette::SHADE, canvas);
         canvas.line(&[(placed.off_axis_left(), top), (placed.off_axis_left(), bottom)], GRAY, 0.8, (2, 3));
     }
     for (index, guide) in off_axis_guides {

@@ -4,13 +4,14 @@ use std::ops::Range;
 
 use super::{Grid, Grids, Section};
 use crate::axis::format_estimate;
-use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{BLACK, GRAY, PAPER, WHOLE, fill_rect, tooltip_attributes};
+use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
 use crate::figure::Form;
 use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
 use crate::labels::Rect;
-use crate::layout::{Frame, LINE_HEIGHT, Sheet, TIGHT_LINE_HEIGHT};
 use crate::legend::{self, BORDER_WIDTH};
+use crate::palette::{BLACK, GRAY, PAPER};
+use crate::sheet::{Frame, LINE_HEIGHT, Sheet, TIGHT_LINE_HEIGHT};
+use crate::svg::tooltip_attributes;
 
 /// The gap between two grids.
 const GAP: f64 = 12.0;

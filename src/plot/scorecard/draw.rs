@@ -3,10 +3,10 @@
 use super::layout::{CELL_LINE_HEIGHT, ColumnLayout, Layout, VERDICT_ICON_WIDTH, cell_lines, row_line_count};
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
 use crate::arrows::{RIGHT, draw_open_end};
-use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, fill_rect};
+use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
 use crate::font::{BODY_SIZE, SMALL, fitting, width, wrapped};
-use crate::layout::LINE_HEIGHT;
+use crate::palette::{BLACK, COLORS, GRAY, GRID, TEXT_COLORS};
+use crate::sheet::{self, LINE_HEIGHT};
 
 /// Indices into the palette.
 const BLUE: usize = 0;
@@ -16,9 +16,9 @@ const AMBER: usize = 4;
 
 /// Draws the whole scorecard, with its title and notes.
 pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
-    draw::heading(&layout.frame, canvas);
+    sheet::heading(&layout.frame, canvas);
     table(card, layout, canvas);
-    draw::notes(&layout.frame, layout.notes_baseline, canvas);
+    sheet::notes(&layout.frame, layout.notes_baseline, canvas);
 }
 
 /// Draws the headings and the rows.

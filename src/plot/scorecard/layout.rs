@@ -2,7 +2,7 @@
 
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
 use crate::font::{BODY_SIZE, SMALL, min_wrap_width, width, wrapped};
-use crate::layout::{Frame, LINE_HEIGHT, Sheet};
+use crate::sheet::{Frame, LINE_HEIGHT, Sheet};
 
 /// The width of a verdict icon, including the gap after it.
 pub const VERDICT_ICON_WIDTH: f64 = 13.0;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::{Layout, Scorecard, draw};
 use crate::canvas::Canvas;
-use crate::layout::{Frame, Sheet};
+use crate::sheet::{Frame, Sheet};
 
 /// The gap between two tables.
 const GAP: f64 = 12.0;

@@ -65,6 +65,12 @@ pub trait Canvas {
     /// Closes the innermost open group.
     fn close(&mut self) {}
 
+    /// Returns whether the canvas discards everything, so that work which does not affect the size may be skipped.
+    #[doc(hidden)]
+    fn is_null(&self) -> bool {
+        false
+    }
+
     /// Fills a polygon.
     fn area(&mut self, corners: &[At], color: Color);
 
@@ -88,6 +94,10 @@ pub trait Canvas {
 pub(crate) struct NullCanvas;
 
 impl Canvas for NullCanvas {
+    fn is_null(&self) -> bool {
+        true
+    }
+
     fn area(&mut self, _: &[At], _: Color) {}
     fn line(&mut self, _: &[At], _: Color, _: f64, _: Dashes) {}
     fn mark(&mut self, _: At, _: usize, _: bool, _: Color, _: Color) {}

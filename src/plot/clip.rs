@@ -15,11 +15,6 @@ pub struct PlotArea<'a> {
 type Edge = Box<dyn Fn(At) -> f64>;
 
 impl PlotArea<'_> {
-    /// Returns whether a point lies within both axes.
-    pub fn contains(&self, point: &Point) -> bool {
-        self.x.contains(point.x) && self.y.contains(point.y)
-    }
-
     /// Returns the position of a point, even if it lies beyond the axes.
     pub fn to_pixel(self, point: &Point) -> At {
         (self.x.to_pixel_unclamped(point.x), self.y.to_pixel_unclamped(point.y))
@@ -109,7 +104,10 @@ mod tests {
         let mapping = AxisMapping::new(&axis, &[], 0.0, 100.0, AxisPadding::default());
         let plot_area = PlotArea { x: &mapping, y: &mapping };
         let peak = [(0.0, 0.0), (40.0, 200.0), (80.0, 0.0)].map(|(x, y)| Point { x, y, ..Point::default() });
-        assert_eq!(peak.each_ref().map(|point| plot_area.contains(point)), [true, false, true]);
+        assert_eq!(
+            peak.each_ref().map(|point| mapping.contains(point.x) && mapping.contains(point.y)),
+            [true, false, true]
+        );
         let rounded = |part: Vec<At>| part.iter().map(|(x, y)| (x.round(), y.round())).collect::<Vec<_>>();
         let parts: Vec<_> =
             plot_area.clip_line(&peak.map(|point| plot_area.to_pixel(&point)), None).into_iter().map(rounded).collect();

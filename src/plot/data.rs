@@ -79,7 +79,8 @@ impl Drawing {
                     for (line, dot) in
                         pairs(&panel.lines, |line| &line.dots).filter(|pair| pair.0.kind != LineKind::Limit)
                     {
-                        let (x, mut y) = coordinates(&dot.point, &figure.x[panel.x_axis_index], &figure.y);
+                        let (x, mut y) =
+                            coordinates(&dot.point, &figure.x[panel.x_axis_index], &figure.y[panel.y_axis_index]);
                         y.is_out_of_range &= dot.zero_band.is_none();
                         add(&join_labels(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
                     }

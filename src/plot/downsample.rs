@@ -1,8 +1,6 @@
 //! Downsamples long lines by dropping points that are indistinguishable at any zoom level.
 
-use std::borrow::Cow;
-
-use crate::figure::{Panel, Point, Series, SeriesStyle};
+use crate::facets::{Dot, Facet, Line};
 
 /// Lines with up to this many points are not downsampled. A page is about this many pixels wide at maximum zoom.
 const DOWNSAMPLE_THRESHOLD: usize = 12_000;
@@ -10,32 +8,27 @@ const DOWNSAMPLE_THRESHOLD: usize = 12_000;
 /// The width of a column, in pixels.
 const COLUMN_WIDTH: f64 = 0.25;
 
-fn is_long(series: &Series) -> bool {
-    series.points.len() > DOWNSAMPLE_THRESHOLD && !matches!(series.mark, SeriesStyle::Bars | SeriesStyle::Dots)
+fn is_long(line: &Line) -> bool {
+    line.dots.len() > DOWNSAMPLE_THRESHOLD && line.kind.is_series()
 }
 
 /// Downsamples the long lines of a panel. `x_to_pixel` maps a value on the horizontal axis to its pixel.
-pub(crate) fn downsample_panel<'a>(panel: &'a Panel, x_to_pixel: &dyn Fn(f64) -> f64) -> Cow<'a, Panel> {
-    if !panel.series.iter().any(is_long) {
-        return Cow::Borrowed(panel);
+pub(crate) fn downsample_panel(panel: &mut Facet, x_to_pixel: &dyn Fn(f64) -> f64) {
+    for line in panel.lines.iter_mut().filter(|line| is_long(line)) {
+        line.dots = downsample_m4(&line.dots, x_to_pixel);
     }
-    let mut panel = panel.clone();
-    for line in panel.series.iter_mut().filter(|series| is_long(series)) {
-        line.points = downsample_m4(&line.points, x_to_pixel);
-    }
-    Cow::Owned(panel)
 }
 
 /// Keeps the first, lowest, highest and last point of each column (Jugel et al. 2014, "M4"), so that no spike is lost.
 /// Also keeps every labelled point, and any gap that fills a whole column.
-fn downsample_m4(points: &[Point], x_to_pixel: &dyn Fn(f64) -> f64) -> Vec<Point> {
-    let column = |point: &Point| (x_to_pixel(point.x) / COLUMN_WIDTH).floor();
+fn downsample_m4(dots: &[Dot], x_to_pixel: &dyn Fn(f64) -> f64) -> Vec<Dot> {
+    let column = |dot: &Dot| (x_to_pixel(dot.point.x) / COLUMN_WIDTH).floor();
     let mut kept = Vec::new();
-    for points in points.chunk_by(|point, next| column(point) == column(next)) {
-        let chosen = ends_and_extremes(points);
-        for (index, point) in points.iter().enumerate() {
-            if chosen.contains(&index) || point.label.is_some() {
-                kept.push(point.clone());
+    for dots in dots.chunk_by(|dot, next| column(dot) == column(next)) {
+        let chosen = ends_and_extremes(dots);
+        for (index, dot) in dots.iter().enumerate() {
+            if chosen.contains(&index) || dot.point.label.is_some() {
+                kept.push(dot.clone());
             }
         }
     }
@@ -44,9 +37,9 @@ fn downsample_m4(points: &[Point], x_to_pixel: &dyn Fn(f64) -> f64) -> Vec<Point
 
 /// Returns the indices of the first and the last point with a value, and of those whose value or interval is highest or
 /// lowest.
-fn ends_and_extremes(points: &[Point]) -> Vec<usize> {
+fn ends_and_extremes(dots: &[Dot]) -> Vec<usize> {
     let mut drawn = Vec::new();
-    for (index, point) in points.iter().enumerate().filter(|(_, point)| point.y.is_finite()) {
+    for (index, point) in dots.iter().map(|dot| &dot.point).enumerate().filter(|(_, point)| point.y.is_finite()) {
         let (low, high) = point.y_interval.unwrap_or((point.y, point.y));
         drawn.push((index, [point.y, -point.y, high, -low]));
     }
@@ -62,6 +55,7 @@ fn ends_and_extremes(points: &[Point]) -> Vec<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::figure::Point;
 
     #[test]
     fn downsampling_keeps_spikes_and_wide_gaps() {
@@ -71,9 +65,9 @@ mod tests {
             170 | 200..300 => f64::NAN,
             _ => 1.0,
         };
-        let points: Vec<Point> = (0..400).map(|x| Point { x: x.into(), y: height(x), ..Point::default() }).collect();
+        let dots: Vec<Dot> = (0..400).map(|x| Point { x: x.into(), y: height(x), ..Point::default() }.into()).collect();
         // A column has 100 points.
-        let kept: Vec<f64> = downsample_m4(&points, &|x| x / 400.0).iter().map(|point| point.x).collect();
+        let kept: Vec<f64> = downsample_m4(&dots, &|x| x / 400.0).iter().map(|dot| dot.point.x).collect();
         assert_eq!(kept, [0.0, 99.0, 100.0, 150.0, 160.0, 199.0, 200.0, 300.0, 399.0]);
     }
 }

@@ -1,19 +1,16 @@
 //! [`Drawing`], the common interface for laying out and rendering every kind of figure.
 
-use std::borrow::Cow;
-
 use crate::canvas::{At, Canvas, NullCanvas};
-use crate::facets::{self, Facets, LabelPlacement};
+use crate::facets::{self, Facets};
 use crate::figure::Figure;
 use crate::grids::{self, Grids};
-use crate::layout::Layout;
 use crate::scorecard::{self, Scorecard};
 use crate::sheet::{self, Frame, RenderOptions, Sheet};
 use crate::stacks::{self, StackedBarChart};
 use crate::strips::{self, StripChart};
 use crate::svg::Svg;
 use crate::table::{self, Table};
-use crate::{draw, element, line_labels, seconds, svg_of};
+use crate::{element, seconds, svg_of};
 
 /// A figure that can be drawn.
 #[derive(Clone, PartialEq, Debug)]
@@ -48,7 +45,7 @@ pub struct Caption<'a> {
 }
 
 /// A closure that draws a laid-out figure.
-type Painter<'a> = Box<dyn Fn(&mut dyn Canvas) + 'a>;
+pub(crate) type Painter<'a> = Box<dyn Fn(&mut dyn Canvas) + 'a>;
 
 impl Drawing {
     /// Returns the stem of the drawing's file names.
@@ -105,87 +102,42 @@ impl Drawing {
         }
     }
 
-    /// Adds the title and notes around a body, which is stretched to the sheet's height as far as it stays legible.
-    /// `body` takes a vertical stretch factor, draws the content and returns its bottom edge.
-    fn with_frame<'a>(
-        &self,
-        sheet: &Sheet,
-        body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a,
-    ) -> (At, Painter<'a>) {
-        const NOTES_GAP: f64 = 24.0;
+    fn frame(&self, sheet: &Sheet) -> Frame {
         let Caption { title, subtitle, notes, .. } = self.caption();
-        let frame = Frame::new(title, subtitle, notes, sheet);
-        let height = |stretch: f64| {
-            let end = body(&frame, stretch, &mut NullCanvas);
-            frame.total_height(end, end + NOTES_GAP)
-        };
-        let target_height = sheet.height.map(|height| height / sheet.scale());
-        // A binary search for the largest stretch that fits the wanted height.
-        let mut stretch = 1.0;
-        if let Some(target_height) = target_height {
-            stretch = 0.0;
-            let mut step = 16.0;
-            for _ in 0..12 {
-                if height(stretch + step) <= target_height {
-                    stretch += step;
-                }
-                step /= 2.0;
-            }
-        }
-
-        let size = (frame.width, height(stretch).max(target_height.unwrap_or(0.0)));
-        let paint = move |canvas: &mut dyn Canvas| {
-            sheet::heading(&frame, canvas);
-            let end = body(&frame, stretch, canvas);
-            sheet::notes(&frame, end + NOTES_GAP, canvas);
-        };
-        (size, Box::new(paint))
+        Frame::new(title, subtitle, notes, sheet)
     }
 
     /// Returns whether labels at the line ends would be ambiguous, so that a legend is needed.
     pub fn needs_legend(&self, sheet: &Sheet) -> bool {
+        self.to_facets().is_some_and(|figure| figure.needs_legend(sheet))
+    }
+
+    /// Returns a line or bar chart in the model from which it is drawn.
+    pub(crate) fn to_facets(&self) -> Option<Facets> {
         match self {
-            Drawing::Chart(figure) => line_labels::needs_legend(figure, sheet.width / sheet.scale()),
-            Drawing::Facets(figure) => figure.needs_legend(),
-            _ => false,
+            Drawing::Chart(figure) => Some(Facets::from_figure(figure)),
+            Drawing::Facets(figure) => Some(figure.clone()),
+            _ => None,
         }
     }
 
-    fn lay_out(&self, RenderOptions { sheet, force_legend }: RenderOptions) -> (At, Painter<'_>) {
-        let sheet = &sheet;
+    fn lay_out(&self, options: RenderOptions) -> (At, Painter<'_>) {
+        let sheet = &options.sheet;
         match self {
-            Drawing::Facets(figure) => {
-                let original = *sheet;
-                let figure = if force_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
-                let mut figure = seconds::facets(&figure);
-                if sheet.is_slide()
-                    && figure.label_placement == LabelPlacement::Start
-                    && let Some(transposed) = figure.transposed()
-                {
-                    figure = transposed;
-                }
-                self.with_frame(sheet, move |frame, stretch, canvas| {
-                    facets::paint(&figure, frame, &original, stretch, canvas)
-                })
-            }
-            Drawing::Grids(figure) => {
-                let original = *sheet;
-                self.with_frame(sheet, move |frame, stretch, canvas| {
-                    grids::paint(figure, frame, &original, stretch, canvas)
-                })
-            }
-            Drawing::Stacks(figure) => {
-                self.with_frame(sheet, move |frame, stretch, canvas| stacks::paint(figure, frame, stretch, canvas))
-            }
-            Drawing::Table(table) => self.with_frame(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
-            Drawing::Chart(figure) => {
-                let figure = seconds::chart(figure);
-                let layout = Layout::with_options(&figure, RenderOptions { sheet: *sheet, force_legend });
-                (layout.size, Box::new(move |canvas| draw::figure(&figure, &layout, canvas)))
+            Drawing::Chart(figure) => lay_out_facets(seconds::convert_axes(Facets::from_figure(figure)), options),
+            Drawing::Facets(figure) => lay_out_facets(seconds::convert_axes(figure.clone()), options),
+            Drawing::Grids(figure) => with_frame(self.frame(sheet), sheet, move |frame, stretch, canvas| {
+                grids::paint(figure, frame, &options.sheet, stretch, canvas)
+            }),
+            Drawing::Stacks(figure) => with_frame(self.frame(sheet), sheet, move |frame, stretch, canvas| {
+                stacks::paint(figure, frame, stretch, canvas)
+            }),
+            Drawing::Table(table) => {
+                with_frame(self.frame(sheet), sheet, move |frame, _, canvas| table::paint(table, frame, canvas))
             }
             Drawing::Scorecard(card) => {
                 if let Some(tables) = scorecard::wrap::split(card, sheet) {
-                    let (size, paint) = self.with_frame(sheet, move |frame, stretch, canvas| {
+                    let (size, paint) = with_frame(self.frame(sheet), sheet, move |frame, stretch, canvas| {
                         scorecard::wrap::paint(&tables, frame, stretch, canvas)
                     });
                     // If the split tables exceed the sheet's height, fall back to one table with truncated text.
@@ -253,4 +205,46 @@ impl Drawing {
         let size = self.paint(&Sheet { width, has_title: false, ..Sheet::default() }, &mut svg);
         svg.into_element((0.0, 0.0), size)
     }
+}
+
+/// Adds the title and notes around a body, which is stretched to the sheet's height as far as it stays legible.
+/// `body` takes a vertical stretch factor, draws the content and returns its bottom edge.
+fn with_frame<'a>(
+    frame: Frame,
+    sheet: &Sheet,
+    body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a,
+) -> (At, Painter<'a>) {
+    const NOTES_GAP: f64 = 24.0;
+    let height = |stretch: f64| {
+        let end = body(&frame, stretch, &mut NullCanvas);
+        frame.total_height(end, end + NOTES_GAP)
+    };
+    let target_height = sheet.height.map(|height| height / sheet.scale());
+    // A binary search for the largest stretch that fits the wanted height.
+    let mut stretch = 1.0;
+    if let Some(target_height) = target_height {
+        stretch = 0.0;
+        let mut step = 16.0;
+        for _ in 0..12 {
+            if height(stretch + step) <= target_height {
+                stretch += step;
+            }
+            step /= 2.0;
+        }
+    }
+
+    let size = (frame.width, height(stretch).max(target_height.unwrap_or(0.0)));
+    let paint = move |canvas: &mut dyn Canvas| {
+        sheet::heading(&frame, canvas);
+        let end = body(&frame, stretch, canvas);
+        sheet::notes(&frame, end + NOTES_GAP, canvas);
+    };
+    (size, Box::new(paint))
+}
+
+pub(crate) fn lay_out_facets(figure: Facets, options: RenderOptions) -> (At, Painter<'static>) {
+    let sheet = options.sheet;
+    let figure = facets::prepare(figure, options);
+    let frame = Frame::new(&figure.title, &figure.subtitle, &figure.notes, &sheet);
+    with_frame(frame, &sheet, move |frame, stretch, canvas| facets::paint(&figure, frame, &sheet, stretch, canvas))
 }

@@ -37,7 +37,7 @@ impl Drawing {
             Drawing::Facets(Facets { title, subtitle, x, y, rows, zero_bands, legend, notes, .. }) => {
                 labels.extend([title, subtitle].into_iter().chain(notes).chain(zero_bands));
                 labels.extend(
-                    x.iter_mut().chain([y]).flat_map(axis_labels).chain(legend.iter_mut().map(|entry| &mut entry.text)),
+                    x.iter_mut().chain(y).flat_map(axis_labels).chain(legend.iter_mut().map(|entry| &mut entry.text)),
                 );
                 for row in rows {
                     labels.push(&mut row.title);
@@ -135,7 +135,7 @@ impl Drawing {
             Drawing::Chart(Figure { x, panels, .. }) => {
                 [vec![x], panels.iter_mut().map(|panel| &mut panel.y).collect()]
             }
-            Drawing::Facets(Facets { x, y, .. }) => [x.iter_mut().collect(), vec![y]],
+            Drawing::Facets(Facets { x, y, .. }) => [x.iter_mut().collect(), y.iter_mut().collect()],
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
                 Default::default()
             }

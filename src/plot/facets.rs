@@ -1,20 +1,25 @@
-//! A grid of panels that share a vertical axis. Lines are labelled directly, and zeros are drawn in zero bands:
-//! separate strips below the axis.
+//! The model of line and bar charts: panels in a grid or in a stack. A [`Figure`](crate::figure::Figure) is converted
+//! to a stack before it is drawn.
+//!
+//! Lines are labelled directly where possible, and zeros may be drawn in zero bands: separate strips below the axis.
 
 #![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
+mod axes;
+mod convert;
 mod labels;
 mod layout;
 mod lines;
+mod page;
 mod panel;
 
-pub(crate) use layout::paint;
+pub(crate) use layout::{paint, prepare};
+pub(crate) use panel::PlacedPanel;
 
-use std::borrow::Cow;
-
+use crate::canvas::Color;
 use crate::figure::{Axis, Point};
-use crate::legend::{LegendEntry, LegendSymbol};
-use crate::line_labels::has_overlapping_ends;
+use crate::legend::LegendEntry;
+use crate::style::Style;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Facets {
@@ -25,7 +30,11 @@ pub struct Facets {
     pub subtitle: String,
     /// The horizontal axes. Panels with the same axis share a scale.
     pub x: Vec<Axis>,
-    pub y: Axis,
+    /// The vertical axes. Panels that are side by side must have the same one.
+    pub y: Vec<Axis>,
+    /// Whether the panels form one column above a single horizontal axis, instead of a grid. The labels of the vertical
+    /// axes then follow the row titles, points and shades are labelled, and a page can zoom into the panels.
+    pub is_stacked: bool,
     /// The rows of panels. A row that is too wide for the sheet is wrapped, and rows without titles are joined on a
     /// wide sheet.
     pub rows: Vec<PanelRow>,
@@ -63,6 +72,8 @@ pub struct Facet {
     pub title: String,
     /// The index of the panel's horizontal axis.
     pub x_axis_index: usize,
+    /// The index of the panel's vertical axis.
+    pub y_axis_index: usize,
     pub guides: Vec<Guide>,
     pub lines: Vec<Line>,
     /// Texts that are shown on a zero band instead of markers, each with the index of its zero band.
@@ -83,8 +94,9 @@ pub struct Guide {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Line {
     pub name: String,
-    /// The index of the line's [`Style`](crate::Style), or of the dash pattern for a reference curve.
+    /// The index of the line's [`Style`], or of the dash pattern for a reference curve.
     pub style: usize,
+    pub is_pale: bool,
     pub kind: LineKind,
     pub dots: Vec<Dot>,
 }
@@ -104,13 +116,34 @@ pub enum LineKind {
     Reference,
     /// A line with its own dashes and a band. A point without a value interrupts it.
     Series,
+    /// A series with a marker at each point.
+    MarkedSeries,
+    /// A series on which each value holds until the next point.
+    Step,
+    /// A thin dashed series, such as a bound.
+    Dashed,
+    /// A bar from zero for each dot. Bars are horizontal if the vertical axis is categorical.
+    Bars,
     /// A dashed line across the panel, through a dot that has only one coordinate.
     Limit,
 }
 
+impl LineKind {
+    /// Returns whether this is [`LineKind::Series`] or one of its variations.
+    pub(crate) fn is_series(self) -> bool {
+        matches!(self, LineKind::Series | LineKind::MarkedSeries | LineKind::Step | LineKind::Dashed)
+    }
+}
+
+impl Line {
+    pub(crate) fn color(&self) -> Color {
+        Style::from_index(self.style).faded_color(self.is_pale)
+    }
+}
+
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Dot {
-    /// The point. Its label is drawn only if the point is nearer to another guide than to its own.
+    /// The point. In a grid, its label is drawn only if the point is nearer to another guide than to its own.
     pub point: Point,
     pub is_hollow: bool,
     /// The index of the zero band that the dot lies on, if its value is zero.
@@ -130,52 +163,8 @@ impl Facets {
         self.rows.iter().flat_map(|row| &row.panels)
     }
 
-    /// Returns one legend entry per distinct line name and style.
-    fn line_legend_entries(&self) -> Vec<LegendEntry> {
-        let mut entries = Vec::new();
-        for entry in self
-            .panels()
-            .flat_map(Facet::named_lines)
-            .map(|line| LegendSymbol::Series(line.style).with_label(&line.name))
-        {
-            if !entries.contains(&entry) {
-                entries.push(entry);
-            }
-        }
-        entries
-    }
-
-    /// Returns whether several lines are already in the legend, or one line ends on another. Figures with zero bands
-    /// are exempt from the latter, because a band has room for labels beside their lines.
-    pub(crate) fn needs_legend(&self) -> bool {
-        match self.label_placement {
-            LabelPlacement::Legend => self.line_legend_entries().len() > 1,
-            LabelPlacement::End => {
-                self.zero_bands.is_empty() && self.panels().any(|panel| self.has_ambiguous_line_ends(panel))
-            }
-            LabelPlacement::Start | LabelPlacement::AlongLine | LabelPlacement::Beside => false,
-        }
-    }
-
-    fn has_ambiguous_line_ends(&self, panel: &Facet) -> bool {
-        let lines = panel.named_lines().map(|line| (&line.name[..], line.dots.iter().map(|dot| &dot.point).collect()));
-        has_overlapping_ends([&self.x[panel.x_axis_index], &self.y], &Vec::from_iter(lines))
-    }
-
-    /// Returns the figure with a legend in place of the names at the ends of its lines.
-    pub(crate) fn with_legend(&self) -> Cow<'_, Facets> {
-        if self.label_placement != LabelPlacement::End || self.line_legend_entries().len() < 2 {
-            return Cow::Borrowed(self);
-        }
-        Cow::Owned(Facets {
-            label_placement: LabelPlacement::Legend,
-            legend: [self.line_legend_entries(), self.legend.clone()].concat(),
-            ..self.clone()
-        })
-    }
-
     /// Swaps rows and columns, if all rows have a title and the same panels, and if that leaves fewer rows.
-    pub(crate) fn transposed(&self) -> Option<Facets> {
+    fn transposed(&self) -> Option<Facets> {
         let first = &self.rows.first()?.panels;
         let titles = || first.iter().map(|panel| &panel.title);
         let is_regular =
@@ -203,7 +192,7 @@ impl Facet {
         self.lines.iter().flat_map(|line| &line.dots)
     }
 
-    fn named_lines(&self) -> impl Iterator<Item = &Line> {
+    pub(crate) fn named_lines(&self) -> impl Iterator<Item = &Line> {
         let is_named = |line: &&Line| !matches!(line.kind, LineKind::Crosses | LineKind::Reference | LineKind::Limit);
         self.lines.iter().filter(is_named).filter(|line| !line.name.is_empty())
     }

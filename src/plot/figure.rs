@@ -115,6 +115,12 @@ pub struct Point {
     pub setting: Option<u64>,
 }
 
+impl Point {
+    pub(crate) fn is_finite(&self) -> bool {
+        self.x.is_finite() && self.y.is_finite()
+    }
+}
+
 /// A shaded interval of the horizontal axis.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Shade {

@@ -1,6 +1,8 @@
-//! The legend below a drawing. It is part of the drawing, so a figure without title and notes can still be read.
+//! The legend of a drawing. It is part of the drawing, so a figure without title and notes can still be read.
 
+use crate::bars::draw_bar;
 use crate::canvas::{Align, At, Canvas, Color, Dashes, WHOLE, fill_rect};
+use crate::facets::LineKind;
 use crate::font::{SMALL, width, wrapped};
 use crate::palette::{BLACK, GRAY, PAPER};
 use crate::sheet::{Frame, LINE_HEIGHT};
@@ -35,6 +37,15 @@ pub enum LegendSymbol {
     Border,
     /// The series with this style index.
     Series(usize),
+    /// A piece of a line, one of its markers, or a bar.
+    Sample {
+        /// The kind of the line.
+        kind: LineKind,
+        /// The style index of the line.
+        style: usize,
+        /// Whether the line is pale.
+        is_pale: bool,
+    },
     /// A shaded interval of time.
     Shade,
 }
@@ -60,9 +71,9 @@ pub(crate) fn line_style(color: Color, entries: &[LegendEntry]) -> (Color, f64) 
     if has_reference { (color.clear(0.25), 4.5) } else { (color, 1.5) }
 }
 
-pub(crate) fn draw_series_line(line: &[At], index: usize, canvas: &mut dyn Canvas) {
-    let style = Style::from_index(index);
-    canvas.line(line, style.color(), 1.8, style.dashes());
+pub(crate) fn draw_series_line(line: &[At], kind: LineKind, style: Style, is_pale: bool, canvas: &mut dyn Canvas) {
+    let (width, dashes) = if kind == LineKind::Dashed { (1.3, (6, 4)) } else { (1.8, style.dashes()) };
+    canvas.line(line, style.faded_color(is_pale), width, dashes);
 }
 
 pub(crate) fn draw_cross((x, y): At, color: Color, canvas: &mut dyn Canvas) {
@@ -77,10 +88,14 @@ pub(crate) fn draw(entries: &[LegendEntry], frame: &Frame, top: f64, canvas: &mu
     for LegendEntry { symbol, text } in entries.iter().filter(|entry| !entry.text.is_empty()) {
         let indent = match symbol {
             LegendSymbol::None => 0.0,
-            LegendSymbol::Hollow | LegendSymbol::Filled | LegendSymbol::Cross => 14.0,
+            LegendSymbol::Hollow
+            | LegendSymbol::Filled
+            | LegendSymbol::Cross
+            | LegendSymbol::Sample { kind: LineKind::Markers, .. } => 14.0,
             LegendSymbol::Band
             | LegendSymbol::Reference(_)
             | LegendSymbol::Series(_)
+            | LegendSymbol::Sample { .. }
             | LegendSymbol::Shade
             | LegendSymbol::Border => 28.0,
         };
@@ -110,7 +125,20 @@ fn draw_symbol(symbol: &LegendSymbol, entries: &[LegendEntry], (x, y): (f64, f64
         LegendSymbol::Cross => draw_cross(middle, BLACK, canvas),
         LegendSymbol::Reference(index) => draw_reference_line(&line, *index, canvas),
         LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
-        LegendSymbol::Series(index) => draw_series_line(&line, *index, canvas),
+        LegendSymbol::Series(index) => {
+            draw_series_line(&line, LineKind::Series, Style::from_index(*index), false, canvas)
+        }
+        &LegendSymbol::Sample { kind, style, is_pale } => {
+            let style = Style::from_index(style);
+            let color = style.faded_color(is_pale);
+            match kind {
+                LineKind::Markers => {
+                    canvas.mark(middle, style.marker(), true, if is_pale { PAPER } else { color }, color)
+                }
+                LineKind::Bars => draw_bar((x, y - 10.0), (x + 22.0, y + 2.0), style, color, canvas),
+                _ => draw_series_line(&line, kind, style, is_pale, canvas),
+            }
+        }
         LegendSymbol::Shade => fill_rect((x, y - 10.0), (x + 22.0, y + 2.0), crate::palette::SHADE, canvas),
         LegendSymbol::Band => {
             fill_rect((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);

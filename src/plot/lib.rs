@@ -13,7 +13,6 @@ mod canvas;
 mod clip;
 pub mod data;
 mod downsample;
-mod draw;
 mod drawing;
 mod edit;
 pub mod facets;
@@ -21,7 +20,6 @@ pub mod figure;
 mod font;
 pub mod grids;
 mod labels;
-mod layout;
 pub mod legend;
 mod line_labels;
 mod markers;
@@ -41,8 +39,10 @@ mod style;
 mod svg;
 pub mod table;
 
+use drawing::Painter;
+use facets::Facets;
 use figure::Figure;
-use layout::Layout;
+use sheet::Frame;
 use svg::Svg;
 
 #[doc(hidden)]
@@ -56,10 +56,14 @@ pub use sheet::{RenderOptions, Sheet};
 pub use style::{STYLE_NAMES, Style};
 pub use svg::marks;
 
+fn lay_out(figure: &Figure, sheet: &Sheet) -> (At, Painter<'static>) {
+    drawing::lay_out_facets(Facets::from_figure(figure), sheet.into())
+}
+
 /// Returns the figure as an SVG file.
 pub fn svg(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
-    let layout = Layout::new(figure, sheet);
-    svg_of(&figure.title, layout.size, sheet, |canvas| draw::figure(figure, &layout, canvas))
+    let (size, paint) = lay_out(figure, sheet);
+    svg_of(&figure.title, size, sheet, paint)
 }
 
 /// Renders an arbitrary drawing of `size` as an SVG file. The drawing's small text must be [`SMALL`] pixels.
@@ -71,25 +75,27 @@ pub fn svg_of(title: &str, size: At, sheet: &Sheet, draw: impl FnOnce(&mut dyn C
 
 /// Returns the panels and axes of the figure as an SVG element. The page displays the title and the notes itself.
 pub fn element(figure: &Figure) -> String {
-    let layout = Layout::new(figure, &Sheet::default());
-    let margin = layout.frame.margin;
-    let figure_width = layout.size.0;
+    let sheet = Sheet::default();
+    let mut stack = facets::prepare(Facets::from_figure(figure), (&sheet).into());
+    // The page's script makes its own legend.
+    stack.legend.clear();
+    let frame = Frame::new("", "", &[], &sheet);
     let mut svg = Svg::embedded();
-    draw::panels(figure, &layout, &mut svg);
-    let top = layout.panels.first().map_or(0.0, |place| place.label_baseline - margin / 2.0);
-    svg.into_element((margin - 2.0, top), (figure_width, layout.x_label_baseline + margin / 4.0))
+    let bottom = facets::paint(&stack, &frame, &sheet, 1.0, &mut svg);
+    svg.into_element((frame.margin - 2.0, frame.top), (frame.width, bottom + 6.0))
 }
 
 /// Returns the figure's height in pixels, which exceeds the sheet's height if the content does not fit.
 pub fn height(figure: &Figure, sheet: &Sheet) -> f64 {
-    Layout::new(figure, sheet).size.1 * sheet.scale()
+    let ((_, height), _) = lay_out(figure, sheet);
+    height * sheet.scale()
 }
 
 #[cfg(not(target_family = "wasm"))]
 /// Returns the figure as a PNG file, at twice the resolution of the SVG.
 pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
-    let layout = Layout::new(figure, sheet);
-    png_on_sheet(layout.size, sheet, &mut |canvas| draw::figure(figure, &layout, canvas))
+    let (size, mut paint) = lay_out(figure, sheet);
+    png_on_sheet(size, sheet, &mut paint)
 }
 
 #[cfg(not(target_family = "wasm"))]

@@ -1,8 +1,14 @@
 //! Decides whether the lines of a chart are labelled at their ends or in a legend.
 
+use std::collections::BTreeSet;
+
 use crate::axis::{AxisMapping, AxisPadding};
-use crate::figure::{Axis, Figure, Panel, Point, Series, SeriesStyle};
+use crate::bars::are_labeled_by_axis;
+use crate::facets::{Facet, Facets, LabelPlacement, Line};
+use crate::figure::Axis;
 use crate::font::{SMALL, fitting};
+use crate::legend::{LegendEntry, LegendSymbol};
+use crate::sheet::Sheet;
 
 /// Lines are indistinguishable within this fraction of a panel's height, and line ends within `NEAR_X` of its width.
 const NEAR_Y: f64 = 0.03;
@@ -10,52 +16,87 @@ const NEAR_X: f64 = 0.05;
 /// The maximum width of a line's label, as a fraction of the figure width.
 const LABEL_WIDTH_FRACTION: f64 = 0.25;
 
-/// Returns whether a series is a line, which is usually named beside its end rather than above the panels.
-pub fn is_line(series: &Series) -> bool {
-    matches!(series.mark, SeriesStyle::Line | SeriesStyle::Step | SeriesStyle::Dashed)
-}
-
 /// Shortens the name of a line for a figure of width `figure_width`.
 pub fn truncate_line_name(name: &str, figure_width: f64) -> String {
     fitting(name, SMALL, LABEL_WIDTH_FRACTION * figure_width)
 }
 
-fn named_lines(panel: &Panel) -> impl Iterator<Item = &Series> + Clone {
-    panel.series.iter().filter(|series| is_line(series) && !series.name.is_empty())
-}
+impl Facets {
+    /// Returns the lines of a panel that may be labelled at their ends. The markers and bars of a stack have no end.
+    pub(crate) fn end_labeled_lines<'a>(&self, panel: &'a Facet) -> impl Iterator<Item = &'a Line> {
+        panel.named_lines().filter(|line| !self.is_stacked || line.kind.is_series())
+    }
 
-/// Returns whether a legend can name the lines: there are several names, and each has a style of its own.
-pub(crate) fn can_use_legend(figure: &Figure) -> bool {
-    let all_lines = || figure.panels.iter().flat_map(named_lines);
-    all_lines().any(|line| all_lines().any(|other| line.name != other.name))
-        && all_lines().all(|line| all_lines().all(|other| (line.color == other.color) == (line.name == other.name)))
-}
+    /// Returns whether a legend can name the lines: there are several, and in a stack each has a style of its own.
+    fn can_use_legend(&self) -> bool {
+        let lines = self.panels().flat_map(|panel| self.end_labeled_lines(panel));
+        let entries: BTreeSet<_> = lines.map(|line| (&line.name, line.style)).collect();
+        let names: BTreeSet<_> = entries.iter().map(|(name, _)| name).collect();
+        let styles: BTreeSet<_> = entries.iter().map(|(_, style)| style).collect();
+        entries.len() > 1 && (!self.is_stacked || names.len() == entries.len() && styles.len() == entries.len())
+    }
 
-/// Returns whether a legend is clearer than end labels, because a label would be truncated or one line ends on another.
-pub(crate) fn needs_legend(figure: &Figure, figure_width: f64) -> bool {
-    let is_ambiguous = |panel: &Panel| {
-        let is_truncated = |line: &Series| {
-            truncate_line_name(&line.name, figure_width) != line.name
-                && named_lines(panel).any(|other| other.name != line.name)
-        };
-        let lines: Vec<_> = named_lines(panel).map(|line| (&line.name[..], Vec::from_iter(&line.points))).collect();
-        named_lines(panel).any(is_truncated) || has_overlapping_ends([&figure.x, &panel.y], &lines)
-    };
-    can_use_legend(figure) && figure.panels.iter().any(is_ambiguous)
-}
+    /// Returns whether several lines are already in the legend, or their end labels would be ambiguous. Figures with
+    /// zero bands are exempt from the latter, because a band has room for labels beside their lines.
+    pub(crate) fn needs_legend(&self, sheet: &Sheet) -> bool {
+        match self.label_placement {
+            LabelPlacement::Legend => self.can_use_legend(),
+            LabelPlacement::End => {
+                self.zero_bands.is_empty()
+                    && self.can_use_legend()
+                    && self.panels().any(|panel| self.has_ambiguous_labels(panel, sheet.width / sheet.scale()))
+            }
+            LabelPlacement::Start | LabelPlacement::AlongLine | LabelPlacement::Beside => false,
+        }
+    }
 
-/// Returns whether any of the named lines ends on a line with a different name.
-pub(crate) fn has_overlapping_ends(axes: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> bool {
-    let paths: Vec<_> = lines.iter().map(|(name, _)| name).zip(normalized_paths(axes, lines)).collect();
-    paths.iter().any(|(name, path)| paths.iter().any(|(other, other_path)| name != other && ends_on(path, other_path)))
+    /// Returns whether a line ends on one with another name, or a stack would truncate one of several names.
+    fn has_ambiguous_labels(&self, panel: &Facet, figure_width: f64) -> bool {
+        let lines: Vec<&Line> = self.end_labeled_lines(panel).collect();
+        let paths = normalized_paths(&self.x[panel.x_axis_index], &self.y[panel.y_axis_index], &lines);
+        lines.iter().zip(&paths).any(|(line, path)| {
+            let is_truncated = self.is_stacked && truncate_line_name(&line.name, figure_width) != line.name;
+            let mut others = lines.iter().zip(&paths).filter(|(other, _)| other.name != line.name);
+            others.any(|(_, other_path)| is_truncated || ends_on(path, other_path))
+        })
+    }
+
+    /// Replaces the names at the ends of the lines with a legend, if that can tell them apart.
+    pub(crate) fn use_legend(&mut self) {
+        if self.label_placement != LabelPlacement::End || !self.can_use_legend() {
+            return;
+        }
+        self.label_placement = LabelPlacement::Legend;
+        self.legend.retain(|entry| !matches!(entry.symbol, LegendSymbol::Sample { .. }));
+        self.legend.splice(..0, self.line_legend_entries());
+    }
+
+    /// Returns an entry for each distinct line that is labelled neither at its end nor by the axis.
+    pub(crate) fn line_legend_entries(&self) -> Vec<LegendEntry> {
+        let panels = self.panels().filter(|panel| !are_labeled_by_axis(panel, &self.x[panel.x_axis_index]));
+        let mut listed: Vec<&Line> = Vec::new();
+        for line in panels.flat_map(Facet::named_lines) {
+            if line.kind.is_series() && self.label_placement == LabelPlacement::End {
+                continue;
+            }
+            match listed.iter_mut().find(|other| other.name == line.name && other.style == line.style) {
+                // If a pale and a normal line share a name, the legend shows the normal one.
+                Some(other) if other.is_pale && !line.is_pale => *other = line,
+                Some(_) => {}
+                None => listed.push(line),
+            }
+        }
+        let symbol = |line: &Line| LegendSymbol::Sample { kind: line.kind, style: line.style, is_pale: line.is_pale };
+        listed.into_iter().map(|line| symbol(line).with_label(&line.name)).collect()
+    }
 }
 
 /// Returns the visible points of each line, as fractions of the panel's width and height.
-fn normalized_paths([x, y]: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> Vec<Vec<(f64, f64)>> {
+fn normalized_paths(x: &Axis, y: &Axis, lines: &[&Line]) -> Vec<Vec<(f64, f64)>> {
     let mut paths: Vec<Vec<(f64, f64)>> = Vec::new();
-    for (_, points) in lines {
-        let visible = points.iter().filter(|point| is_within(x, point.x) && is_within(y, point.y));
-        paths.push(visible.map(|point| (point.x, point.y)).collect());
+    for line in lines {
+        let points = line.dots.iter().map(|dot| (dot.point.x, dot.point.y));
+        paths.push(points.filter(|point| is_within(x, point.0) && is_within(y, point.1)).collect());
     }
     let (x_values, y_values): (Vec<f64>, Vec<f64>) = paths.iter().flatten().copied().unzip();
     let mapping = |axis, values| {

@@ -3,7 +3,7 @@
 use crate::canvas::At;
 
 /// Half the width of a dot.
-pub const DOT_RADIUS: f64 = 4.6;
+const DOT_RADIUS: f64 = 4.6;
 /// Width of the line around a dot.
 pub const MARKER_STROKE_WIDTH: f64 = 1.4;
 

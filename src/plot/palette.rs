@@ -10,6 +10,7 @@ pub const BLACK: Color = Color::solid("ink", (20, 20, 20));
 pub const GRAY: Color = Color::solid("soft", (95, 95, 95));
 /// The colour of grid lines.
 pub const GRID: Color = Color::solid("rule", (218, 218, 218));
+/// The colour of the grid lines between the labelled ticks of a logarithmic axis.
 pub(crate) const FINE_GRID: Color = GRID.clear(0.4);
 pub(crate) const SHADE: Color = GRAY.clear(0.14);
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::drawing::Drawing;
 use crate::edit::is_numeric;
-use crate::facets::{Dot, LabelPlacement, Line, LineKind};
+use crate::facets::{Dot, Facet, LabelPlacement, Line, LineKind};
 use crate::figure::{Axis, Figure, Point, Scale, Series, SeriesStyle};
 use crate::legend::LegendSymbol;
 
@@ -23,24 +23,10 @@ pub struct ReferencePanels {
 impl Drawing {
     /// Returns the panels that can have reference curves; `None` unless the drawing has two numeric axes.
     pub fn reference_panels(&self) -> Option<ReferencePanels> {
-        let (x, y, panels) = match self {
-            Drawing::Chart(Figure { x, panels, .. }) => {
-                let y = &panels.first()?.y;
-                let points = panels
-                    .iter()
-                    .filter(|panel| panel.y == *y)
-                    .map(|panel| panel.series.iter().flat_map(|series| &series.points));
-                (x, y, points.map(|points| points.filter_map(|point| point.setting).collect()).collect())
-            }
-            Drawing::Facets(figure) => {
-                let panels = figure.panels().filter(|panel| panel.x_axis_index == 0);
-                let settings = panels.map(|panel| panel.dots().filter_map(|dot| dot.point.setting).collect());
-                (figure.x.first()?, &figure.y, settings.collect())
-            }
-            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
-                return None;
-            }
-        };
+        let figure = self.to_facets()?;
+        let (x, y) = (figure.x.first()?, figure.y.first()?);
+        let panels = figure.panels().filter(|panel| has_first_axes(panel));
+        let panels = panels.map(|panel| panel.dots().filter_map(|dot| dot.point.setting).collect()).collect();
         if is_numeric(x) && is_numeric(y) { Some(ReferencePanels { x: x.clone(), y: y.clone(), panels }) } else { None }
     }
 
@@ -73,10 +59,10 @@ impl Drawing {
                 if !figure.legend.contains(&entry) {
                     figure.legend.push(entry);
                 }
-                let dots: Vec<Dot> = drawable_points(curve, &figure.y).into_iter().map(Dot::from).collect();
+                let dots: Vec<Dot> = drawable_points(curve, &figure.y[0]).into_iter().map(Dot::from).collect();
                 // A line through the markers would hide a reference that agrees with them.
                 let remove_connectors = figure.label_placement == LabelPlacement::End;
-                let Some(panel) = figure.panels_mut().filter(|panel| panel.x_axis_index == 0).nth(panel) else {
+                let Some(panel) = figure.panels_mut().filter(|panel| has_first_axes(panel)).nth(panel) else {
                     return;
                 };
                 for line in &mut panel.lines {
@@ -84,12 +70,16 @@ impl Drawing {
                         line.kind = LineKind::Markers;
                     }
                 }
-                panel.lines.push(Line { name: name.into(), style, kind: LineKind::Reference, dots });
+                panel.lines.push(Line { name: name.into(), style, is_pale: false, kind: LineKind::Reference, dots });
             }
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
             }
         }
     }
+}
+
+fn has_first_axes(panel: &Facet) -> bool {
+    panel.x_axis_index == 0 && panel.y_axis_index == 0
 }
 
 fn drawable_points(curve: &[(f64, f64)], y_axis: &Axis) -> Vec<Point> {

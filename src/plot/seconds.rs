@@ -1,8 +1,8 @@
 //! Draws long durations in seconds. Only the picture changes: the data, and the labels and limits that users edit, stay
 //! in milliseconds.
 
-use crate::facets::Facets;
-use crate::figure::{Axis, Figure, Point, Scale};
+use crate::facets::{Facet, Facets, PanelRow};
+use crate::figure::{Axis, Point, Scale};
 
 /// The duration from which an axis is drawn in seconds.
 const LONG_MS: f64 = 10_000.0;
@@ -12,29 +12,24 @@ const SHORT_MS: f64 = 100.0;
 /// A coordinate and its interval.
 type Coordinate<'a> = (&'a mut f64, &'a mut Option<(f64, f64)>);
 
-pub fn chart(figure: &Figure) -> Figure {
-    let mut figure = figure.clone();
-    let points = figure.panels.iter_mut().flat_map(|panel| &mut panel.series).flat_map(|series| &mut series.points);
-    if figure.shades.is_empty()
-        && convert(&mut figure.x, points.map(|point| (&mut point.x, &mut point.x_interval)).collect())
-    {
-        figure.title = figure.title.replace("(ms)", "(s)");
+/// Converts the vertical axes that show long durations, and the horizontal axis of a stack without shades.
+pub fn convert_axes(mut figure: Facets) -> Facets {
+    if figure.is_stacked && figure.panels().all(|panel| panel.shades.is_empty()) {
+        let points = points(&mut figure.rows, |_| true);
+        if convert(&mut figure.x[0], points.map(|point| (&mut point.x, &mut point.x_interval)).collect()) {
+            figure.title = figure.title.replace("(ms)", "(s)");
+        }
     }
-    for panel in &mut figure.panels {
-        convert(&mut panel.y, panel.series.iter_mut().flat_map(|series| &mut series.points).map(height).collect());
+    for (index, axis) in figure.y.iter_mut().enumerate() {
+        let points = points(&mut figure.rows, |panel| panel.y_axis_index == index);
+        convert(axis, points.map(|point| (&mut point.y, &mut point.y_interval)).collect());
     }
     figure
 }
 
-pub fn facets(figure: &Facets) -> Facets {
-    let mut figure = figure.clone();
-    let lines = figure.rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|panel| &mut panel.lines);
-    convert(&mut figure.y, lines.flat_map(|line| &mut line.dots).map(|dot| height(&mut dot.point)).collect());
-    figure
-}
-
-fn height(point: &mut Point) -> Coordinate<'_> {
-    (&mut point.y, &mut point.y_interval)
+fn points(rows: &mut [PanelRow], is_selected: impl Fn(&Facet) -> bool) -> impl Iterator<Item = &mut Point> {
+    let panels = rows.iter_mut().flat_map(|row| &mut row.panels).filter(move |panel| is_selected(panel));
+    panels.flat_map(|panel| &mut panel.lines).flat_map(|line| &mut line.dots).map(|dot| &mut dot.point)
 }
 
 /// Converts an axis and its coordinates if the durations are long, and returns whether they are.

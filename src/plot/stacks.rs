@@ -5,10 +5,11 @@
 use crate::axis::{format_tick, nice_step};
 use crate::bars;
 use crate::canvas::{Align, At, Canvas, WHOLE};
-use crate::figure::{Form, Series, SeriesStyle};
+use crate::figure::Form;
 use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
 use crate::palette::{BLACK, GRAY, GRID, TEXT_COLORS};
 use crate::sheet::{Frame, LINE_HEIGHT, TIGHT_LINE_HEIGHT};
+use crate::style::Style;
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct StackedBarChart {
@@ -27,7 +28,7 @@ pub struct StackedBarChart {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Layer {
     pub name: String,
-    /// The index of a [`Style`](crate::Style).
+    /// The index of a [`Style`].
     pub style: usize,
 }
 
@@ -186,7 +187,6 @@ fn paint_panel(panel: &StackPanel, layers: &[Layer], area: &PanelArea, scale: f6
 }
 
 fn paint_layer(layer: &Layer, from: At, to: At, canvas: &mut dyn Canvas) {
-    let series =
-        Series { name: String::new(), color: layer.style, pale: false, mark: SeriesStyle::Bars, points: Vec::new() };
-    bars::draw_bar(from, to, &series, canvas);
+    let style = Style::from_index(layer.style);
+    bars::draw_bar(from, to, style, style.color(), canvas);
 }

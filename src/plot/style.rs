@@ -39,6 +39,10 @@ impl Style {
         COLORS[self.0[0]]
     }
 
+    pub(crate) fn faded_color(self, is_pale: bool) -> Color {
+        self.color().clear(if is_pale { 0.5 } else { 1.0 })
+    }
+
     pub(crate) fn text_color(self) -> Color {
         TEXT_COLORS[self.0[0]]
     }

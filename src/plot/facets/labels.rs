@@ -1,27 +1,48 @@
-//! Places and draws the labels of a panel's lines and markers.
+//! Places and draws the labels of a panel's lines, markers and shades.
 
 use super::lines::{arrows, style};
 use super::panel::PlacedPanel;
-use super::{Dot, LabelPlacement, Line};
-use crate::arrows::Arrow;
-use crate::canvas::{Align, At, Canvas, Color};
+use super::{Dot, LabelPlacement, Line, LineKind};
+use crate::axis::AxisMapping;
+use crate::canvas::{Align, At, Canvas, Color, fill_rect};
+use crate::escaped;
+use crate::figure::Shade;
 use crate::font::{SMALL, fitting, width};
 use crate::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels, spread_labels};
+use crate::line_labels::truncate_line_name;
 use crate::markers::marker_size;
+use crate::palette::{BLACK, GRAY, PAPER};
 use crate::sheet::TIGHT_LINE_HEIGHT;
+use crate::svg::round_to_tenth;
 
 /// A label further than this from its target gets a leader line.
 const LEADER_MIN_DISTANCE: f64 = 14.0;
+/// The maximum number of rows of fault labels.
+const MAX_SHADE_LABEL_ROWS: usize = 3;
 
 /// Draws a label in its box, with a leader line if its target is far away.
 fn draw_label(text: &str, rect: Rect, target: At, color: Color, canvas: &mut dyn Canvas) {
+    if let Some(ends) = leader(rect, target) {
+        draw_leader(ends, color, canvas);
+    }
+    draw_text(text, rect, color, canvas);
+}
+
+/// Returns the ends of the line from a target to its label, if the label needs one.
+fn leader(rect: Rect, target: At) -> Option<[At; 2]> {
     let near = rect.nearest_point(target);
     let (dx, dy) = (near.0 - target.0, near.1 - target.1);
     let distance = rect.distance(target);
-    if distance > LEADER_MIN_DISTANCE || distance > 8.0 && dy.abs() > 2.0 {
-        let gap_fraction = marker_size(false) / distance;
-        canvas.line(&[(target.0 + dx * gap_fraction, target.1 + dy * gap_fraction), near], color, 0.6, (1, 1));
-    }
+    let gap_fraction = marker_size(false) / distance;
+    let is_far = distance > LEADER_MIN_DISTANCE || distance > 8.0 && dy.abs() > 2.0;
+    is_far.then_some([(target.0 + dx * gap_fraction, target.1 + dy * gap_fraction), near])
+}
+
+fn draw_leader(ends: [At; 2], color: Color, canvas: &mut dyn Canvas) {
+    canvas.line(&ends, color, 0.6, (1, 1));
+}
+
+fn draw_text(text: &str, rect: Rect, color: Color, canvas: &mut dyn Canvas) {
     canvas.text(text, (rect.x + 1.0, rect.y + rect.height / 2.0 + 4.3), Align::Left, SMALL, color);
 }
 
@@ -35,7 +56,7 @@ pub fn draw_label_column(placed: &PlacedPanel, annotations: &[Rect], canvas: &mu
         let mut shown = line.dots.iter().filter(|dot| placed.is_visible(dot)).map(|dot| placed.dot_position(dot));
         // A curve may run from right to left, and a long leader would look like a part of it.
         let end = if is_left { shown.next() } else { shown.max_by(|a, b| a.0.total_cmp(&b.0)) };
-        if let Some(end) = end.or_else(|| arrows(placed, line).pop().map(Arrow::tail)) {
+        if let Some(end) = end.or_else(|| arrows(placed, line).pop().map(|(_, arrow)| arrow.tail())) {
             ends.push((line, end));
         }
     }
@@ -176,4 +197,132 @@ pub fn label_marks(placed: &PlacedPanel, texts: &[Rect], segments: &[Segment], c
             }
         }
     }
+}
+
+/// A label for a line or a point.
+struct Label<'a> {
+    text: String,
+    color: Color,
+    series: &'a str,
+    at: At,
+    side: LabelSide,
+}
+
+/// Returns the labels of a panel from the top down, and the boxes of the markers and arrows that they should avoid.
+fn collect_labels<'a>(placed: &PlacedPanel<'a>) -> (Vec<Label<'a>>, Vec<Rect>) {
+    let mut labels = Vec::new();
+    let mut marks = Vec::new();
+    for (index, line) in placed.panel.lines.iter().enumerate() {
+        let placed = &placed.for_line(index);
+        // Arrows come first, so that a line is named at an arrow only if it has no other point.
+        let mut drawn = Vec::new();
+        for (dot, arrow) in arrows(placed, line) {
+            drawn.push((dot, arrow.tail()));
+            marks.push(arrow.bounds());
+        }
+        for dot in line.dots.iter().filter(|dot| placed.is_visible(dot)) {
+            drawn.push((dot, placed.dot_position(dot)));
+            if line.kind == LineKind::Markers {
+                marks.push(Rect::centered_at(placed.dot_position(dot), 11.2, 11.2));
+            }
+        }
+
+        if placed.figure.label_placement == LabelPlacement::End
+            && line.kind.is_series()
+            && !line.name.is_empty()
+            && let Some(&(_, end)) = drawn.last()
+        {
+            let text = truncate_line_name(&line.name, placed.figure_width);
+            let color = style(line).text_color();
+            add_line_label(&mut labels, Label { text, color, series: &line.name, at: end, side: LabelSide::Right });
+        }
+        for (dot, at) in drawn {
+            let Some(label) = &dot.point.label else { continue };
+            let text = truncate_line_name(label, placed.figure_width);
+            let color = if line.is_pale { GRAY } else { BLACK };
+            add_point_label(&mut labels, Label { text, color, series: &line.name, at, side: LabelSide::Around });
+        }
+    }
+    // Sorting makes labels keep their vertical order when they are moved apart.
+    labels.sort_by(|a, b| a.at.1.total_cmp(&b.at.1).then(a.at.0.total_cmp(&b.at.0)));
+    (labels, marks)
+}
+
+/// Adds a line label. A line in several pieces is labelled once, at its rightmost end.
+fn add_line_label<'a>(labels: &mut Vec<Label<'a>>, new: Label<'a>) {
+    match labels
+        .iter_mut()
+        .find(|label| label.side == new.side && label.series == new.series && label.color == new.color)
+    {
+        Some(label) if label.at.0 >= new.at.0 => {}
+        Some(label) => label.at = new.at,
+        None => labels.push(new),
+    }
+}
+
+/// Adds a point label, merging the labels of points at the same position.
+fn add_point_label<'a>(labels: &mut Vec<Label<'a>>, new: Label<'a>) {
+    let mut same_style = labels.iter_mut().filter(|label| label.side == new.side && label.color == new.color);
+    match same_style.find(|label| (label.at.0 - new.at.0).abs() < 2.5 && (label.at.1 - new.at.1).abs() < 2.5) {
+        Some(shared) if format!(", {}, ", shared.text).contains(&format!(", {}, ", new.text)) => {}
+        Some(shared) => shared.text = format!("{}, {}", shared.text, new.text),
+        None => labels.push(new),
+    }
+}
+
+/// Draws the names of lines and the labels of points, each at the nearest free position.
+pub fn draw_free_labels(placed: &PlacedPanel, segments: &[Segment], canvas: &mut dyn Canvas) {
+    let (labels, marks) = collect_labels(placed);
+    // Labels may lie beside the plot area, but not on the axes or on the texts above it.
+    let Rect { x, y, width: bounds_width, height } = placed.area;
+    let bounds_width = (bounds_width + 210.0).min(placed.figure_width - 2.0 - x);
+    let bounds = Rect { x: x + 2.0, y: y - 4.0, width: bounds_width, height: height + 2.0 };
+    let requests: Vec<LabelRequest> = labels
+        .iter()
+        .map(|label| LabelRequest {
+            anchor: label.at,
+            size: (width(&label.text, SMALL) + 2.0, SMALL + 2.0),
+            side: label.side,
+        })
+        .collect();
+    let rects = place_labels(&requests, &marks, segments, bounds);
+    let positioned: Vec<(Rect, &Label)> =
+        rects.into_iter().zip(&labels).filter_map(|(rect, label)| Some((rect?, label))).collect();
+
+    // All leader lines are drawn before the labels, so that no label is struck through.
+    for (rect, label) in &positioned {
+        if let Some(ends) = leader(*rect, label.at) {
+            open_label(label, " leader", canvas);
+            draw_leader(ends, label.color, canvas);
+            canvas.close();
+        }
+    }
+    for (rect, label) in positioned {
+        open_label(label, if label.side == LabelSide::Right { " end" } else { "" }, canvas);
+        fill_rect((rect.x, rect.y + 1.0), (rect.x + rect.width, rect.y + rect.height - 1.0), PAPER, canvas);
+        draw_text(&label.text, rect, label.color, canvas);
+        canvas.close();
+    }
+}
+
+fn open_label(label: &Label, class: &str, canvas: &mut dyn Canvas) {
+    let (x, y) = (round_to_tenth(label.at.0), round_to_tenth(label.at.1));
+    let series = escaped(label.series);
+    canvas.open(&|| format!("class=\"label{class}\" data-x=\"{x}\" data-y=\"{y}\" data-series=\"{series}\""));
+}
+
+/// Arranges the labels of shades without overlaps. Returns the rows from the bottom, with each label's left edge.
+pub fn shade_label_rows(shades: &[Shade], x: &AxisMapping, right: f64, figure_width: f64) -> Vec<Vec<(f64, String)>> {
+    let mut rows: Vec<Vec<(f64, String)>> = vec![Vec::new(); MAX_SHADE_LABEL_ROWS];
+    for shade in shades {
+        let text = truncate_line_name(&shade.label, figure_width);
+        let left = (x.to_pixel(shade.from) + 3.0).min(right - width(&text, SMALL));
+        let is_before = |(start, other): &(f64, String)| start + width(other, SMALL) + 6.0 <= left;
+        // A label that fits into no row is omitted, but its shade is still drawn.
+        if let Some(row) = rows.iter_mut().find(|row| row.last().is_none_or(is_before)) {
+            row.push((left, text));
+        }
+    }
+    rows.retain(|row| !row.is_empty());
+    rows
 }

@@ -1,52 +1,94 @@
-//! Arranges facet panels in rows and columns, and draws their shared titles and axis labels. [`panel`] draws each
-//! panel.
+//! Arranges panels in rows and columns, and draws their shared titles and axis labels. [`panel`] draws each panel.
 
+use super::axes::{PlacedAxis, draw_x_ticks};
+use super::labels::shade_label_rows;
+use super::page::axis_attributes;
 use super::panel::{self, PlacedPanel};
 use super::{Facet, Facets, LabelPlacement, LineKind};
-use crate::axis::{AxisMapping, AxisPadding, nice_step};
+use crate::axis::{AxisMapping, AxisPadding, Tick, nice_step};
 use crate::canvas::{Align, Canvas};
-use crate::figure::{Axis, Scale};
+use crate::downsample::downsample_panel;
+use crate::figure::{Axis, Point, Scale};
 use crate::font::{BODY_SIZE, SMALL, max_text_width, width, wrapped};
 use crate::labels::Rect;
 use crate::legend;
-use crate::palette::BLACK;
-use crate::sheet::{Frame, Sheet, TIGHT_LINE_HEIGHT};
+use crate::line_labels::truncate_line_name;
+use crate::palette::{BLACK, GRAY};
+use crate::sheet::{FULL_SIZE_WIDTH, Frame, LINE_HEIGHT, RenderOptions, Sheet, TIGHT_LINE_HEIGHT};
 
 /// The gap between two panels.
 pub const PANEL_GAP: f64 = 10.0;
+/// The additional gap between two panels of a stack.
+const STACK_GAP: f64 = 6.0;
 /// The height of the part of a zero band that holds markers.
 pub const ZERO_BAND_HEIGHT: f64 = 17.0;
 /// The padding between the ends of the vertical axis and the edges of a panel.
 pub const INSET: f64 = 6.0;
 /// The minimum width that is left for a horizontal scale and its padding.
 const MIN_SCALE_WIDTH: f64 = 40.0;
-/// The smallest height at which a panel is legible.
+/// The smallest height at which a panel is legible in a grid.
 const MIN_PANEL_HEIGHT: f64 = 56.0;
+/// The smallest height of a panel in a stack, where no axis label stands beside it.
+const MIN_STACKED_HEIGHT: f64 = 40.0;
+/// The smallest height of a row on a categorical vertical axis. A row with several lines may be higher.
+const MIN_ROW_HEIGHT: f64 = 28.0;
+const ROW_HEIGHT_PER_LINE: f64 = 12.0;
 
 /// One row of panels on the sheet, after wrapping or joining.
 struct Band<'a> {
-    title: &'a str,
+    title: String,
     panels: Vec<&'a Facet>,
+    /// The height of the panels without their zero bands.
+    height: f64,
+}
+
+impl Band<'_> {
+    fn y_axis_index(&self) -> usize {
+        self.panels.first().map_or(0, |panel| panel.y_axis_index)
+    }
 }
 
 struct Layout<'a> {
     figure: &'a Facets,
     frame: &'a Frame,
     bands: Vec<Band<'a>>,
-    y_label: Vec<String>,
     /// The left edge of the first column.
     left: f64,
-    /// The size of a panel without its zero bands.
+    /// The width of a panel.
     width: f64,
-    height: f64,
+}
+
+/// Adapts a figure to its sheet. This is done only once, whereas [`paint`] is repeated to find a height.
+pub fn prepare(mut figure: Facets, RenderOptions { sheet, force_legend }: RenderOptions) -> Facets {
+    if force_legend || figure.is_stacked && figure.needs_legend(&sheet) {
+        figure.use_legend();
+    }
+    if sheet.is_slide()
+        && figure.label_placement == LabelPlacement::Start
+        && let Some(transposed) = figure.transposed()
+    {
+        figure = transposed;
+    }
+    for axis_index in 0..figure.x.len() {
+        // No panel is wider than the sheet.
+        let x = x_mapping(&figure, axis_index, 0.0, sheet.width / sheet.scale());
+        for panel in figure.panels_mut().filter(|panel| panel.x_axis_index == axis_index) {
+            downsample_panel(panel, &|value| x.to_pixel_unclamped(value));
+        }
+    }
+    figure
 }
 
 /// Draws the panels and the legend, with panels `stretch` times their usual height. Returns the last baseline.
 pub fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
-    let layout = Layout::new(figure, frame, sheet, stretch);
-    let bottom = (0..layout.bands.len())
-        .fold(frame.top - PANEL_GAP, |top, index| layout.draw_band(index, top + PANEL_GAP, canvas));
-    legend::draw(&figure.legend, frame, bottom, canvas)
+    if figure.is_stacked {
+        // A stack may be tall, so its legend comes first.
+        let top = legend::draw(&figure.legend, frame, frame.top - 13.0, canvas);
+        Layout::stack(figure, frame, stretch).draw_bands(top + 3.0, canvas)
+    } else {
+        let bottom = Layout::grid(figure, frame, sheet, stretch).draw_bands(frame.top - PANEL_GAP, canvas);
+        legend::draw(&figure.legend, frame, bottom, canvas)
+    }
 }
 
 /// Returns the width needed for line labels in the panels that use the given horizontal axis.
@@ -59,30 +101,55 @@ fn line_labels_width(figure: &Facets, axis: usize) -> f64 {
     }
 }
 
-fn y_mapping(figure: &Facets, top: f64, height: f64) -> AxisMapping {
-    let is_log = figure.y.scale == Scale::Log;
-    let points = || figure.panels().flat_map(Facet::dots).filter(|dot| dot.zero_band.is_none()).map(|dot| &dot.point);
+fn y_mapping(figure: &Facets, axis_index: usize, top: f64, height: f64) -> AxisMapping {
+    let axis = &figure.y[axis_index];
+    let is_log = axis.scale == Scale::Log;
+    let lines = || figure.panels().filter(|panel| panel.y_axis_index == axis_index).flat_map(|panel| &panel.lines);
+    let points = || lines().flat_map(|line| &line.dots).filter(|dot| dot.zero_band.is_none()).map(|dot| &dot.point);
     // With few seeds, a harm's interval may far exceed every point. Its error bar then runs to the edge.
-    let has_only_bars = figure
-        .panels()
-        .flat_map(|panel| &panel.lines)
-        .all(|line| matches!(line.kind, LineKind::ConnectedMarkers | LineKind::Limit));
-    let ceiling = if figure.zero_bands.is_empty() || !has_only_bars {
+    let has_only_error_bars = lines().all(|line| matches!(line.kind, LineKind::ConnectedMarkers | LineKind::Limit));
+    let ceiling = if figure.zero_bands.is_empty() || !has_only_error_bars {
         f64::INFINITY
     } else {
         points().map(|point| point.y).fold(0.0, f64::max) * if is_log { 4.0 } else { 1.5 }
     };
-    let values = points().flat_map(|point| {
+    // The interval of a rare event spans decades and would squeeze all markers of a grid's small panels. It is cut off
+    // at the edge instead.
+    let is_cut_off = is_log && !figure.is_stacked;
+    let extent = |point: &Point| {
         let (low, high) = point.y_interval.unwrap_or((point.y, point.y));
-        // The interval of a rare event spans decades and would squeeze all markers. It is cut off at the edge instead.
-        [point.y, if is_log { low.max(point.y / 4.0).min(point.y / 1.6) } else { low }, high.min(ceiling)]
-    });
-    let mut least = figure.y.least;
-    if least.is_none() && !is_log && !figure.zero_bands.is_empty() {
+        [point.y, if is_cut_off { low.max(point.y / 4.0).min(point.y / 1.6) } else { low }, high.min(ceiling)]
+    };
+    let values: Vec<f64> = points().flat_map(extent).collect();
+
+    let mut least = axis.least;
+    let needs_zero = !figure.zero_bands.is_empty() || lines().any(|line| line.kind == LineKind::Bars);
+    if least.is_none() && axis.scale == Scale::Linear && needs_zero {
         least = Some(0.0);
     }
-    let padding = AxisPadding { before: if least == Some(0.0) { 0.0 } else { INSET }, after: INSET, zero_band: 24.0 };
-    AxisMapping::new(&Axis { least, ..figure.y.clone() }, &values.collect::<Vec<_>>(), top + height, top, padding)
+    // In a stack, the zeros of a logarithmic axis need room for their labels.
+    let zero_band = if figure.is_stacked { (height * 0.3).clamp(28.0, 100.0) } else { 24.0 };
+    let padding = AxisPadding { before: if least == Some(0.0) { 0.0 } else { INSET }, after: INSET, zero_band };
+    // Categories run from top to bottom.
+    let (from, to) = if matches!(axis.scale, Scale::Names(_)) { (top, top + height) } else { (top + height, top) };
+    AxisMapping::new(&Axis { least, ..axis.clone() }, &values, from, to, padding)
+}
+
+fn y_axis<'a>(figure: &'a Facets, frame: &Frame, axis_index: usize, top: f64, height: f64) -> PlacedAxis<'a> {
+    PlacedAxis::vertical(&figure.y[axis_index], y_mapping(figure, axis_index, top, height), height, frame.width)
+}
+
+/// Returns the lines of the rotated label of a vertical axis. A stack has the label above the panel instead.
+fn y_label(figure: &Facets, axis_index: usize, height: f64) -> Vec<String> {
+    if figure.is_stacked { Vec::new() } else { wrapped(&figure.y[axis_index].label, SMALL, height + 4.0) }
+}
+
+/// Returns the width of a vertical axis with its label and the labels of its ticks.
+fn y_axis_width(figure: &Facets, frame: &Frame, axis_index: usize, height: f64) -> f64 {
+    let ticks = y_axis(figure, frame, axis_index, 0.0, height).ticks(1.0);
+    y_label(figure, axis_index, height).len() as f64 * TIGHT_LINE_HEIGHT
+        + 5.0
+        + max_text_width(ticks.iter().map(|tick| &tick.text), SMALL)
 }
 
 fn x_mapping(figure: &Facets, axis_index: usize, left: f64, panel_width: f64) -> AxisMapping {
@@ -96,6 +163,9 @@ fn x_mapping(figure: &Facets, axis_index: usize, left: f64, panel_width: f64) ->
     for point in panels().flat_map(Facet::dots).map(|dot| &dot.point) {
         let (low, high) = point.x_interval.unwrap_or((point.x, point.x));
         values.extend([point.x, low, high]);
+    }
+    if figure.is_stacked {
+        return AxisMapping::new(axis, &values, left, left + panel_width, stacked_x_padding(axis));
     }
     if axis.scale == Scale::Log && figure.label_placement == LabelPlacement::Start {
         // Extend the axis to a nearby round number, so that the outermost markers have a tick near them.
@@ -130,6 +200,33 @@ fn x_mapping(figure: &Facets, axis_index: usize, left: f64, panel_width: f64) ->
     AxisMapping::new(axis, &values, left, left + panel_width, AxisPadding { before, after, zero_band: 20.0 })
 }
 
+/// Returns the free space at both ends of the horizontal axis of a stack.
+fn stacked_x_padding(axis: &Axis) -> AxisPadding {
+    match axis.scale {
+        Scale::Names(_) => AxisPadding::default(),
+        _ => AxisPadding {
+            before: if axis.least == Some(0.0) { 0.0 } else { 10.0 },
+            after: if axis.most.is_some() { 2.0 } else { 10.0 },
+            zero_band: 34.0,
+        },
+    }
+}
+
+/// Returns the usual height of a panel in a stack.
+fn stacked_height(figure: &Facets, panel: &Facet, figure_width: f64) -> f64 {
+    if let Scale::Names(names) = &figure.y[panel.y_axis_index].scale {
+        let row = MIN_ROW_HEIGHT.max(panel.lines.len() as f64 * ROW_HEIGHT_PER_LINE);
+        return (names.len() as f64 * row + 2.0 * INSET).max(80.0);
+    }
+    let panel_height = match figure.rows.len() {
+        1 => 420.0,
+        2 => 260.0,
+        3 => 210.0,
+        _ => 120.0,
+    };
+    (panel_height * (figure_width / FULL_SIZE_WIDTH).min(1.0)).max(90.0)
+}
+
 /// Returns the indices of the zero bands that are not empty.
 fn used_zero_bands(figure: &Facets) -> impl Iterator<Item = usize> {
     let is_used = |panel: &Facet, zero_band: usize| {
@@ -140,7 +237,7 @@ fn used_zero_bands(figure: &Facets) -> impl Iterator<Item = usize> {
 }
 
 /// Returns the rows of panels, wrapped or joined to fit the width `available_width`.
-fn bands<'a>(figure: &'a Facets, sheet: &Sheet, available_width: f64) -> Vec<Band<'a>> {
+fn bands<'a>(figure: &'a Facets, sheet: &Sheet, available_width: f64, height: f64) -> Vec<Band<'a>> {
     let widest_panel = figure.panels().map(|panel| needed_width(figure, panel)).fold(0.0, f64::max);
     let max_columns = (((available_width + PANEL_GAP) / (widest_panel + PANEL_GAP)) as usize).max(1);
     let longest_row = figure.rows.iter().map(|row| row.panels.len()).fold(1, usize::max);
@@ -148,12 +245,16 @@ fn bands<'a>(figure: &'a Facets, sheet: &Sheet, available_width: f64) -> Vec<Ban
     if is_joined && max_columns >= longest_row {
         let rows = figure.rows.chunks(balanced_chunk_size(figure.rows.len(), max_columns / longest_row));
         return rows
-            .map(|rows| Band { title: "", panels: rows.iter().flat_map(|row| &row.panels).collect() })
+            .map(|rows| Band {
+                title: String::new(),
+                panels: rows.iter().flat_map(|row| &row.panels).collect(),
+                height,
+            })
             .collect();
     }
     let wrapped_rows = figure.rows.iter().flat_map(|row| {
         let parts = row.panels.chunks(balanced_chunk_size(longest_row, max_columns));
-        parts.map(|panels| Band { title: &row.title, panels: panels.iter().collect() })
+        parts.map(move |panels| Band { title: row.title.clone(), panels: panels.iter().collect(), height })
     });
     let mut bands = Vec::from_iter(wrapped_rows);
     // Titled rows are meant to be compared, so a single column groups its panels by horizontal axis.
@@ -183,28 +284,16 @@ fn balanced_chunk_size(count: usize, max_size: usize) -> usize {
 }
 
 impl<'a> Layout<'a> {
-    fn new(figure: &'a Facets, frame: &'a Frame, sheet: &Sheet, stretch: f64) -> Layout<'a> {
+    fn grid(figure: &'a Facets, frame: &'a Frame, sheet: &Sheet, stretch: f64) -> Layout<'a> {
         let zero_band_label_width =
             max_text_width(used_zero_bands(figure).map(|zero_band| &figure.zero_bands[zero_band]), SMALL);
         let with_height = |height: f64| {
-            let y_label = wrapped(&figure.y.label, SMALL, height + 4.0);
-            let ticks = panel::y_ticks(&y_mapping(figure, 0.0, height), height);
-            let ticks = y_label.len() as f64 * TIGHT_LINE_HEIGHT
-                + 5.0
-                + max_text_width(ticks.iter().map(|tick| &tick.text), SMALL);
-            let left = frame.margin + ticks.max(zero_band_label_width) + 5.0;
+            let axis_widths = (0..figure.y.len()).map(|index| y_axis_width(figure, frame, index, height));
+            let left = frame.margin + axis_widths.fold(zero_band_label_width, f64::max) + 5.0;
             let available_width = frame.width - frame.margin - left;
-            let bands = bands(figure, sheet, available_width);
+            let bands = bands(figure, sheet, available_width, height);
             let columns = bands.iter().map(|band| band.panels.len()).fold(1, usize::max);
-            Layout {
-                figure,
-                frame,
-                bands,
-                y_label,
-                left,
-                width: (available_width + PANEL_GAP) / columns as f64 - PANEL_GAP,
-                height,
-            }
+            Layout { figure, frame, bands, left, width: (available_width + PANEL_GAP) / columns as f64 - PANEL_GAP }
         };
         let default_height = match with_height(130.0).bands.len() {
             1 => (frame.width * 0.3).clamp(160.0, 300.0),
@@ -214,27 +303,73 @@ impl<'a> Layout<'a> {
         };
         let labels_height =
             figure.panels().map(|panel| panel.named_lines().count()).max().unwrap_or(0) as f64 * TIGHT_LINE_HEIGHT;
-        let longest_word = max_text_width(figure.y.label.split(' '), SMALL);
+        let longest_word = max_text_width(figure.y.iter().flat_map(|axis| axis.label.split(' ')), SMALL);
         with_height((default_height * stretch).max(MIN_PANEL_HEIGHT).max(labels_height).max(longest_word))
+    }
+
+    fn stack(figure: &'a Facets, frame: &'a Frame, stretch: f64) -> Layout<'a> {
+        let mut bands = Vec::new();
+        for row in &figure.rows {
+            for panel in &row.panels {
+                let height = (stacked_height(figure, panel, frame.width) * stretch).max(MIN_STACKED_HEIGHT);
+                let label = &figure.y[panel.y_axis_index].label;
+                let separator = if row.title.is_empty() || label.is_empty() { "" } else { ": " };
+                bands.push(Band { title: format!("{}{separator}{label}", row.title), panels: vec![panel], height });
+            }
+        }
+        let axis_widths = bands.iter().map(|band| y_axis_width(figure, frame, band.y_axis_index(), band.height));
+        let left = frame.margin + axis_widths.fold(0.0, f64::max) + 5.0;
+
+        let mut right = frame.width - frame.margin - 12.0;
+        if figure.label_placement == LabelPlacement::End {
+            let lines = figure.panels().flat_map(|panel| figure.end_labeled_lines(panel));
+            right -= max_text_width(lines.map(|line| truncate_line_name(&line.name, frame.width)), SMALL);
+        }
+        Layout { figure, frame, bands, left, width: right - left }
+    }
+
+    fn x_axis(&self, panel: &Facet, left: f64) -> PlacedAxis<'a> {
+        let mapping = x_mapping(self.figure, panel.x_axis_index, left, self.width);
+        // The ticks of a stack are further apart, because each has a grid line.
+        let spacing = if self.figure.is_stacked {
+            (78.0 * self.frame.width / FULL_SIZE_WIDTH).clamp(52.0, 78.0)
+        } else {
+            (self.width / 9.0).clamp(14.0, 50.0)
+        };
+        PlacedAxis::horizontal(&self.figure.x[panel.x_axis_index], mapping, spacing, self.frame.width)
     }
 
     fn column_left(&self, index: usize) -> f64 {
         self.left + index as f64 * (self.width + PANEL_GAP)
     }
 
+    /// Draws all bands below `top`, and returns the last baseline.
+    fn draw_bands(&self, top: f64, canvas: &mut dyn Canvas) -> f64 {
+        (0..self.bands.len()).fold(top, |top, index| self.draw_band(index, top + PANEL_GAP, canvas))
+    }
+
     /// Draws a band starting at `top`, and returns its bottom edge.
     fn draw_band(&self, index: usize, top: f64, canvas: &mut dyn Canvas) -> f64 {
         let figure = self.figure;
         let band = &self.bands[index];
+        let has_x_ticks = !figure.is_stacked || index + 1 == self.bands.len();
+
         // Above a single panel, the labels of guides may also use the room of the vertical axis.
         let overhang = if band.panels.len() == 1 { self.left - self.frame.margin } else { 0.0 };
         let guide_rows =
             band.panels.iter().map(|panel| panel::guide_label_rows(panel, self.width + overhang)).max().unwrap_or(0);
         let guides =
             if guide_rows > 0 { guide_rows as f64 * TIGHT_LINE_HEIGHT + panel::GUIDE_BEND_HEIGHT + 3.0 } else { 4.0 };
-        let top = self.draw_titles(band, top, canvas) + guides;
+        let shade_labels = if figure.is_stacked && index == 0 {
+            let x = self.x_axis(band.panels[0], self.left);
+            shade_label_rows(&band.panels[0].shades, &x.mapping, self.left + self.width, self.frame.width)
+        } else {
+            Vec::new()
+        };
+        let top = self.draw_titles(band, top, canvas) + guides + shade_labels.len() as f64 * LINE_HEIGHT;
+
         let mut zero_band_edges = vec![None; figure.zero_bands.len()];
-        let mut bottom = top + self.height;
+        let mut bottom = top + band.height;
         for zero_band in used_zero_bands(figure) {
             let heights = band.panels.iter().map(|panel| panel::zero_band_height(panel, zero_band, self.width));
             let end = bottom + heights.fold(ZERO_BAND_HEIGHT, f64::max);
@@ -242,31 +377,50 @@ impl<'a> Layout<'a> {
             zero_band_edges[zero_band] = Some((bottom, end));
             bottom = end;
         }
-        let y = y_mapping(figure, top, self.height);
-        let mut y_ticks = panel::y_ticks(&y, self.height);
+
+        if canvas.is_null() && !has_x_ticks {
+            return bottom + STACK_GAP;
+        }
+
+        let right = self.left + self.width;
+        figure.open_group(&|| format!("class=\"panel\" data-area=\"{} {top} {right} {bottom}\"", self.left), canvas);
+        draw_shade_labels(&shade_labels, top, canvas);
+        let y = y_axis(figure, self.frame, band.y_axis_index(), top, band.height);
+        let mut y_ticks = if figure.is_stacked { y.grid_ticks(1.0) } else { y.ticks(1.0) };
         // Ticks that would touch a zero band are dropped, since the zero bands represent zero.
         y_ticks.retain(|tick| zero_band_edges.iter().flatten().all(|(edge, _)| tick.position < edge - 4.0));
-        for tick in &y_ticks {
-            canvas.text(&tick.text, (self.left - 5.0, tick.position + 4.3), Align::Right, SMALL, BLACK);
-        }
-        for (index, line) in self.y_label.iter().enumerate() {
-            let middle = top + self.height / 2.0;
-            canvas.vertical_text(
-                line,
-                (self.frame.margin + 10.0 + index as f64 * TIGHT_LINE_HEIGHT, middle),
-                SMALL,
-                BLACK,
-            );
-        }
+        self.draw_y_axis(band, &y, &y_ticks, top, canvas);
+
+        let mut extra_tick_height = 0.0;
         for (column, panel) in band.panels.iter().enumerate() {
             let area = Rect { x: self.column_left(column), y: top, width: self.width, height: bottom - top };
-            let x = x_mapping(figure, panel.x_axis_index, area.x, self.width);
-            panel::draw(
-                &PlacedPanel { figure, panel, area, overhang, x: &x, y: &y, zero_bands: &zero_band_edges },
-                &y_ticks,
-                canvas,
-            );
+            let x = self.x_axis(panel, area.x);
+            let placed = PlacedPanel {
+                figure,
+                figure_width: self.frame.width,
+                panel,
+                area,
+                overhang,
+                x_axis: &x,
+                x: &x.mapping,
+                y: &y.mapping,
+                zero_bands: &zero_band_edges,
+                offset: (0.0, 0.0),
+            };
+            if !canvas.is_null() {
+                panel::draw(&placed, &y_ticks, canvas);
+            }
+            // A stack has one panel in each band. Its horizontal axis belongs to no panel's group.
+            figure.close_group(canvas);
+            if figure.is_stacked && has_x_ticks {
+                extra_tick_height = draw_x_ticks(&placed, canvas);
+            }
         }
+        if !has_x_ticks {
+            return bottom + STACK_GAP;
+        }
+
+        bottom += extra_tick_height;
         let tick_labels = band.panels.iter().flat_map(|panel| &panel.guides).map(|guide| &guide.tick_label);
         let extra_lines = tick_labels.map(|tick_label| tick_label.matches(' ').count()).max().unwrap_or(0);
         bottom += extra_lines as f64 * (TIGHT_LINE_HEIGHT - 2.0);
@@ -275,6 +429,19 @@ impl<'a> Layout<'a> {
                 || band.panels.iter().zip(&next.panels).all(|(panel, below)| panel.x_axis_index == below.x_axis_index)
         });
         if is_labelled_below { bottom + 17.0 } else { self.draw_x_labels(band, bottom + 20.0, canvas) }
+    }
+
+    fn draw_y_axis(&self, band: &Band, axis: &PlacedAxis, ticks: &[Tick], top: f64, canvas: &mut dyn Canvas) {
+        self.figure.open_group(&|| axis_attributes(axis, &band.title), canvas);
+        for tick in ticks.iter().filter(|tick| !tick.text.is_empty()) {
+            canvas.text(&tick.text, (self.left - 5.0, tick.position + 4.3), Align::Right, SMALL, BLACK);
+        }
+        self.figure.close_group(canvas);
+
+        for (index, line) in y_label(self.figure, band.y_axis_index(), band.height).iter().enumerate() {
+            let x = self.frame.margin + 10.0 + index as f64 * TIGHT_LINE_HEIGHT;
+            canvas.vertical_text(line, (x, top + band.height / 2.0), SMALL, BLACK);
+        }
     }
 
     /// Draws the titles of a band and its panels, and returns their bottom edge.
@@ -286,8 +453,8 @@ impl<'a> Layout<'a> {
             })
         };
         let Frame { margin, width: frame_width, .. } = *self.frame;
-        let mut bottom = write(band.title, (margin, top), Align::Left, frame_width - 2.0 * margin);
-        if margin + width(band.title, BODY_SIZE) > self.left {
+        let mut bottom = write(&band.title, (margin, top), Align::Left, frame_width - 2.0 * margin);
+        if margin + width(&band.title, BODY_SIZE) > self.left {
             top = bottom;
         }
         let (indent, align) =
@@ -305,18 +472,32 @@ impl<'a> Layout<'a> {
         for panels in band.panels.chunk_by(|panel, next| panel.x_axis_index == next.x_axis_index) {
             let left = self.column_left(first);
             let mut right = self.column_left(first + panels.len()) - PANEL_GAP;
-            if self.figure.x.len() == 1 {
+            if self.figure.x.len() == 1 && !self.figure.is_stacked {
                 right = self.frame.width - self.frame.margin;
             }
             let label = &self.figure.x[panels[0].x_axis_index].label;
+            let middle = (left + right) / 2.0;
+            // Below a stack, the label may be wider than the panel.
+            let room = if self.figure.is_stacked { 2.0 * middle.min(self.frame.width - middle) } else { right - left };
             // A no-break space keeps the unit from being wrapped onto a line of its own.
-            for (index, line) in wrapped(&label.replace(" (", "\u{a0}("), SMALL, right - left).iter().enumerate() {
+            for (index, line) in wrapped(&label.replace(" (", "\u{a0}("), SMALL, room).iter().enumerate() {
                 let y = top + (index + 1) as f64 * TIGHT_LINE_HEIGHT;
-                canvas.text(&line.replace('\u{a0}', " "), ((left + right) / 2.0, y), Align::Middle, SMALL, BLACK);
+                canvas.text(&line.replace('\u{a0}', " "), (middle, y), Align::Middle, SMALL, BLACK);
                 bottom = bottom.max(y);
             }
             first += panels.len();
         }
         bottom
+    }
+}
+
+/// Draws the rows of [`shade_label_rows`] above a panel's `top`.
+fn draw_shade_labels(rows: &[Vec<(f64, String)>], top: f64, canvas: &mut dyn Canvas) {
+    for (row, labels) in rows.iter().enumerate() {
+        for (x, text) in labels {
+            canvas.open(&|| format!("class=\"label\" data-x=\"{x}\""));
+            canvas.text(text, (*x, top - 5.0 - row as f64 * LINE_HEIGHT), Align::Left, SMALL, GRAY);
+            canvas.close();
+        }
     }
 }

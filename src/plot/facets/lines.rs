@@ -1,20 +1,21 @@
-//! Draws the lines of one facet panel, with their markers, intervals and labels.
+//! Draws the lines of one panel, with their markers and intervals.
 
 use super::labels::{draw_label_column, draw_labels_along_lines, label_marks};
 use super::layout::INSET;
+use super::page::series_attributes;
 use super::panel::PlacedPanel;
 use super::{Dot, LabelPlacement, Line, LineKind};
-use crate::arrows::{Arrow, RIGHT, draw_open_end};
+use crate::arrows::{Arrow, RIGHT, UP, draw_open_end};
 use crate::axis::format_estimate;
 use crate::canvas::{Align, At, Canvas, Dashes, WHOLE};
-use crate::figure::Scale;
+use crate::figure::{Scale, line_vertices, stairs};
 use crate::font::{SMALL, width};
 use crate::labels::{Rect, Segment};
-use crate::legend;
 use crate::palette::{BLACK, GRAY, PAPER};
 use crate::sheet::TIGHT_LINE_HEIGHT;
 use crate::style::Style;
 use crate::svg::tooltip_attributes;
+use crate::{bars, legend};
 
 /// The width and dash pattern of a connector whose slope is meaningless. It is thinner than any series line.
 const CONNECTOR_STROKE: (f64, Dashes) = (0.9, (1, 2));
@@ -23,7 +24,7 @@ pub fn style(line: &Line) -> Style {
     Style::from_index(line.style)
 }
 
-/// Draws the lines of a panel. Labels avoid the rectangles in `annotations`.
+/// Draws the lines of a panel in a grid, with all markers above all lines. Labels avoid the rectangles in `annotations`.
 pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) {
     let lines = &placed.panel.lines;
     let limits = lines.iter().filter(|line| line.kind == LineKind::Limit);
@@ -35,22 +36,7 @@ pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas)
         draw_order.sort_by_key(|line| (line.kind == LineKind::Reference, style(line).dashes() != WHOLE, line.style));
     }
     let segments: Vec<Segment> = draw_order.into_iter().flat_map(|line| stroke(placed, line, canvas)).collect();
-    let mut marks: Vec<_> =
-        lines.iter().flat_map(|line| (0..line.dots.len()).map(move |index| (line, index))).collect();
-    // A series gets markers only at isolated points, which no line segment reaches.
-    marks.retain(|&(line, index)| {
-        placed.is_visible(&line.dots[index])
-            && (line.kind != LineKind::Series || !line.dots[index].point.y.is_nan() && is_isolated_dot(line, index))
-    });
-    marks.sort_by_key(|&(line, index)| index == 0 || !stays_at_zero(&line.dots[index - 1..=index]));
-    for (line, index) in marks {
-        draw_marker(placed, line, &line.dots[index], canvas);
-    }
-    for line in lines {
-        for arrow in arrows(placed, line) {
-            arrow.draw(style(line).color(), canvas);
-        }
-    }
+    draw_markers_and_arrows(placed, lines, canvas);
     let names = match placed.figure.label_placement {
         LabelPlacement::Legend => Vec::new(),
         LabelPlacement::AlongLine => draw_labels_along_lines(placed, &segments, canvas),
@@ -58,6 +44,38 @@ pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas)
         LabelPlacement::Start | LabelPlacement::End => draw_label_column(placed, annotations, canvas),
     };
     label_marks(placed, &[annotations, &names, &limit_labels].concat(), &segments, canvas);
+}
+
+/// Draws the lines of a panel in a stack, each with its markers in a group that a page can hide. Returns the segments.
+pub fn draw_one_by_one(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> Vec<Segment> {
+    let mut draw_order = Vec::from_iter(placed.panel.lines.iter().enumerate());
+    // Bars and bounds lie behind the other lines. A pale dashed line is a reference, which must stay visible.
+    draw_order.sort_by_key(|(_, line)| line.kind != LineKind::Bars && (line.kind != LineKind::Dashed || line.is_pale));
+
+    let mut segments = Vec::new();
+    for (index, line) in draw_order {
+        let placed = &placed.for_line(index);
+        canvas.open(&|| series_attributes(placed, line));
+        segments.extend(stroke(placed, line, canvas));
+        draw_markers_and_arrows(placed, std::slice::from_ref(line), canvas);
+        canvas.close();
+    }
+    segments
+}
+
+fn draw_markers_and_arrows(placed: &PlacedPanel, lines: &[Line], canvas: &mut dyn Canvas) {
+    let mut marks: Vec<_> =
+        lines.iter().flat_map(|line| (0..line.dots.len()).map(move |index| (line, index))).collect();
+    marks.retain(|&(line, index)| placed.is_visible(&line.dots[index]) && has_marker(line, index));
+    marks.sort_by_key(|&(line, index)| index == 0 || !stays_at_zero(&line.dots[index - 1..=index]));
+    for (line, index) in marks {
+        draw_marker(placed, line, &line.dots[index], canvas);
+    }
+    for line in lines {
+        for (_, arrow) in arrows(placed, line) {
+            arrow.draw(line.color(), canvas);
+        }
+    }
 }
 
 /// Draws a limit with its label, unless it is outside the axes. Returns the label's box.
@@ -79,17 +97,27 @@ fn draw_limit(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Opt
     Some(Rect { x, y, width: label_width, height: TIGHT_LINE_HEIGHT })
 }
 
-/// Returns the arrows for the dots of a line that have an infinite value.
-pub fn arrows(placed: &PlacedPanel, line: &Line) -> Vec<Arrow> {
-    let unbounded = line.dots.iter().filter(|dot| dot.point.y.is_infinite());
-    unbounded.filter_map(|dot| Arrow::for_point(&dot.point, placed.dot_position(dot), &placed.plot_area())).collect()
+/// Returns the dots of a line that have an infinite value, each with its arrow. A grid has guides instead of
+/// horizontal arrows.
+pub fn arrows<'a>(placed: &PlacedPanel, line: &'a Line) -> Vec<(&'a Dot, Arrow)> {
+    let candidates = line.dots.iter().filter(|dot| placed.figure.is_stacked || dot.point.y.is_infinite());
+    let arrow = |dot: &Dot| Arrow::for_point(&dot.point, placed.dot_position(dot), &placed.plot_area());
+    candidates.filter_map(|dot| Some((dot, arrow(dot)?))).collect()
+}
+
+fn has_marker(line: &Line, index: usize) -> bool {
+    match line.kind {
+        LineKind::Bars => false,
+        // These get markers only at isolated points, which no segment reaches. A step reaches to the next point.
+        LineKind::Series | LineKind::Dashed => is_isolated_dot(line, index),
+        LineKind::Step => index + 1 == line.dots.len() && is_isolated_dot(line, index),
+        _ => true,
+    }
 }
 
 fn is_isolated_dot(line: &Line, index: usize) -> bool {
-    line.dots[index].point.x_interval.is_none()
-        && [index.wrapping_sub(1), index + 1]
-            .iter()
-            .all(|index| line.dots.get(*index).is_none_or(|dot| !dot.point.y.is_finite()))
+    let is_gap = |index: usize| line.dots.get(index).is_none_or(|dot| !dot.point.is_finite());
+    line.dots[index].point.x_interval.is_none() && is_gap(index.wrapping_sub(1)) && is_gap(index + 1)
 }
 
 /// Returns whether a line stays on a zero band up to the next guide. Many lines would overlap there, so the segment is
@@ -100,40 +128,61 @@ fn stays_at_zero(pair: &[Dot]) -> bool {
 
 /// Draws a line and its intervals, and returns the line's segments.
 fn stroke(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
-    if line.kind == LineKind::Series {
-        stroke_series(placed, line, canvas);
-        return Vec::new();
-    }
-    let mut parts = stroke_curve(placed, line, canvas);
+    let mut parts = match line.kind {
+        LineKind::Series | LineKind::MarkedSeries | LineKind::Step | LineKind::Dashed => {
+            stroke_series(placed, line, canvas)
+        }
+        LineKind::Band | LineKind::Reference => stroke_curve(placed, line, canvas),
+        LineKind::Bars => {
+            bars::draw(placed, line, canvas);
+            return Vec::new();
+        }
+        LineKind::ConnectedMarkers | LineKind::Markers | LineKind::Crosses | LineKind::Limit => Vec::new(),
+    };
     for pair in line.dots.windows(2) {
         let is_joined = match line.kind {
             LineKind::ConnectedMarkers => !stays_at_zero(pair),
             LineKind::Band => pair[1].zero_band.is_some(),
-            LineKind::Markers | LineKind::Crosses | LineKind::Series | LineKind::Reference | LineKind::Limit => false,
+            _ => false,
         };
         if is_joined && pair.iter().all(|dot| dot.point.y.is_finite()) {
             parts.extend(connect_dots(placed, line, pair, canvas));
         }
     }
-    if line.kind != LineKind::Band {
-        let bars = draw_error_bars(placed, line, canvas);
-        parts.extend(bars.into_iter().filter(|_| placed.figure.label_placement == LabelPlacement::Beside));
+    if line.kind != LineKind::Band && !line.kind.is_series() {
+        let error_bars = draw_error_bars(placed, line, canvas);
+        if placed.figure.is_stacked || placed.figure.label_placement == LabelPlacement::Beside {
+            parts.extend(error_bars);
+        }
     }
     parts.iter().flat_map(|part| part.windows(2).map(|pair| (pair[0], pair[1]))).collect()
 }
 
-fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
+/// Draws a series and its band. Returns the drawn polylines.
+fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
     let plot_area = placed.plot_area();
-    for run in line.dots.split(|dot| !dot.point.y.is_finite()) {
-        let corners = crate::figure::line_vertices(run.iter().map(|dot| &dot.point));
-        let dots: Vec<_> = corners.into_iter().map(Dot::from).collect();
-        for band in plot_area.interval_bands(dots.iter().map(|dot| &dot.point)) {
-            canvas.area(&band, style(line).color().clear(0.16));
+    let mut parts = Vec::new();
+    for run in line.dots.split_inclusive(|dot| !dot.point.is_finite()) {
+        let points = || run.iter().map(|dot| &dot.point);
+        let corners = line_vertices(points().filter(|point| point.is_finite()));
+        for band in plot_area.interval_bands(corners.iter()) {
+            canvas.area(&band, line.color().clear(0.16));
         }
-        for part in plot_area.clip_line(&dots.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None) {
-            legend::draw_series_line(&part, line.style, canvas);
+
+        let mut path: Vec<At> = corners.iter().map(|corner| plot_area.to_pixel(corner)).collect();
+        if line.kind == LineKind::Step {
+            path = stairs(&path);
+            // The last value holds until the gap begins.
+            if let (Some(&(_, y)), Some(gap)) = (path.last(), points().find(|point| !point.is_finite())) {
+                path.push((placed.x.to_pixel_unclamped(gap.x), y));
+            }
+        }
+        for part in plot_area.clip_line(&path, None) {
+            legend::draw_series_line(&part, line.kind, style(line), line.is_pale, canvas);
+            parts.push(part);
         }
     }
+    parts
 }
 
 /// Draws a reference curve or a band through its non-zero dots. Returns the drawn polylines.
@@ -141,24 +190,17 @@ fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> V
     let plot_area = placed.plot_area();
     let above_zero: Vec<_> = line.dots.iter().filter(|dot| dot.zero_band.is_none()).collect();
     let parts = plot_area.clip_line(&above_zero.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None);
-    match line.kind {
-        LineKind::Reference => {
-            for part in &parts {
-                legend::draw_reference_line(part, line.style, canvas);
-            }
+    if line.kind == LineKind::Reference {
+        for part in &parts {
+            legend::draw_reference_line(part, line.style, canvas);
         }
-        LineKind::Band => {
-            let color = style(line).color();
-            for band in plot_area.interval_bands(above_zero.iter().map(|dot| &dot.point)) {
-                canvas.area(&band, color.clear(0.2));
-            }
-            let (color, width) = legend::line_style(color, &placed.figure.legend);
-            for part in &parts {
-                canvas.line(part, color, width, style(line).dashes());
-            }
+    } else {
+        for band in plot_area.interval_bands(above_zero.iter().map(|dot| &dot.point)) {
+            canvas.area(&band, line.color().clear(0.2));
         }
-        LineKind::ConnectedMarkers | LineKind::Markers | LineKind::Series | LineKind::Crosses | LineKind::Limit => {
-            return Vec::new();
+        let (color, width) = legend::line_style(line.color(), &placed.figure.legend);
+        for part in &parts {
+            canvas.line(part, color, width, style(line).dashes());
         }
     }
     parts
@@ -166,7 +208,7 @@ fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> V
 
 /// Connects two dots. Returns the drawn polylines.
 fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
-    let color = style(line).color();
+    let color = line.color();
     let ends = [placed.dot_position(&pair[0]), placed.dot_position(&pair[1])];
     // The strip beyond the axis has no scale, so the slope of a line into it means nothing.
     if pair.iter().any(|dot| placed.off_axis_x(dot).is_some()) {
@@ -185,7 +227,7 @@ fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dy
     let parts = placed.plot_area().clip_line(&ends, floor);
     for part in &parts {
         // A logarithmic axis never reaches zero, so the slope of this drop means nothing.
-        if touches_zero_band && placed.figure.y.scale == Scale::Log {
+        if touches_zero_band && placed.figure.y[placed.panel.y_axis_index].scale == Scale::Log {
             canvas.line(part, color, CONNECTOR_STROKE.0, CONNECTOR_STROKE.1);
         } else {
             let (color, width) = legend::line_style(color, &placed.figure.legend);
@@ -197,51 +239,63 @@ fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dy
 
 /// Draws the intervals of a line's dots, and returns them.
 fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
-    let color = style(line).color();
+    let color = line.color();
     let (top, bottom) = placed.y.pixel_range();
-    let mut bars = Vec::new();
+    let mut bars: Vec<Vec<At>> = Vec::new();
     for dot in line.dots.iter().filter(|dot| placed.is_visible(dot)) {
         let (x, y) = placed.dot_position(dot);
         if let Some((low, high)) = dot.point.x_interval {
-            bars.push(vec![(placed.x.to_pixel(low), y), (placed.x.to_pixel(high), y)]);
+            let ends = [low, high].map(|end| (placed.x.to_pixel(end) + placed.offset.0, y));
             if high.is_infinite() {
-                draw_open_end((placed.x.to_pixel(high), y), RIGHT, color, canvas);
+                draw_open_end(ends[1], RIGHT, color, canvas);
             }
+            bars.push(ends.into());
         }
         if let Some((low, high)) = dot.point.y_interval {
             // A bar that leaves the axis runs to the edge of the panel, so that it does not seem to end earlier.
             let heights = [low, high]
                 .map(|end| if end > 0.0 { placed.y.to_pixel_unclamped(end) } else { placed.y.to_pixel(end) });
-            bars.push(heights.map(|height| (x, height.clamp(top - INSET, bottom + INSET))).into());
+            let ends = heights.map(|height| (x, height.clamp(top - INSET, bottom + INSET) + placed.offset.1));
+            if high.is_infinite() {
+                draw_open_end(ends[1], UP, color, canvas);
+            }
+            bars.push(ends.into());
         }
     }
+    // In a stack, error bars must stand out from the grid lines that they may lie on.
+    let width = if placed.figure.is_stacked { 1.4 } else { 0.7 };
     for bar in &bars {
-        canvas.line(bar, color, 0.7, WHOLE);
+        canvas.line(bar, color, width, WHOLE);
     }
     bars
 }
 
 fn draw_marker(placed: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
     let at = placed.dot_position(dot);
-    let color = style(line).color();
+    let color = line.color();
     let setting = if line.kind == LineKind::Band { None } else { dot.point.setting };
-    canvas.open(&|| tooltip_attributes(Rect::centered_at(at, 14.0, 14.0), setting, &tooltip(placed, line, dot)));
-    let is_small = placed.area.width < 190.0 || placed.area.height < 200.0;
+    // In a stack, the page's script makes the tooltips.
+    let has_tooltip = !placed.figure.is_stacked;
+    if has_tooltip {
+        canvas.open(&|| tooltip_attributes(Rect::centered_at(at, 14.0, 14.0), setting, &tooltip(placed, line, dot)));
+    }
+    // Large markers would touch where a stack puts them side by side.
+    let is_small = placed.figure.is_stacked || placed.area.width < 190.0 || placed.area.height < 200.0;
     match line.kind {
         LineKind::Band | LineKind::Reference if line.dots.len() > 1 && dot.zero_band.is_none() => {}
         LineKind::Limit => {}
         LineKind::Reference => legend::draw_cross(at, GRAY, canvas),
         LineKind::Crosses => legend::draw_cross(at, color, canvas),
-        LineKind::Series | LineKind::Band | LineKind::ConnectedMarkers | LineKind::Markers => {
-            canvas.mark(at, style(line).marker(), is_small, if dot.is_hollow { PAPER } else { color }, color);
-        }
+        _ => canvas.mark(at, style(line).marker(), is_small, if dot.is_hollow { PAPER } else { color }, color),
     }
-    canvas.close();
+    if has_tooltip {
+        canvas.close();
+    }
 }
 
 fn tooltip(placed: &PlacedPanel, line: &Line, dot: &Dot) -> String {
     let point = &dot.point;
-    let (x, y) = (&placed.figure.x[placed.panel.x_axis_index], &placed.figure.y);
+    let (x, y) = (&placed.figure.x[placed.panel.x_axis_index], &placed.figure.y[placed.panel.y_axis_index]);
     let y_value = match dot.zero_band {
         Some(zero_band) => placed.figure.zero_bands[zero_band].clone(),
         None => format_estimate(point.y, point.y_interval, y.form),

@@ -1,16 +1,19 @@
-//! Draws the background of one facet panel: zero bands, grid, guides and the horizontal axis. [`lines`] draws the data.
+//! Draws the background of one panel: zero bands, shades, grid and guides. [`lines`] draws the data.
 
+use super::axes::{PlacedAxis, draw_x_ticks};
 use super::layout::{PANEL_GAP, ZERO_BAND_HEIGHT};
-use super::{Dot, Facet, Facets, Guide, LabelPlacement, LineKind, lines};
-use crate::apart;
+use super::{Dot, Facet, Facets, Guide, LineKind, labels, lines};
 use crate::axis::{AxisMapping, Tick};
+use crate::bars::are_labeled_by_axis;
 use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
 use crate::clip::PlotArea;
 use crate::font::{SMALL, fitting, max_text_width, width, wrapped};
 use crate::labels::{Rect, spread_labels};
-use crate::palette::{BLACK, GRAY, GRID, PAPER};
+use crate::palette::{BLACK, FINE_GRID, GRAY, GRID, PAPER, SHADE};
 use crate::sheet::TIGHT_LINE_HEIGHT;
 
+/// The fraction of a category's width that its bars or markers may fill.
+const FILL_FRACTION: f64 = 0.8;
 /// The height in which guides bend towards their labels.
 pub const GUIDE_BEND_HEIGHT: f64 = 8.0;
 /// The gap between the labels of two guides.
@@ -18,17 +21,22 @@ const GUIDE_GAP: f64 = 6.0;
 const ZERO_BAND_COLORS: [Color; 2] = [Color::solid("tint", (242, 242, 242)), Color::solid("rule", (220, 228, 232))];
 
 /// A panel with its position on the sheet.
+#[derive(Clone, Copy)]
 pub struct PlacedPanel<'a> {
     pub figure: &'a Facets,
+    pub figure_width: f64,
     pub panel: &'a Facet,
     /// The area of the panel, including its zero bands.
     pub area: Rect,
     /// How far guide labels may extend beyond the panel's left edge.
     pub overhang: f64,
+    pub x_axis: &'a PlacedAxis<'a>,
     pub x: &'a AxisMapping,
     pub y: &'a AxisMapping,
     /// Top and bottom of each zero band that is drawn.
     pub zero_bands: &'a [Option<(f64, f64)>],
+    /// The shift of all dots; see [`PlacedPanel::for_line`].
+    pub offset: At,
 }
 
 impl PlacedPanel<'_> {
@@ -39,12 +47,39 @@ impl PlacedPanel<'_> {
     pub fn dot_position(&self, dot: &Dot) -> At {
         let (x, y) = self.plot_area().to_pixel(&dot.point);
         let x = self.off_axis_x(dot).unwrap_or(x);
-        (
-            x,
-            dot.zero_band
-                .and_then(|zero_band| self.zero_bands[zero_band])
-                .map_or(y, |(top, _)| top + ZERO_BAND_HEIGHT / 2.0),
-        )
+        let zero_band = dot.zero_band.and_then(|zero_band| self.zero_bands[zero_band]);
+        let y = zero_band.map_or(y, |(top, _)| top + ZERO_BAND_HEIGHT / 2.0);
+        (x + self.offset.0, y + self.offset.1)
+    }
+
+    /// Returns the position of a bar's tip, which is clamped to the axes.
+    pub fn bar_tip(&self, dot: &Dot) -> At {
+        (self.x.to_pixel(dot.point.x) + self.offset.0, self.y.to_pixel(dot.point.y) + self.offset.1)
+    }
+
+    /// Returns how many lines of a kind stand side by side in a category, and the width of each.
+    pub fn group_slots(&self, kind: LineKind) -> (usize, f64) {
+        let mut count = self.panel.lines.iter().filter(|line| line.kind == kind).count();
+        if kind == LineKind::Bars && are_labeled_by_axis(self.panel, self.x_axis.axis) {
+            count = 1;
+        }
+        let slot_width = match (kind, self.y.category_width().or(self.x.category_width())) {
+            (LineKind::Bars, Some(room)) => room * FILL_FRACTION / count as f64,
+            (LineKind::Bars, None) => 12.0,
+            (LineKind::Markers, Some(room)) => (room * FILL_FRACTION / count as f64).min(9.0),
+            _ => 0.0,
+        };
+        (count, slot_width)
+    }
+
+    /// Returns the panel with the offset of the line at `index`, which moves its bars or markers beside the others.
+    pub fn for_line(&self, index: usize) -> Self {
+        let kind = self.panel.lines[index].kind;
+        let (count, slot_width) = self.group_slots(kind);
+        let rank = self.panel.lines[..index].iter().filter(|line| line.kind == kind).count() % count;
+        let shift = (rank as f64 - (count - 1) as f64 / 2.0) * slot_width;
+        let offset = if self.y.category_width().is_some() { (0.0, shift) } else { (shift, 0.0) };
+        PlacedPanel { offset, ..*self }
     }
 
     pub fn is_visible(&self, dot: &Dot) -> bool {
@@ -67,7 +102,7 @@ impl PlacedPanel<'_> {
         }
     }
 
-    fn off_axis_left(&self) -> f64 {
+    pub fn off_axis_left(&self) -> f64 {
         self.area.x + self.area.width - off_axis_width(self.figure, self.panel.x_axis_index)
     }
 }
@@ -81,10 +116,6 @@ fn slot_width(guide: &Guide) -> f64 {
 pub fn off_axis_width(figure: &Facets, axis: usize) -> f64 {
     let panels = figure.panels().filter(|panel| panel.x_axis_index == axis);
     panels.map(|panel| panel.guides.iter().map(slot_width).sum()).fold(0.0, f64::max)
-}
-
-pub fn y_ticks(mapping: &AxisMapping, height: f64) -> Vec<Tick> {
-    mapping.legible_ticks((height / 7.0).clamp(19.0, 40.0), &|_| TIGHT_LINE_HEIGHT)
 }
 
 /// Returns the width that the labels of the guides need in a single row.
@@ -121,7 +152,24 @@ pub fn zero_band_height(panel: &Facet, zero_band: usize, available_width: f64) -
     marks + annotation_lines(panel, zero_band, available_width).len() as f64 * TIGHT_LINE_HEIGHT
 }
 
+/// Draws a panel with a grid line for each of `y_ticks`. In a stack, the horizontal axis is left to the caller.
 pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
+    if placed.figure.is_stacked {
+        // A page clips this group to the panel, which the labels may leave.
+        canvas.open(&|| "class=\"plane\"".into());
+        draw_background(placed, y_ticks, canvas);
+        let segments = lines::draw_one_by_one(placed, canvas);
+        canvas.close();
+        labels::draw_free_labels(placed, &segments, canvas);
+    } else {
+        let annotations = draw_background(placed, y_ticks, canvas);
+        draw_x_ticks(placed, canvas);
+        lines::draw(placed, &annotations, canvas);
+    }
+}
+
+/// Draws everything behind the lines, and returns the boxes of the annotations.
+fn draw_background(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) -> Vec<Rect> {
     let Rect { x: left, y: top, width: panel_width, height } = placed.area;
     let right = left + panel_width;
     let bottom = top + height;
@@ -142,13 +190,14 @@ pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
         }
     }
     for shade in &placed.panel.shades {
+        // A shade has a minimum width, so that an instantaneous fault is still visible.
         let from = placed.x.to_pixel(shade.from);
-        fill_rect((from, top), (placed.x.to_pixel(shade.to).max(from + 1.5), bottom), crate::palette::SHADE, canvas);
+        fill_rect((from, top), (placed.x.to_pixel(shade.to).max(from + 1.5), bottom), SHADE, canvas);
     }
     let off_axis_guides: Vec<_> =
         placed.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()).collect();
     if !off_axis_guides.is_empty() {
-        fill_rect((placed.off_axis_left(), top), (right, bottom), crate::palette::SHADE, canvas);
+        fill_rect((placed.off_axis_left(), top), (right, bottom), SHADE, canvas);
         canvas.line(&[(placed.off_axis_left(), top), (placed.off_axis_left(), bottom)], GRAY, 0.8, (2, 3));
     }
     for (index, guide) in off_axis_guides {
@@ -157,9 +206,11 @@ pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
             canvas.text(word, (placed.guide_x(index), baseline), Align::Middle, SMALL, BLACK);
         }
     }
-    for tick in y_ticks {
-        canvas.line(&[(left, tick.position), (right, tick.position)], GRID, 0.6, WHOLE);
+    // The upper panels of a stack are far from the horizontal axis, so grid lines lead to it.
+    if placed.figure.is_stacked && placed.x.category_width().is_none() {
+        draw_grid_lines(placed, "x", &placed.x_axis.grid_ticks(1.0), &|x| [(x, top), (x, bottom)], canvas);
     }
+    draw_grid_lines(placed, "y", y_ticks, &|y| [(left, y), (right, y)], canvas);
     if let Some(at) = placed.x.break_position() {
         canvas.line(&[(at, top), (at, bottom)], GRAY, 0.8, (2, 3));
     }
@@ -168,44 +219,21 @@ pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
     }
     draw_guides(placed, &annotations, canvas);
     canvas.line(&[(left, bottom), (right, bottom)], BLACK, 0.9, WHOLE);
-    // Labels may reach halfway into the gap. Where a line begins at the edge, the first one needs more than that.
-    let label_overhang = if placed.figure.label_placement == LabelPlacement::AlongLine {
-        (PANEL_GAP - 2.0, 0.0)
-    } else {
-        (PANEL_GAP / 2.0 - 1.0, PANEL_GAP / 2.0 - 1.0)
-    };
-    let end_of_ticks = if placed.off_axis_left() < right { placed.off_axis_left() - 2.0 } else { f64::INFINITY };
-    for tick in x_ticks(placed) {
-        canvas.line(&[(tick.position, bottom), (tick.position, bottom + 3.5)], BLACK, 0.9, WHOLE);
-        let half = width(&tick.text, SMALL) / 2.0;
-        if tick.position - half >= left - label_overhang.0
-            && tick.position + half <= (right + label_overhang.1).min(end_of_ticks)
-        {
-            canvas.text(&tick.text, (tick.position, bottom + 16.0), Align::Middle, SMALL, BLACK);
-        }
-    }
-    lines::draw(placed, &annotations, canvas);
+    annotations
 }
 
-/// Returns ticks at the swept values if their labels fit, and otherwise at round numbers.
-fn x_ticks(placed: &PlacedPanel) -> Vec<Tick> {
-    let length = |text: &str| width(text, SMALL) + 5.0;
-    let lines = placed.panel.lines.iter().filter(|line| line.kind != LineKind::Reference);
-    let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| placed.x.contains(*x));
-    let mut swept_ticks: Vec<Tick> =
-        swept.map(|x| Tick { position: placed.x.to_pixel(x), text: apart(&x.to_string()) }).collect();
-    swept_ticks.sort_by(|tick, other| tick.position.total_cmp(&other.position));
-    swept_ticks.dedup();
-    let fit = |pair: &[Tick]| pair[1].position - pair[0].position > length(&pair[0].text).max(length(&pair[1].text));
-    let are_short = swept_ticks.iter().all(|tick| tick.text.len() < 7);
-    if placed.figure.label_placement == LabelPlacement::End
-        && swept_ticks.len() > 2
-        && are_short
-        && swept_ticks.windows(2).all(fit)
-    {
-        return swept_ticks;
+fn draw_grid_lines(
+    placed: &PlacedPanel,
+    axis: &str,
+    ticks: &[Tick],
+    line_at: &dyn Fn(f64) -> [At; 2],
+    canvas: &mut dyn Canvas,
+) {
+    placed.figure.open_group(&|| format!("class=\"grid\" data-of=\"{axis}\""), canvas);
+    for tick in ticks {
+        canvas.line(&line_at(tick.position), if tick.text.is_empty() { FINE_GRID } else { GRID }, 0.6, WHOLE);
     }
-    placed.x.legible_ticks((placed.area.width / 9.0).clamp(14.0, 50.0), &length)
+    placed.figure.close_group(canvas);
 }
 
 fn draw_guides(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) {

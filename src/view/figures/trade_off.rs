@@ -246,7 +246,8 @@ fn assemble_figure(
         title: String::new(),
         subtitle: settings.subtitle(interval_note),
         x: x_axes,
-        y: axis(y_label, if span > LINEAR_SPAN_MAX { Scale::Log } else { Scale::Linear }, Form::Percent),
+        y: vec![axis(y_label, if span > LINEAR_SPAN_MAX { Scale::Log } else { Scale::Linear }, Form::Percent)],
+        is_stacked: false,
         rows,
         zero_bands: ZERO_LABELS.map(String::from).into(),
         label_placement: LabelPlacement::Start,
@@ -290,6 +291,7 @@ impl PanelBuilder<'_> {
                 lines.push(Line {
                     name: fixed.label(value),
                     style: self.sweep.styles.style_for(&[(fixed.letter(), value)]),
+                    is_pale: false,
                     kind: LineKind::ConnectedMarkers,
                     dots,
                 });
@@ -315,7 +317,7 @@ impl PanelBuilder<'_> {
             }
             dot.point.label = None;
             let (name, style) = (self.sweep.label(setting), self.sweep.style(setting));
-            panel.lines.push(Line { name, style, kind: LineKind::Markers, dots: vec![dot] });
+            panel.lines.push(Line { name, style, is_pale: false, kind: LineKind::Markers, dots: vec![dot] });
         }
         panel.lines.extend(self.limits(side));
         panel
@@ -338,7 +340,13 @@ impl PanelBuilder<'_> {
                 let name = format!("P{} {label}", round_significant(100.0 * quantile, 6));
                 (is_plotted && window == latency_window).then_some((name, limit, f64::NAN))?
             };
-            Some(Line { name, style: 0, kind: LineKind::Limit, dots: vec![Point { x, y, ..Point::default() }.into()] })
+            Some(Line {
+                name,
+                style: 0,
+                is_pale: false,
+                kind: LineKind::Limit,
+                dots: vec![Point { x, y, ..Point::default() }.into()],
+            })
         };
         let by_expectation =
             self.sweep.files.values.expect.chunk_by(|left, right| left.expectation == right.expectation);

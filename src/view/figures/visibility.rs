@@ -183,10 +183,11 @@ pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
         title: TITLE.into(),
         subtitle: settings.subtitle_naming_axes(&format!("Reads pooled over all seeds. {band}")),
         x: vec![Axis { least: Some(0.0), most: (x_max > 0.0 && !is_sparse).then_some(x_max), ..time }],
-        y: Axis {
+        y: vec![Axis {
             most: (highest > 0.1).then_some(1.0),
             ..axis(settings.label_with_window("Stale reads", "all"), Scale::Log, Form::Percent)
-        },
+        }],
+        is_stacked: false,
         rows,
         zero_bands: ZERO_LABELS.map(String::from).into(),
         label_placement: LabelPlacement::AlongLine,
@@ -233,7 +234,13 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, kind: LineKind) -> Vec<
                 let lines = reads.iter().filter_map(|r| {
                     let setting = with_w.iter().find(|setting| Parameter::R.value_in(setting) == r)?;
                     let style = settings.styles.style_for(&[(Parameter::R.letter(), r)]);
-                    Some(Line { name: Parameter::R.label(r), style, kind, dots: curves[&setting.number].clone() })
+                    Some(Line {
+                        name: Parameter::R.label(r),
+                        style,
+                        is_pale: false,
+                        kind,
+                        dots: curves[&setting.number].clone(),
+                    })
                 });
                 panels.push(Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() });
             }
@@ -250,6 +257,7 @@ fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, kind: L
     let lines = members.iter().map(|setting| Line {
         name: if settings.axes.is_empty() { String::new() } else { settings.label_for_axes(setting, &settings.axes) },
         style: settings.style_for_axes(setting, &settings.axes),
+        is_pale: false,
         kind,
         dots: curves[&setting.number].clone(),
     });
@@ -304,7 +312,7 @@ pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(
         if dots.is_empty() {
             return None;
         }
-        Some(Line { name: MODEL.into(), style: line.style, kind: LineKind::Crosses, dots })
+        Some(Line { name: MODEL.into(), style: line.style, is_pale: false, kind: LineKind::Crosses, dots })
     };
     let mut is_added = false;
     for panel in figure.panels_mut() {

@@ -360,6 +360,7 @@ pub(super) fn arrange(
             let lines = arrangement.lines(cell, &names).into_iter().map(|series| Line {
                 name: series.name,
                 style: series.color,
+                is_pale: series.pale,
                 kind: line_kind,
                 dots: series.points.into_iter().map(Dot::from).collect(),
             });
@@ -374,7 +375,8 @@ pub(super) fn arrange(
         title,
         subtitle: about,
         x: vec![x],
-        y: arrangement.y_axis(0),
+        y: vec![arrangement.y_axis(0)],
+        is_stacked: false,
         rows,
         zero_bands: Vec::new(),
         label_placement,

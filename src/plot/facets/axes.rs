@@ -1,0 +1,151 @@
+//! Chooses the ticks of a panel's axes, and draws the horizontal axis.
+
+use super::layout::PANEL_GAP;
+use super::page::axis_attributes;
+use super::panel::PlacedPanel;
+use super::{LabelPlacement, LineKind};
+use crate::apart;
+use crate::axis::{AxisMapping, Tick};
+use crate::canvas::{Align, Canvas, WHOLE};
+use crate::figure::{Axis, Scale};
+use crate::font::{SMALL, fitting, max_text_width, width, wrapped};
+use crate::palette::BLACK;
+use crate::sheet::TIGHT_LINE_HEIGHT;
+
+/// The maximum width of a tick's label, as a fraction of the figure width.
+const TICK_WIDTH_FRACTION: f64 = 0.45;
+/// The maximum length of a rotated category label.
+const MAX_ROTATED_LABEL_LENGTH: f64 = 130.0;
+
+/// An axis with its position on the sheet.
+pub struct PlacedAxis<'a> {
+    pub axis: &'a Axis,
+    pub mapping: AxisMapping,
+    /// The approximate distance between ticks.
+    spacing: f64,
+    /// Returns the room that a tick's label needs along the axis.
+    label_length: fn(&str) -> f64,
+    max_label_width: f64,
+}
+
+impl<'a> PlacedAxis<'a> {
+    pub fn vertical(axis: &'a Axis, mapping: AxisMapping, height: f64, figure_width: f64) -> PlacedAxis<'a> {
+        // Every category keeps its name.
+        let spacing = if mapping.category_width().is_some() { 1.0 } else { (height / 7.0).clamp(19.0, 40.0) };
+        let max_label_width = TICK_WIDTH_FRACTION * figure_width;
+        PlacedAxis { axis, mapping, spacing, label_length: |_| TIGHT_LINE_HEIGHT, max_label_width }
+    }
+
+    /// Creates a horizontal axis. `spacing` applies only to numbers, since categories need the width of their names.
+    pub fn horizontal(axis: &'a Axis, mapping: AxisMapping, spacing: f64, figure_width: f64) -> PlacedAxis<'a> {
+        let max_label_width = TICK_WIDTH_FRACTION * figure_width;
+        let spacing = match &axis.scale {
+            Scale::Names(names) => max_text_width(names, SMALL).min(max_label_width) + 14.0,
+            Scale::Linear | Scale::Log => spacing,
+        };
+        PlacedAxis { axis, mapping, spacing, label_length: |text| width(text, SMALL) + 5.0, max_label_width }
+    }
+
+    /// Returns the labelled ticks that suit the axis when it is magnified `zoom` times.
+    pub fn ticks(&self, zoom: f64) -> Vec<Tick> {
+        let spacing = self.spacing / zoom;
+        let mut ticks = match self.axis.scale {
+            Scale::Names(_) => self.mapping.ticks(spacing),
+            Scale::Linear | Scale::Log => self.mapping.legible_ticks(spacing, &|text| (self.label_length)(text) / zoom),
+        };
+        for tick in &mut ticks {
+            tick.text = fitting(&tick.text, SMALL, self.max_label_width);
+        }
+        ticks
+    }
+
+    /// Like [`PlacedAxis::ticks`], but adds the unlabelled ticks of a logarithmic axis.
+    pub fn grid_ticks(&self, zoom: f64) -> Vec<Tick> {
+        let minor = self.mapping.ticks(self.spacing / zoom).into_iter().filter(|tick| tick.text.is_empty());
+        minor.chain(self.ticks(zoom)).collect()
+    }
+}
+
+/// Draws the ticks of the horizontal axis below a panel. Returns the height that they need beyond a single line.
+pub fn draw_x_ticks(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> f64 {
+    let axis = placed.x_axis;
+    placed.figure.open_group(&|| axis_attributes(axis, &axis.axis.label), canvas);
+    let height = match (&axis.axis.scale, placed.x.category_width()) {
+        // With less room than one line of text, some names must be omitted.
+        (Scale::Names(names), Some(room)) if (TIGHT_LINE_HEIGHT..axis.spacing).contains(&room) => {
+            draw_crowded_names(placed, names, room, canvas)
+        }
+        _ => {
+            draw_tick_row(placed, canvas);
+            TIGHT_LINE_HEIGHT
+        }
+    };
+    placed.figure.close_group(canvas);
+    (height - TIGHT_LINE_HEIGHT).max(0.0)
+}
+
+fn draw_tick_row(placed: &PlacedPanel, canvas: &mut dyn Canvas) {
+    let right = placed.area.x + placed.area.width;
+    let bottom = placed.area.y + placed.area.height;
+    // Labels may reach halfway into the gap. Where a line begins at the edge, the first one needs more than that.
+    let label_overhang = if placed.figure.label_placement == LabelPlacement::AlongLine {
+        (PANEL_GAP - 2.0, 0.0)
+    } else {
+        (PANEL_GAP / 2.0 - 1.0, PANEL_GAP / 2.0 - 1.0)
+    };
+    let end_of_ticks = if placed.off_axis_left() < right { placed.off_axis_left() - 2.0 } else { f64::INFINITY };
+    for tick in swept_ticks(placed).unwrap_or_else(|| placed.x_axis.ticks(1.0)) {
+        let half = width(&tick.text, SMALL) / 2.0;
+        // A stack has grid lines instead of tick marks, and no neighbour that a label could touch.
+        if !placed.figure.is_stacked {
+            canvas.line(&[(tick.position, bottom), (tick.position, bottom + 3.5)], BLACK, 0.9, WHOLE);
+            if tick.position - half < placed.area.x - label_overhang.0
+                || tick.position + half > (right + label_overhang.1).min(end_of_ticks)
+            {
+                continue;
+            }
+        }
+        let middle = tick.position.min(placed.figure_width - 2.0 - half).max(2.0 + half);
+        canvas.text(&tick.text, (middle, bottom + 16.0), Align::Middle, SMALL, BLACK);
+    }
+}
+
+/// Returns ticks at the swept values, if the panel shows a sweep and their labels fit.
+fn swept_ticks(placed: &PlacedPanel) -> Option<Vec<Tick>> {
+    if placed.figure.is_stacked || placed.figure.label_placement != LabelPlacement::End {
+        return None;
+    }
+    let length = placed.x_axis.label_length;
+    let lines = placed.panel.lines.iter().filter(|line| line.kind != LineKind::Reference);
+    let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| placed.x.contains(*x));
+    let mut ticks: Vec<Tick> =
+        swept.map(|x| Tick { position: placed.x.to_pixel(x), text: apart(&x.to_string()) }).collect();
+    ticks.sort_by(|tick, other| tick.position.total_cmp(&other.position));
+    ticks.dedup();
+    let fit = |pair: &[Tick]| pair[1].position - pair[0].position > length(&pair[0].text).max(length(&pair[1].text));
+    let are_short = ticks.iter().all(|tick| tick.text.len() < 7);
+    (ticks.len() > 2 && are_short && ticks.windows(2).all(fit)).then_some(ticks)
+}
+
+/// Draws category names wrapped or else rotated, because an unlabelled bar is meaningless. Returns their height.
+fn draw_crowded_names(placed: &PlacedPanel, names: &[String], room: f64, canvas: &mut dyn Canvas) -> f64 {
+    let top = placed.area.y + placed.area.height;
+    let wrapped_names: Vec<_> = names.iter().map(|name| wrapped(name, SMALL, room - 4.0)).collect();
+    let is_rotated = wrapped_names.iter().any(|lines| lines.len() > 3 || lines.iter().any(|line| line.ends_with('…')));
+
+    let mut height: f64 = 0.0;
+    for (index, (name, lines)) in names.iter().zip(&wrapped_names).enumerate() {
+        let middle = placed.x.to_pixel(index as f64);
+        if is_rotated {
+            let text = fitting(name, SMALL, MAX_ROTATED_LABEL_LENGTH);
+            canvas.vertical_text(&text, (middle + 4.0, top + 6.0 + width(&text, SMALL) / 2.0), SMALL, BLACK);
+            height = height.max(width(&text, SMALL));
+        } else {
+            for (row, line) in lines.iter().enumerate() {
+                canvas.text(line, (middle, top + 16.0 + row as f64 * TIGHT_LINE_HEIGHT), Align::Middle, SMALL, BLACK);
+            }
+            height = height.max(lines.len() as f64 * TIGHT_LINE_HEIGHT);
+        }
+    }
+    height
+}

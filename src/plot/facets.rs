@@ -6,18 +6,23 @@
 #![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
 mod axes;
+mod bars;
 mod convert;
+mod downsample;
 mod labels;
 mod layout;
+mod line_labels;
 mod lines;
 mod page;
 mod panel;
+mod placed;
 
 pub(crate) use layout::{paint, prepare};
-pub(crate) use panel::PlacedPanel;
+
+use std::collections::BTreeSet;
 
 use crate::canvas::Color;
-use crate::figure::{Axis, Point};
+use crate::figure::{Axis, Point, Scale};
 use crate::legend::LegendEntry;
 use crate::style::Style;
 
@@ -192,8 +197,23 @@ impl Facet {
         self.lines.iter().flat_map(|line| &line.dots)
     }
 
-    pub(crate) fn named_lines(&self) -> impl Iterator<Item = &Line> {
+    fn named_lines(&self) -> impl Iterator<Item = &Line> {
         let is_named = |line: &&Line| !matches!(line.kind, LineKind::Crosses | LineKind::Reference | LineKind::Limit);
         self.lines.iter().filter(is_named).filter(|line| !line.name.is_empty())
     }
+}
+
+/// Returns whether each line is a single bar labelled by the axis, and so needs neither a legend nor grouping.
+fn are_labeled_by_axis(panel: &Facet, x: &Axis) -> bool {
+    let Scale::Names(names) = &x.scale else { return false };
+    let mut categories = BTreeSet::new();
+    for line in panel.lines.iter().filter(|line| line.kind == LineKind::Bars) {
+        let [dot] = &line.dots[..] else { return false };
+        let category = dot.point.x as usize;
+        let is_named = names.get(category).is_some_and(|name| line.name.ends_with(name));
+        if !is_named || !categories.insert(category) {
+            return false;
+        }
+    }
+    !categories.is_empty()
 }

@@ -12,7 +12,6 @@ mod bitmap;
 mod canvas;
 mod clip;
 pub mod data;
-mod downsample;
 mod drawing;
 mod edit;
 pub mod facets;
@@ -21,7 +20,6 @@ mod font;
 pub mod grids;
 mod labels;
 pub mod legend;
-mod line_labels;
 mod markers;
 mod palette;
 #[cfg(not(target_family = "wasm"))]

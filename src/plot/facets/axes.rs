@@ -1,70 +1,18 @@
-//! Chooses the ticks of a panel's axes, and draws the horizontal axis.
+//! Draws the ticks of a panel's horizontal axis.
 
-use super::layout::PANEL_GAP;
 use super::page::axis_attributes;
-use super::panel::PlacedPanel;
+use super::placed::{PANEL_GAP, PlacedPanel};
 use super::{LabelPlacement, LineKind};
 use crate::apart;
-use crate::axis::{AxisMapping, Tick};
+use crate::axis::Tick;
 use crate::canvas::{Align, Canvas, WHOLE};
-use crate::figure::{Axis, Scale};
-use crate::font::{SMALL, fitting, max_text_width, width, wrapped};
+use crate::figure::Scale;
+use crate::font::{SMALL, fitting, width, wrapped};
 use crate::palette::BLACK;
 use crate::sheet::TIGHT_LINE_HEIGHT;
 
-/// The maximum width of a tick's label, as a fraction of the figure width.
-const TICK_WIDTH_FRACTION: f64 = 0.45;
 /// The maximum length of a rotated category label.
 const MAX_ROTATED_LABEL_LENGTH: f64 = 130.0;
-
-/// An axis with its position on the sheet.
-pub struct PlacedAxis<'a> {
-    pub axis: &'a Axis,
-    pub mapping: AxisMapping,
-    /// The approximate distance between ticks.
-    spacing: f64,
-    /// Returns the room that a tick's label needs along the axis.
-    label_length: fn(&str) -> f64,
-    max_label_width: f64,
-}
-
-impl<'a> PlacedAxis<'a> {
-    pub fn vertical(axis: &'a Axis, mapping: AxisMapping, height: f64, figure_width: f64) -> PlacedAxis<'a> {
-        // Every category keeps its name.
-        let spacing = if mapping.category_width().is_some() { 1.0 } else { (height / 7.0).clamp(19.0, 40.0) };
-        let max_label_width = TICK_WIDTH_FRACTION * figure_width;
-        PlacedAxis { axis, mapping, spacing, label_length: |_| TIGHT_LINE_HEIGHT, max_label_width }
-    }
-
-    /// Creates a horizontal axis. `spacing` applies only to numbers, since categories need the width of their names.
-    pub fn horizontal(axis: &'a Axis, mapping: AxisMapping, spacing: f64, figure_width: f64) -> PlacedAxis<'a> {
-        let max_label_width = TICK_WIDTH_FRACTION * figure_width;
-        let spacing = match &axis.scale {
-            Scale::Names(names) => max_text_width(names, SMALL).min(max_label_width) + 14.0,
-            Scale::Linear | Scale::Log => spacing,
-        };
-        PlacedAxis { axis, mapping, spacing, label_length: |text| width(text, SMALL) + 5.0, max_label_width }
-    }
-
-    /// Returns the labelled ticks that suit the axis when it is magnified `zoom` times.
-    pub fn ticks(&self, zoom: f64) -> Vec<Tick> {
-        let spacing = self.spacing / zoom;
-        let mut ticks = match self.axis.scale {
-            Scale::Names(_) => self.mapping.ticks(spacing),
-            Scale::Linear | Scale::Log => self.mapping.legible_ticks(spacing, &|text| (self.label_length)(text) / zoom),
-        };
-        for tick in &mut ticks {
-            tick.text = fitting(&tick.text, SMALL, self.max_label_width);
-        }
-        ticks
-    }
-
-    /// Like [`PlacedAxis::ticks`], but adds the unlabelled ticks of a logarithmic axis.
-    pub fn grid_ticks(&self, zoom: f64) -> Vec<Tick> {
-        let minor = self.mapping.ticks(self.spacing / zoom).into_iter().filter(|tick| tick.text.is_empty());
-        minor.chain(self.ticks(zoom)).collect()
-    }
-}
 
 /// Draws the ticks of the horizontal axis below a panel. Returns the height that they need beyond a single line.
 pub fn draw_x_ticks(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> f64 {

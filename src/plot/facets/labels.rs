@@ -1,7 +1,8 @@
 //! Places and draws the labels of a panel's lines, markers and shades.
 
+use super::line_labels::truncate_line_name;
 use super::lines::{arrows, style};
-use super::panel::PlacedPanel;
+use super::placed::PlacedPanel;
 use super::{Dot, LabelPlacement, Line, LineKind};
 use crate::axis::AxisMapping;
 use crate::canvas::{Align, At, Canvas, Color, fill_rect};
@@ -9,7 +10,6 @@ use crate::escaped;
 use crate::figure::Shade;
 use crate::font::{SMALL, fitting, width};
 use crate::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels, spread_labels};
-use crate::line_labels::truncate_line_name;
 use crate::markers::marker_size;
 use crate::palette::{BLACK, GRAY, PAPER};
 use crate::sheet::TIGHT_LINE_HEIGHT;

@@ -1,29 +1,23 @@
 //! Arranges panels in rows and columns, and draws their shared titles and axis labels. [`panel`] draws each panel.
 
-use super::axes::{PlacedAxis, draw_x_ticks};
+use super::axes::draw_x_ticks;
+use super::downsample::downsample_panel;
 use super::labels::shade_label_rows;
+use super::line_labels::truncate_line_name;
 use super::page::axis_attributes;
-use super::panel::{self, PlacedPanel};
-use super::{Facet, Facets, LabelPlacement, LineKind};
+use super::placed::{INSET, PANEL_GAP, PlacedAxis, PlacedPanel, ZERO_BAND_HEIGHT, off_axis_width};
+use super::{Facet, Facets, LabelPlacement, LineKind, panel};
 use crate::axis::{AxisMapping, AxisPadding, Tick, nice_step};
 use crate::canvas::{Align, Canvas};
-use crate::downsample::downsample_panel;
 use crate::figure::{Axis, Point, Scale};
 use crate::font::{BODY_SIZE, SMALL, max_text_width, width, wrapped};
 use crate::labels::Rect;
 use crate::legend;
-use crate::line_labels::truncate_line_name;
 use crate::palette::{BLACK, GRAY};
 use crate::sheet::{FULL_SIZE_WIDTH, Frame, LINE_HEIGHT, RenderOptions, Sheet, TIGHT_LINE_HEIGHT};
 
-/// The gap between two panels.
-pub const PANEL_GAP: f64 = 10.0;
 /// The additional gap between two panels of a stack.
 const STACK_GAP: f64 = 6.0;
-/// The height of the part of a zero band that holds markers.
-pub const ZERO_BAND_HEIGHT: f64 = 17.0;
-/// The padding between the ends of the vertical axis and the edges of a panel.
-pub const INSET: f64 = 6.0;
 /// The minimum width that is left for a horizontal scale and its padding.
 const MIN_SCALE_WIDTH: f64 = 40.0;
 /// The smallest height at which a panel is legible in a grid.
@@ -155,7 +149,7 @@ fn y_axis_width(figure: &Facets, frame: &Frame, axis_index: usize, height: f64) 
 fn x_mapping(figure: &Facets, axis_index: usize, left: f64, panel_width: f64) -> AxisMapping {
     let axis = &figure.x[axis_index];
     let panels = || figure.panels().filter(|panel| panel.x_axis_index == axis_index);
-    let strip_width = panel::off_axis_width(figure, axis_index);
+    let strip_width = off_axis_width(figure, axis_index);
     // The off-axis strip takes its space from the scale, not from the line labels, which are unreadable if truncated.
     let max_label_width = (panel_width * 0.6).min(panel_width - strip_width - MIN_SCALE_WIDTH);
     let panel_width = panel_width - strip_width;
@@ -270,7 +264,7 @@ fn needed_width(figure: &Facets, panel: &Facet) -> f64 {
             max_text_width(panel.named_lines().map(|line| &line.name).chain([&panel.title]), BODY_SIZE) + 38.0
         }
         LabelPlacement::Start => {
-            (line_labels_width(figure, panel.x_axis_index) + panel::off_axis_width(figure, panel.x_axis_index) + 80.0)
+            (line_labels_width(figure, panel.x_axis_index) + off_axis_width(figure, panel.x_axis_index) + 80.0)
                 .max(panel::guide_labels_width(panel))
         }
         LabelPlacement::Legend => width(&panel.title, BODY_SIZE).max(130.0),

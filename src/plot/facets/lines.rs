@@ -1,21 +1,20 @@
 //! Draws the lines of one panel, with their markers and intervals.
 
 use super::labels::{draw_label_column, draw_labels_along_lines, label_marks};
-use super::layout::INSET;
 use super::page::series_attributes;
-use super::panel::PlacedPanel;
-use super::{Dot, LabelPlacement, Line, LineKind};
+use super::placed::{INSET, PlacedPanel};
+use super::{Dot, LabelPlacement, Line, LineKind, bars};
 use crate::arrows::{Arrow, RIGHT, UP, draw_open_end};
 use crate::axis::format_estimate;
 use crate::canvas::{Align, At, Canvas, Dashes, WHOLE};
 use crate::figure::{Scale, line_vertices, stairs};
 use crate::font::{SMALL, width};
 use crate::labels::{Rect, Segment};
+use crate::legend;
 use crate::palette::{BLACK, GRAY, PAPER};
 use crate::sheet::TIGHT_LINE_HEIGHT;
 use crate::style::Style;
 use crate::svg::tooltip_attributes;
-use crate::{bars, legend};
 
 /// The width and dash pattern of a connector whose slope is meaningless. It is thinner than any series line.
 const CONNECTOR_STROKE: (f64, Dashes) = (0.9, (1, 2));

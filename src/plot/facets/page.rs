@@ -2,8 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::axes::PlacedAxis;
-use super::panel::PlacedPanel;
+use super::placed::{PlacedAxis, PlacedPanel};
 use super::{Facets, Line, LineKind};
 use crate::canvas::{At, Canvas};
 use crate::escaped;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use super::{Facet, Facets, LabelPlacement, Line, are_labeled_by_axis};
 use crate::axis::{AxisMapping, AxisPadding};
-use crate::bars::are_labeled_by_axis;
-use crate::facets::{Facet, Facets, LabelPlacement, Line};
 use crate::figure::Axis;
 use crate::font::{SMALL, fitting};
 use crate::legend::{LegendEntry, LegendSymbol};

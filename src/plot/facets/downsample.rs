@@ -1,6 +1,6 @@
 //! Downsamples long lines by dropping points that are indistinguishable at any zoom level.
 
-use crate::facets::{Dot, Facet, Line};
+use super::{Dot, Facet, Line};
 
 /// Lines with up to this many points are not downsampled. A page is about this many pixels wide at maximum zoom.
 const DOWNSAMPLE_THRESHOLD: usize = 12_000;

@@ -77,7 +77,7 @@ fn colliding_line_labels_switch_figure_set_to_legend() {
 #[test]
 #[ignore = "slow"]
 fn axis_is_logarithmic_if_spacing_is_more_even() {
-    for (threads, is_log) in [([1, 4, 7, 10], false), ([1, 2, 5, 10], true)] {
+    for (threads, is_log) in [([1, 4, 8, 12], false), ([1, 2, 5, 12], true), ([1, 2, 5, 10], false)] {
         let folder = run_sweep(&read_level_scenario(json!(threads), json!(null)));
         let render = |options: &str| {
             folder.run_ok(&format!("plot out --y get.latency.mean --x threads --by r {options} -o f.svg"));

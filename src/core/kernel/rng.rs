@@ -10,6 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The purpose of a random draw. Discriminants must never change or be reused, because every digest depends on them.
+/// A new purpose takes a number above the highest, and below 256.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u32)]
 pub enum Purpose {
@@ -168,8 +169,8 @@ impl Keyed {
 
 /// Per-purpose keys that make purposes as independent as seeds. They are mixed twice, so that (seed 3, purpose 5)
 /// differs from (seed 5, purpose 3).
-const PURPOSE_KEYS: [u64; 40] = {
-    let mut keys = [0; 40];
+const PURPOSE_KEYS: [u64; 256] = {
+    let mut keys = [0; 256];
     let mut purpose = 0;
     while purpose < keys.len() {
         keys[purpose] = mix(mix(purpose as u64));

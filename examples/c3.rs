@@ -1,7 +1,6 @@
 //! C3's ranking of replicas (Suresh et al., NSDI 2015) against the built-in orders, on servers whose speed changes.
 //!
-//! Given the milliseconds between changes, it has the size of the paper's simulation.
-//! `docs/methods/published.md` discusses the results.
+//! Given the milliseconds between changes, it has the size of the paper's simulation. docs/overload.md discusses the results.
 
 #![expect(clippy::disallowed_macros, reason = "a program prints")]
 

@@ -15,7 +15,7 @@ fn assert_all_operations_counted(run: &FileRun, op: &str) {
 fn in_flight_operations_run_until_response_or_timeout() {
     let (cut_off, settled) =
         (run_file("unfinished/never-answered", &[]), run_file("unfinished/never-answered", &["settle=3s"]));
-    cut_off.assert_status(1).assert_details_contain("get 19,887 89.73%");
+    cut_off.assert_status(1).assert_details_contain("get 19,887 10.3%");
     assert_eq!(cut_off.metric("get.latency.p99_ms").round(), 1_001.0);
     for column in ["get.count", "get.success", "get.latency.mean_ms", "get.failures.timeout", "get.unfinished"] {
         assert_eq!(cut_off.metric(column), settled.metric(column), "{column}");

@@ -63,7 +63,7 @@ fn only_phases_with_operations_have_a_row() {
         run_file("latency/closed-pause", &[&format!("script={script}"), OPEN_LOOP, "warmup=1s", "duration=3s"])
     };
     let to_the_end = run_with_script(r#"[{"at": "2s", "crash": {"nodes": "n1"}}]"#);
-    assert!(!get_phase_cells(&to_the_end, "during").is_empty() && get_phase_cells(&to_the_end, "after").is_empty());
+    assert!(!get_phase_cells(&to_the_end, "down").is_empty() && get_phase_cells(&to_the_end, "after").is_empty());
     assert!(!to_the_end.contains_text("warm-up included"), "{}", to_the_end.output);
     run_with_script(r#"[{"at": "0s", "for": "2s", "crash": {"nodes": "n1"}}]"#).assert_prints("includes the warm-up");
     for one_phase in ["null", r#"[{"at": "0s", "crash": {"nodes": "n1"}}]"#] {

@@ -278,7 +278,7 @@ impl<'a> MetricContext<'a> {
                 count(stats.stand_in_repairs + self.client_side_work(stats.client_stand_in_repairs))
             }
             Metric::AntiEntropy(AntiEntropyCount::Hashes) | Metric::AntiEntropyTotal(AntiEntropyTotal::Hashes)
-                if run().has_reconciliation_policy =>
+                if self.config.has_reconciliation_policy =>
             {
                 optional_number(None)
             }

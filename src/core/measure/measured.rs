@@ -110,7 +110,6 @@ pub struct Measured {
     listed_levels: [Vec<LevelName>; 2],
     has_overwrites: bool,
     has_anti_entropy: bool,
-    pub(super) has_reconciliation_policy: bool,
     /// Rare-state coverage counts, if recorded.
     pub(super) coverage: Option<Coverage>,
 }
@@ -144,7 +143,6 @@ impl Measured {
             has_multi_gets: config.groups.iter().any(|group| group.fan_out.is_some()),
             has_overwrites: config.node.versioning.puts_overwrite(),
             has_anti_entropy: config.has_anti_entropy(),
-            has_reconciliation_policy: config.node.reconciliation.is_some(),
             coverage: None,
             recorder,
             judged,

@@ -27,6 +27,7 @@ pub(super) struct MetricConfig {
     pub has_hints: bool,
     pub has_read_repair: bool,
     pub has_gossip: bool,
+    pub has_reconciliation_policy: bool,
     /// Whether nodes detect outages by the timeouts of requests, of which this run simulates only some.
     pub detects_by_sampled_load: bool,
     /// Whether R + W > N for all operations.
@@ -66,6 +67,7 @@ impl MetricConfig {
                 .map(|group| config.client_location(group))
                 .collect(),
             has_timestamps: config.node.versioning.scheme == Scheme::LastWriteWins,
+            has_reconciliation_policy: config.node.reconciliation.is_some(),
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
             detects_by_sampled_load: config.sample > 1

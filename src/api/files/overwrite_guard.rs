@@ -11,6 +11,7 @@ use crate::results::folders::replacement::is_result_file;
 use crate::results::provenance::DataHashes;
 use crate::results::untrusted;
 use crate::scenario::Loaded;
+use crate::view::figures::data_export::LEADING_COLUMNS;
 
 /// Fails if writing `output` would destroy one of the `inputs`, or finished results.
 pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
@@ -41,6 +42,11 @@ pub(crate) fn check_same_kind(output: &Path, bytes: &[u8]) -> Result<(), Error> 
 fn signature(bytes: &[u8]) -> &[u8] {
     let line = bytes.split(|&byte| byte == b'\n').next().unwrap_or_default().trim_ascii();
     let is_in_word = |byte: &u8| byte.is_ascii_alphabetic();
+    // The other columns of a figure's data depend on the axes of its sweep.
+    let figure_columns = LEADING_COLUMNS.join(",");
+    if line.starts_with(figure_columns.as_bytes()) {
+        return &line[..figure_columns.len()];
+    }
     if line.contains(&b',') && line.first().is_some_and(|byte| is_in_word(byte) || *byte == b'"') {
         return line;
     }

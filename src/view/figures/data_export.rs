@@ -7,7 +7,7 @@ use crate::plot::Drawing;
 use crate::plot::data::{Coordinate, DataRecord};
 use crate::results::summary::SettingSummary;
 
-const LEADING_COLUMNS: [&str; 3] = ["panel", "series", "setting"];
+pub const LEADING_COLUMNS: [&str; 3] = ["panel", "series", "setting"];
 const TRAILING_COLUMNS: [&str; 10] =
     ["x", "x_low", "x_high", "y", "y_low", "y_high", "overlap", "guaranteed", "x_label", "y_label"];
 

@@ -83,6 +83,10 @@ fn take_class(sheet: &mut Sheet, sweep: &SweepSummary, class: OpClass, lines: &m
         // If the phases differ, the slowest one stands for the others.
         let Some((ranges, windows)) = slowest else { continue };
         let covers_fault = is_merged && windows.iter().any(|window| matches!(window, Window::During | Window::Whole));
+        // A maximum is shown to reveal a short fault, which one from before the fault does not.
+        if stat == Stat::Max && !covers_fault && windows.contains(&Window::Before) {
+            continue;
+        }
         let names: Vec<_> = windows.iter().map(|window| window_label(*window, sweep.setup.as_ref())).collect();
         let scope = if covers_fault { String::new() } else { format!(" ({})", names.join(" and ")) };
         for (line, range) in lines.iter_mut().zip(ranges) {

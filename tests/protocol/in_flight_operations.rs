@@ -37,7 +37,7 @@ fn stuck_operations_count_as_unfinished_and_slowest() {
     let stuck = run_with_expectation(r#"{"metric": "get.latency.p99", "at_most": "5ms"}"#);
     stuck.assert_status(1).assert_prints("10.3% of gets failed, but this percentile tolerates only 1%");
     stuck
-        .assert_details_contain("get 19,887 89.73%")
+        .assert_details_contain("get 19,887 10.3%")
         .assert_details_contain("unfinished 2,042")
         .assert_details_contain("≥ ");
     assert!(stuck.summary["virtual_ms"].as_f64().is_some_and(|ms| ms < 10_010.0), "nothing is left to wait for");

@@ -63,7 +63,7 @@ fn lost_writes_show_cause_and_tied_settings() {
 fn large_two_axis_sweep_is_shown_as_grid() {
     assert_example(
         "figure-8 --seeds 2 --set expect=null",
-        &["per_node strategy=one strategy=two strategy=three", " 1024 "],
+        &["per_node strategy=one two three", " 1024 "],
         &["more settings"],
     );
     assert_example("quorum-choice --seeds 1 --set expect=null", &["N=3 quorum=strict", "N=5 quorum=strict"], &[]);

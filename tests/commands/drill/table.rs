@@ -67,7 +67,7 @@ fn report_lists_drills_without_timeline() {
     let mut scenario = cluster(&["east"], 100, 100_000);
     scenario["cluster"]["data"] = "10GB".into();
     let folder = scenario_folder(&scenario);
-    folder.assert_exit("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill simulates only a sample"]);
+    folder.assert_exit("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill is sampled"]);
     folder.run_ok("report out -o out.html");
     let page = folder.read("out.html");
     assert!(page.contains("to draw: add-node.") && !page.contains("data-setting=\"1\""));

@@ -275,7 +275,7 @@ fn extract_numbers(text: &str) -> Vec<String> {
 /// Asserts that each mechanism line matches the trace, and returns the run's output.
 fn assert_lines_match_trace(store: &str, has_vector_clocks: bool) -> String {
     let place = inputs();
-    let screen = place.run_ok(&format!("run everything.json --set store={store} -o out"));
+    let screen = place.run_ok(&format!("run everything.json --set store={store} -o out --details"));
     let trace = place.run_ok("trace out --all --format json");
     let trace = Trace(trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect());
     let recounts = [

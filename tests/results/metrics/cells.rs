@@ -168,8 +168,8 @@ fn each_cell_kind_has_same_text_in_all_views() {
     let rows = screen.lines().filter(|line| line.split_whitespace().take(2).eq(["on", "8"]));
     let mut on_screen: Vec<_> =
         rows.flat_map(|line| split_cells(line).split_off(2)).filter(|cell| *cell != "all").collect();
-    // The harm columns precede the metrics requested by `show`.
-    on_screen.drain(..on_screen.len() - folder.table("cells.csv").len());
+    // The harm columns follow the metrics requested by `show`.
+    on_screen.truncate(folder.table("cells.csv").len());
     let report = wide_output(&folder, &format!("{sweep} --format markdown"));
     let in_report: Vec<_> =
         report.lines().find(|line| line.starts_with("| on | 8 |")).expect(&report).split(" | ").skip(2).collect();

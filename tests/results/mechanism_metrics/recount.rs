@@ -90,6 +90,8 @@ impl Trace {
         if sent.len() != moved {
             numbers.push(sent.len().to_string());
         }
+        // The imbalances come last.
+        numbers.rotate_left(2);
         numbers
     }
 
@@ -149,7 +151,9 @@ impl Trace {
         let lost = self.events("hint_stored").count() - delivered - replaced as usize - expired;
         let mut numbers =
             format_nonzero([stored("write"), stored("read_repair"), delivered, replaced as usize, expired, lost]);
-        numbers.push(duration_ms(self.drain_ms()));
+        if expired + lost == 0 {
+            numbers.push(duration_ms(self.drain_ms()));
+        }
         numbers
     }
 

@@ -42,10 +42,13 @@ pub(crate) fn check_same_kind(output: &Path, bytes: &[u8]) -> Result<(), Error> 
 fn signature(bytes: &[u8]) -> &[u8] {
     let line = bytes.split(|&byte| byte == b'\n').next().unwrap_or_default().trim_ascii();
     let is_in_word = |byte: &u8| byte.is_ascii_alphabetic();
-    // The other columns of a figure's data depend on the axes of its sweep.
+    // The other columns of a figure's data or of a table depend on the sweep's axes and on the metrics.
     let figure_columns = LEADING_COLUMNS.join(",");
     if line.starts_with(figure_columns.as_bytes()) {
         return &line[..figure_columns.len()];
+    }
+    if line.starts_with(b"setting,") && line.ends_with(b".high") {
+        return b"setting,";
     }
     if line.contains(&b',') && line.first().is_some_and(|byte| is_in_word(byte) || *byte == b'"') {
         return line;

@@ -1,7 +1,7 @@
 //! Writes the header of a run's or sweep's output: the verdict and the setup.
 
 use super::recommendation::undecided_settings;
-use super::{BOLD, NO_BREAK_SPACE, RESET, verdict_symbol, write_paragraph};
+use super::{BOLD, NO_BREAK_SPACE, RESET, display_width, verdict_symbol, write_paragraph};
 use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::Omission;
 use crate::campaign::verdicts::decision::Decision;
@@ -183,11 +183,13 @@ pub(super) fn write_setup(out: &mut String, description: &str, setup_lines: &[St
 fn write_phrases(out: &mut String, prefix: &str, text: &str, width: usize, style: &str) {
     let keep_together =
         |phrase: &str| if phrase.len() < width / 2 { phrase.replace(' ', NO_BREAK_SPACE) } else { phrase.into() };
+    // A single line needs no room for the indent of further lines.
+    let indent = if prefix.len() + display_width(text) <= width { 0 } else { 2 };
     let mut lines = String::new();
     write_paragraph(
         &mut lines,
         prefix,
-        2,
+        indent,
         &text.split(", ").map(keep_together).collect::<Vec<_>>().join(", "),
         width,
         style,

@@ -152,7 +152,7 @@ impl OperationOutcome {
         !self.latencies_ms.is_empty()
     }
 
-    pub(super) fn success_latency(&self, stat: Stat) -> Cell {
+    pub fn success_latency(&self, stat: Stat) -> Cell {
         if stat == Stat::Max {
             return self.max_ms.map_or(gap_cell(MissingReason::NoData), value_cell);
         }

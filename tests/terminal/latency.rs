@@ -57,6 +57,17 @@ fn run_prints_percentiles_before_during_and_after_fault() {
     assert!(during.1 > 5.0 * before.1.max(after.1), "{}", slowed.output);
 }
 
+/// All three replicas fail in 0.9³ = 73 % of the gets. The slowest success takes four hops of 1 ms.
+#[test]
+fn details_show_the_latency_of_successes_when_most_operations_fail() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "network": { "client": "1ms", "within_region": "1ms" },
+      "cluster": { "nodes": 3, "replication": { "r": 1 } }, "script": [ { "at": "0s", "disk_error": { "nodes": "all", "on": "read", "chance": 0.9 } } ],
+      "clients": [ { "rate": "500/s", "mix": { "get": 1 } } ] }"#;
+    let details = folder(&[("s.json", scenario)]).run_ok("run s.json --details");
+    let gets = details.lines().find(|line| line.starts_with("    get ")).expect(&details);
+    assert_eq!(gets.split_whitespace().last(), Some("4"), "{details}");
+}
+
 #[test]
 fn only_phases_with_operations_have_a_row() {
     let run_with_script = |script: &str| {

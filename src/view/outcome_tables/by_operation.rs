@@ -57,13 +57,12 @@ pub(super) fn expand(sheet: &mut Sheet, run: &SingleRunSummary, outcomes: &[(Str
 
 /// Returns the row of an outcome, followed by those of its operations.
 fn outcome_rows(run: &SingleRunSummary, label: &str, outcome: &Outcome) -> Vec<Row> {
-    let cell = |measure: Measure| measure.headless_column(&[RowSource::Run(outcome)]).cells.remove(0);
-    let indent = if outcome.covers_all_clients() { "  " } else { "    " };
+    let (indent, suffix) = if outcome.covers_all_clients() { ("  ", "") } else { ("    ", " clients") };
     let mut rows = vec![Row {
-        label: label.into(),
+        label: format!("{label}{suffix}"),
         count: with_commas(outcome.count),
         failed: format_rate(outcome.failed as f64 / outcome.count.max(1) as f64),
-        stale: cell(Measure::Stale),
+        stale: Measure::Stale.headless_column(&[RowSource::Run(outcome)]).cells.remove(0),
         ..Row::default()
     }];
     for class in operation_classes(&[outcome]) {
@@ -72,7 +71,7 @@ fn outcome_rows(run: &SingleRunSummary, label: &str, outcome: &Outcome) -> Vec<R
             label: format!("{indent}{}", class_label(class)),
             count: with_commas(operations.count),
             failed: format_rate(operations.failure_rate()),
-            latencies: STATS.map(|stat| cell(Measure::Latency(class, stat))),
+            latencies: STATS.map(|stat| operations.success_latency(stat).value.map_or(NO_DATA.into(), format_ms)),
             ..Row::default()
         };
         push_with_failures(&mut rows, row, overview_row(run, outcome, class.as_str()));

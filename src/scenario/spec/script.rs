@@ -382,7 +382,8 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     reject_if("repeat", step.repeat.is_some() && !may_repeat, "only faults and repairs can be repeated");
     let takes_turns = action.is_fault_that(|facts| facts.takes_turns);
     let is_rolling = step.in_turn.is_some();
-    let unsupported = "applies only to faults of nodes, such as crash, pause, slow, disk_error and wipe";
+    let unsupported =
+        "applies only to faults that stop, slow or damage nodes, such as crash, pause, slow, disk_error and wipe";
     reject_if("in_turn", is_rolling && !takes_turns, unsupported);
     reject_if(
         "in_turn",

@@ -2,7 +2,7 @@
 
 use std::f64::consts::LN_10;
 
-use super::common::{axis, distinct, format_list, series, uppercase_first};
+use super::common::{axis, distinct, format_list, series};
 use super::levels::{Parameter, TradeOffMetrics};
 use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
@@ -32,7 +32,7 @@ fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
     if let Some(setup) = &settings.files.values.setup
         && let [fault] = &setup.steps[..]
     {
-        notes.push(uppercase_first(fault).replace('`', "\"") + ".");
+        notes.push(format!("Fault: {}.", fault.replace('`', "\"")));
     }
     notes.extend(abbreviation_note(&file.settings));
     let sides = [Parameter::R, Parameter::W];

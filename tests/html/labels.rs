@@ -56,8 +56,9 @@ fn labeled_cells(text: &str) -> Vec<(String, String)> {
             let cells: Vec<_> =
                 line.split("  ").map(str::trim).filter(|cell| !["", "✓", "✗", "?"].contains(cell)).collect();
             let end = |cell: &str| line[..cell.as_ptr() as usize - line.as_ptr() as usize + cell.len()].chars().count();
-            let is_heading = row.is_empty() && !cells.iter().any(|cell| cell.parse::<f64>().is_ok());
-            if !is_heading && cells.len() > 1 && cells[0] != "with failures" {
+            let is_heading = row.is_empty() && !cells.iter().any(|cell| cell.replace(',', "").parse::<f64>().is_ok());
+            // The rows of operations belong to the phase above them.
+            if !is_heading && cells.len() > 1 && !["get", "put", "with failures"].contains(&cells[0]) {
                 row = cells[0];
             }
             is_numbered |= is_heading && cells.first() == Some(&"#");

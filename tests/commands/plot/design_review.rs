@@ -26,10 +26,11 @@ fn designs() -> Json {
     json!([{ "name": "design", "points": [{ "label": "fast", "set": { "r": 1, "w": 1 } }, { "label": "safe", "set": {} }] }])
 }
 
-/// The second fastest of five replicas responds sooner than the second fastest of three.
+/// A coordinator is always one of five replicas, but not always one of three. With R=1, neither guarantees fresh reads.
 #[test]
 fn more_replicas_do_not_dominate_fewer() {
     let mut scenario = scenario(8, json!({ "n": [3, 5] }));
+    scenario["cluster"]["replication"]["r"] = json!(1);
     scenario["clients"][0]["mix"] = json!({ "get": 1 });
     let frontier = &run_sweep(&scenario).json("out/summary.json")["frontier"];
     assert_eq!((&frontier["best"], &frontier["trade_offs"][0]["by"]), (&json!([0, 1]), &json!(1)), "{frontier}");

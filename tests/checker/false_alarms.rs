@@ -93,3 +93,11 @@ fn divergence_is_not_lasting_before_slow_repair_has_had_its_rounds() {
         dir.run_ok(&format!("{check} {advice}"));
     }
 }
+
+/// Over 500 hints of 100 bytes need more than 27 minutes at 30 bytes per second.
+#[test]
+fn throttled_handoff_that_outlasts_the_cool_down_is_inconclusive() {
+    let dir = copy_fixtures(&["alarms"]);
+    dir.run_expecting("run throttled-hints.json", 3);
+    dir.run_ok("run throttled-hints.json --set settle=2h");
+}

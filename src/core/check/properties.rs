@@ -244,6 +244,9 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
             }
             BacklogKind::Gossip => "gossip was still queued in the network at the end; raise `settle`",
             BacklogKind::Hints => "a late write created a hint shortly before the end; raise `settle`",
+            BacklogKind::Handoff => {
+                "hints were still waiting for bandwidth or their throttle at the end; raise `settle`"
+            }
             BacklogKind::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
             BacklogKind::Network => "requests were still queued or in flight in the network at the end",
         }),

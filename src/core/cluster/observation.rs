@@ -365,6 +365,8 @@ pub enum BacklogKind {
     Gossip,
     /// Hints that were stored too late in the cool-down for a scan to deliver them.
     Hints,
+    /// Hints that a rate-limited handoff has yet to deliver.
+    Handoff,
 }
 
 /// The addressing and identifying metadata of a message.

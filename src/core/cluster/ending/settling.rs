@@ -83,10 +83,13 @@ pub(crate) fn remaining_backlog(env: &Environment<'_>) -> Option<BacklogKind> {
     }
     let running = || (0..env.node_count).filter(|&node| env.processes.is_up(NodeId(node as u32)));
     let network = &env.config.network;
-    let throttle = env.config.node.anti_entropy.and_then(|repair| repair.throttle);
-    let is_repair_limited = network.bandwidth.or(throttle).is_some()
-        || network.links.iter().any(|link| link.bandwidth.is_some())
+    let has_bandwidth = network.bandwidth.is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
+    let is_repair_limited = has_bandwidth
+        || env.config.node.anti_entropy.is_some_and(|repair| repair.throttle.is_some())
         || running().any(|node| env.nodes[node].has_exchange_in_storage());
+    let is_handoff_limited = has_bandwidth || env.config.node.hints.is_some_and(|hints| hints.throttle.is_some());
+    let is_sending_hints =
+        |node: usize| (0..env.node_count as u32).any(|owner| env.nodes[node].is_sending_hints(NodeId(owner)));
     let changed_at = Some(env.views.last_new_view_at).filter(|time| env.config.duration.is_some_and(|end| *time > end));
     let gossip = changed_at.zip(env.config.node.membership.gossip_every);
     if gossip.is_some_and(|(changed_at, interval)| env.now.since(changed_at).0 / interval.0.max(1) < GOSSIP_ROUNDS) {
@@ -99,6 +102,8 @@ pub(crate) fn remaining_backlog(env: &Environment<'_>) -> Option<BacklogKind> {
         Some(BacklogKind::Cpu)
     } else if is_repair_limited && running().any(|node| env.nodes[node].exchanges_open() > 0) {
         Some(BacklogKind::Repair)
+    } else if is_handoff_limited && running().any(is_sending_hints) {
+        Some(BacklogKind::Handoff)
     } else {
         env.event_queue.earliest(|due| is_backlogged_message(env, due)).map(|_| BacklogKind::Network)
     }

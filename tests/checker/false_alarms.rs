@@ -101,3 +101,9 @@ fn throttled_handoff_that_outlasts_the_cool_down_is_inconclusive() {
     dir.run_expecting("run throttled-hints.json", 3);
     dir.run_ok("run throttled-hints.json --set settle=2h");
 }
+
+/// Members gossip with a leaver for only 64 s, and its successors need longer to fetch the keys.
+#[test]
+fn leaver_follows_a_slow_leave_with_push_gossip() {
+    assert_guarantees_hold(&["slow-leave-with-push"]);
+}

@@ -13,7 +13,7 @@ use crate::node::members::gossip::GossipMessage;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::admin::Admin;
-use crate::protocol::config::GossipMode;
+use crate::protocol::config::{FAREWELL_PERIODS, GossipMode};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{MemberStatus, View};
 
@@ -164,6 +164,7 @@ fn check_view_merged(step: &AuditedStep<'_>, view: &View) {
 
 fn on_tell(step: &AuditedStep<'_>, from: NodeId, view: &View, (mode, together): (GossipMode, bool)) {
     let has_changed = step.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged));
+    let mode = if mode != GossipMode::PushPull && is_past_farewell(step, from) { GossipMode::PushPull } else { mode };
     if mode != GossipMode::Pull {
         check_view_merged(step, view);
     }
@@ -172,7 +173,8 @@ fn on_tell(step: &AuditedStep<'_>, from: NodeId, view: &View, (mode, together): 
         _ => None,
     });
     if mode == GossipMode::Push {
-        require!(step, GossipIsExchanged, answer.is_none(), "responded to push-only gossip");
+        // The sender may have been a former member until this request announced its new join.
+        require!(step, GossipIsExchanged, answer.is_none() || has_changed, "responded to push-only gossip");
     } else if !together
         && !has_changed
         && step.node.view().hash() != view.hash()
@@ -187,6 +189,16 @@ fn on_tell(step: &AuditedStep<'_>, from: NodeId, view: &View, (mode, together): 
             step.names().node(from)
         );
     }
+}
+
+/// Returns whether no member chooses `node` as a peer any more, so that its own exchanges must go both ways.
+fn is_past_farewell(step: &AuditedStep<'_>, node: NodeId) -> bool {
+    let config = &step.protocol().membership;
+    let (MemberStatus::Left(left_at) | MemberStatus::Replaced(left_at)) = step.member_status(node) else {
+        return false;
+    };
+    !config.seeds.contains(&node)
+        && config.gossip_every.is_none_or(|period| step.now.since(left_at).0 / FAREWELL_PERIODS >= period.0)
 }
 
 /// Checks that the node adopts a newer rumour, and refutes a suspicion of itself.

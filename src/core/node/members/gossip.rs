@@ -35,7 +35,7 @@ use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{Difference, View};
 
-use peers::is_participant;
+use peers::{is_participant, is_past_farewell};
 
 pub(in crate::node) use message::DIGEST_BYTES;
 pub use message::GossipMessage;
@@ -60,12 +60,12 @@ impl Gossip {
     /// Runs the periodic gossip round: schedules the next round, and reconciles views with `fan_out` peers chosen at
     /// random.
     pub fn on_timer(&mut self, cx: &mut Context) {
-        let config = &cx.shared.config.membership;
-        let period = config.gossip_every.expect("only periodic gossip has a timer");
         self.is_running = is_participant(cx);
         if !self.is_running {
             return;
         }
+        let config = &cx.shared.config.membership;
+        let period = config.gossip_every.expect("only periodic gossip has a timer");
         let together = config.rounds == Rounds::Together;
         let wait = if together { self.begin_synchronous_round(cx, period) } else { period };
         cx.out.set_background_timer(wait, BackgroundTimer::Gossip);
@@ -91,6 +91,9 @@ impl Gossip {
     pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: GossipMessage) -> bool {
         match message {
             GossipMessage::Tell { view, mode, together, .. } => {
+                // No member starts an exchange with a former member, so this one must carry changes both ways.
+                let is_one_way = mode != GossipMode::PushPull && !is_past_farewell(cx, from);
+                let mode = if is_one_way { mode } else { GossipMode::PushPull };
                 let difference = cx.disk.view.difference(&view);
                 if mode != GossipMode::Push {
                     let (reply_view, lacking) = self.view_for_reply(cx, &view, difference, together);
@@ -133,13 +136,12 @@ impl Gossip {
 
     /// Schedules the first gossip round, unless rounds are already running or this node does not take part in gossip.
     pub fn start(&mut self, cx: &mut Context) {
-        let config = &cx.shared.config.membership;
-        let Some(period) = config.gossip_every else { return };
+        let Some(period) = cx.shared.config.membership.gossip_every else { return };
         if self.is_running || !is_participant(cx) {
             return;
         }
         self.is_running = true;
-        let wait = match config.rounds {
+        let wait = match cx.shared.config.membership.rounds {
             Rounds::Spread => cx.initial_offset(PeriodicTask::Gossip, period),
             Rounds::Together => variants::time_to_synchronous_round(cx.now, period),
         };

@@ -7,6 +7,10 @@ use crate::protocol::membership_rules::RuleSet;
 /// The number of gossip rounds after which every node knows a change, in all but one in millions of runs.
 pub const GOSSIP_ROUNDS: u64 = 20;
 
+/// The number of gossip periods for which a removed node is still chosen as a peer. Otherwise that node would not learn
+/// of its removal.
+pub(crate) const FAREWELL_PERIODS: u64 = 64;
+
 /// Direction of a gossip exchange.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum GossipMode {

@@ -7,13 +7,10 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::node::Context;
+use crate::protocol::config::FAREWELL_PERIODS;
 use crate::ring::MemberStatus;
 
 use super::Gossip;
-
-/// The number of gossip periods for which a removed node is still chosen as a peer. Otherwise that node would not learn
-/// of its removal.
-const FAREWELL_PERIODS: u64 = 64;
 
 /// The number of random draws that try to hit an eligible peer before all eligible peers are listed instead.
 const DRAWS_MAX: u32 = 64;
@@ -70,11 +67,20 @@ fn is_peer(cx: &Context, node: NodeId) -> bool {
     node != cx.id && (is_member_or_leaver(cx, node) || cx.shared.config.membership.seeds.contains(&node))
 }
 
-/// Returns whether this node runs gossip rounds. Members do, and a node that has left continues for a grace period and
-/// until it has handed over all its data.
-pub(super) fn is_participant(cx: &Context) -> bool {
-    let is_known = || cx.shared.changes.member_status(&cx.disk.view, cx.id) != MemberStatus::Unknown;
-    is_member_or_leaver(cx, cx.id) || (!cx.disk.table.is_empty() && is_known())
+/// Returns whether `node` left so long ago that it is no longer chosen as a peer.
+pub(super) fn is_past_farewell(cx: &Context, node: NodeId) -> bool {
+    !is_peer(cx, node) && is_known(cx, node)
+}
+
+/// Returns whether this node runs gossip rounds. Members do. A node that has left continues for a grace period, and
+/// until its leave is complete and it has handed over all its data.
+pub(super) fn is_participant(cx: &mut Context) -> bool {
+    is_member_or_leaver(cx, cx.id)
+        || is_known(cx, cx.id) && (!cx.disk.table.is_empty() || cx.placement().ring.is_member(cx.id))
+}
+
+fn is_known(cx: &Context, node: NodeId) -> bool {
+    cx.shared.changes.member_status(&cx.disk.view, node) != MemberStatus::Unknown
 }
 
 /// Returns whether `node` is a member in this node's view, or left less than [`FAREWELL_PERIODS`] gossip periods ago.

@@ -107,3 +107,9 @@ fn throttled_handoff_that_outlasts_the_cool_down_is_inconclusive() {
 fn leaver_follows_a_slow_leave_with_push_gossip() {
     assert_guarantees_hold(&["slow-leave-with-push"]);
 }
+
+/// n3 is ready for a joint step when the first of its changes comes into force alone.
+#[test]
+fn node_keeps_ranges_of_joint_step_that_may_still_complete() {
+    assert_guarantees_hold(&["rival-joint-step"]);
+}

@@ -87,6 +87,12 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
     }
 }
 
+/// Returns whether any change of `step` is pending. A joint step may still complete after a rival step has put some of
+/// its changes into force.
+fn may_come_into_force(step: &RingTransition, placement: &Placement) -> bool {
+    step.changes.iter().any(|change| placement.pending.contains(change))
+}
+
 impl Context<'_> {
     /// Returns whether this node has given up the range of `key`. The node may have dropped its copy, so its reply must
     /// not count as an owner's.
@@ -111,7 +117,7 @@ impl Context<'_> {
         let placement = self.placement();
         let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&self.id));
         self.disk.former_segments.extend(gained.map(|moved| moved.segment));
-        self.disk.ready_steps.retain(|earlier| earlier.to != step.to && placement.pending.contains(&earlier.change));
+        self.disk.ready_steps.retain(|earlier| earlier.to != step.to && may_come_into_force(earlier, &placement));
         self.disk.ready_steps.push(Rc::clone(step));
     }
 
@@ -119,7 +125,7 @@ impl Context<'_> {
     /// as pending. Other nodes may already consider that step in force, even if this node has turned to another step.
     pub(super) fn has_announced_ready(&self, placement: &Placement, segment: SegmentId) -> bool {
         self.disk.ready_steps.iter().any(|step| {
-            step.changes.iter().all(|change| placement.pending.contains(change))
+            may_come_into_force(step, placement)
                 && step.segment_move(segment).is_some_and(|moved| moved.gainers.contains(&self.id))
         })
     }

@@ -78,6 +78,7 @@ pub struct Swarm<'a> {
     chaos_duration: Span,
     chaos_start: Span,
     duration: Option<Span>,
+    settle: Span,
     /// The names of the initial members.
     members: Vec<String>,
     has_spares: bool,
@@ -170,6 +171,7 @@ impl<'a> Swarm<'a> {
             chaos_duration: Span(to.0.saturating_sub(from.0)),
             chaos_start: from,
             duration: base.duration,
+            settle: base.settle,
             has_spares: nodes.len() > members.len(),
             may_shrink: members.len() > base.cluster.replication.n as usize + 1,
             members,
@@ -256,7 +258,7 @@ impl<'a> Swarm<'a> {
                 }
                 profile::limit_linearizability_search(&mut sampler);
                 match self.draft.store() {
-                    Some(store) => stores::sample_for_store(&mut sampler, store),
+                    Some(store) => stores::sample_for_store(&mut sampler, store, self.settle),
                     // Skip the extra settings if the command line overrides a `cluster` field. They depend on each
                     // other and on the rest of the cluster, so the override could make them invalid.
                     None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}

@@ -4,6 +4,7 @@
 use serde_json::{Value as Json, json};
 
 use super::sampler::FieldSampler;
+use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, Fanout, Quorum};
 use crate::scenario::spec::{Map, Mechanism, Store};
 use crate::scenario::syntax::json::{Node, Origin};
@@ -74,7 +75,7 @@ pub(super) fn sample(sampler: &mut FieldSampler, is_register: bool) {
 /// Adapts the sampled values to a real store. Where the store has a default for a field, the sampled value is dropped,
 /// except for storage and anti-entropy. Then samples regions, consistency levels, shutdowns and the wait before a
 /// transfer.
-pub(super) fn sample_for_store(sampler: &mut FieldSampler, store: Store) {
+pub(super) fn sample_for_store(sampler: &mut FieldSampler, store: Store, settle: Span) {
     let defaults = store.defaults();
     let has_store_default = |path: &str| match path.split('.').collect::<Vec<_>>()[..] {
         // These values are kept: stores have no default service times, and without anti-entropy replicas need not
@@ -91,8 +92,10 @@ pub(super) fn sample_for_store(sampler: &mut FieldSampler, store: Store) {
     }
     if defaults["cluster"]["replication"]["quorum"] == "sloppy" {
         sample_owner_quorums(sampler);
-        // Riak's fallback nodes hand off their data late.
-        set_json(sampler, "settle", json!("8min"));
+        // Riak's fallback nodes hand off their data late, and the profile in older stored runs has a short cool-down.
+        if settle < Span::from_secs(8 * 60) {
+            set_json(sampler, "settle", json!("8min"));
+        }
         choose_json(sampler, "cluster.reads.not_found", json!([[2, null], [1, "waits"], [1, "majority"]]));
     } else if sampler.stream("stores.regions").chance(0.6) {
         sample_regions(sampler);

@@ -11,7 +11,17 @@ pub use dynamo_sim_data::history::{
     Call, Effect, Failure, Format, History, Object, OperationRecord, Problems, detect, export, judge, parse, show,
 };
 
-#[doc(inline)]
-pub use crate::check::linear;
 #[doc(hidden)]
 pub use crate::released::history::*;
+
+/// Consistency checkers for operation histories: linearizability, and regularity of registers.
+///
+/// A history is a list of operations with their invocation and return times. Check each key's operations separately: a
+/// history is linearizable if and only if each key's is.
+pub mod linear {
+    #[doc(inline)]
+    pub use dynamo_sim_core::check::linear::*;
+
+    #[doc(hidden)]
+    pub use crate::released::online;
+}

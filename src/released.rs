@@ -57,6 +57,11 @@ pub mod history {
     pub use crate::{staleness, workload::OpKind};
 }
 
+pub mod online {
+    pub use super::adapter::key_histories::{Ended, KeyHistories, Limits};
+    pub use crate::check::linear::KeyVerdict;
+}
+
 pub mod paths {
     pub use crate::scenario::syntax::json::nearest_place;
 }
@@ -123,6 +128,11 @@ mod methods {
 }
 
 pub mod root {
+    pub mod check {
+        pub use crate::history::linear;
+        pub use dynamo_sim_core::check::*;
+    }
+
     pub mod node {
         pub use dynamo_sim_core::node::*;
 

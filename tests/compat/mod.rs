@@ -2,6 +2,7 @@
 
 mod api_shape;
 mod distributions;
+mod key_histories;
 mod large_contexts;
 mod messages;
 mod old_paths;

@@ -9,5 +9,6 @@ pub mod campaigns;
 pub(crate) mod facts;
 pub mod figures;
 pub mod files;
+pub mod key_histories;
 pub mod runs;
 pub mod searches;

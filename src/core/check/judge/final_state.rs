@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ground_truth::{AckedDelete, ContentKind, EarlyLoss, WriteRecord, WriteStatus};
 use super::widening::WideningTracker;
 use super::{Judge, NameResolver, entry_of};
-use crate::check::linear::online::KeyVerdict;
+use crate::check::linear::KeyVerdict;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{BacklogKind, Ending};

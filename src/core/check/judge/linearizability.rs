@@ -12,7 +12,7 @@ mod states;
 #[cfg(test)]
 mod tests;
 
-use crate::check::linear::online::KeyVerdict;
+use crate::check::linear::KeyVerdict;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::key_map::KeyMap;
 use crate::kernel::map::Map;

@@ -5,7 +5,6 @@
 //! if each key's subhistory is (Herlihy and Wing 1990).
 
 pub mod models;
-pub mod online;
 pub mod regular;
 pub mod search;
 mod visited;
@@ -80,6 +79,20 @@ pub enum HistoryVerdict {
         /// The number of configurations visited.
         states: u64,
     },
+}
+
+/// The verdict on a key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum KeyVerdict {
+    /// The key's history is linearizable.
+    Legal,
+    /// The key's history is not linearizable.
+    Illegal {
+        /// The caller's ID for the first operation that cannot be linearized.
+        witness: u64,
+    },
+    /// The check exceeded its budget, or a write appeared too late to be ordered.
+    Undecided,
 }
 
 impl HistoryVerdict {

@@ -38,7 +38,8 @@ pub fn check<M: Model>(model: &M, history: &[Operation<M::Input>], budget: u64) 
     Search::new(model, history, budget).verdict(&[start])
 }
 
-pub(crate) struct Search<'a, M: Model> {
+#[doc(hidden)]
+pub struct Search<'a, M: Model> {
     model: &'a M,
     history: &'a [Operation<M::Input>],
     budget: u64,

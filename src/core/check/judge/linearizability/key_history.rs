@@ -16,7 +16,7 @@ use super::register::RegisterStates;
 use super::siblings::SiblingStates;
 use super::states::Budget;
 use super::{RecordedWrites, Response};
-use crate::check::linear::online::KeyVerdict;
+use crate::check::linear::KeyVerdict;
 use crate::kernel::ids::OpId;
 use crate::protocol::operation::logical_write;
 use crate::version::{Scheme, Version, WeakVersion, WriteId};

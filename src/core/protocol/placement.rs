@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::plugin::Plugin;
+use super::plugin::{self, Plugin};
 use super::policy::{Member, PlacementRequest, ReplicaPlacement};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
@@ -22,6 +22,14 @@ impl CustomPlacement {
 }
 
 impl Placer for Plugin<dyn ReplicaPlacement> {
+    fn identity(&self) -> (&str, &str) {
+        Plugin::identity(self)
+    }
+
+    fn end_run(&self, error: String) -> ! {
+        plugin::end_run(error)
+    }
+
     fn place(
         &self,
         config: &Config,

@@ -31,6 +31,10 @@ impl<T: ?Sized> Plugin<T> {
         Plugin { name: name.into(), parameters: parameters.into(), make: Arc::new(make) }
     }
 
+    pub(crate) fn identity(&self) -> (&str, &str) {
+        (&self.name, &self.parameters)
+    }
+
     /// Calls `query` on a temporary instance of the policy, to read one of its properties before the run.
     pub fn inspect<R>(&self, query: impl FnOnce(&T) -> R) -> R {
         run_guarded(&self.name, || query(&(self.make)()))
@@ -92,7 +96,7 @@ impl<T: ?Sized> PolicyInstance<T> {
 
     #[cold]
     fn end(&self, message: &str) -> ! {
-        resume_unwind(Box::new(format!("{message}, at {:.6} s of virtual time", self.context.now().as_secs_f64())))
+        end_run(format!("{message}, at {:.6} s of virtual time", self.context.now().as_secs_f64()))
     }
 }
 
@@ -128,8 +132,13 @@ pub fn catch_policy_panic<R>(name: &str, work: impl FnOnce() -> R) -> Result<R, 
 }
 
 fn run_guarded<R>(name: &str, work: impl FnOnce() -> R) -> R {
-    // The panic hook has already reported the policy's panic with its location. `resume_unwind` skips the hook.
-    catch_policy_panic(name, work).unwrap_or_else(|message| resume_unwind(Box::new(message)))
+    catch_policy_panic(name, work).unwrap_or_else(|message| end_run(message))
+}
+
+/// Unwinds to the caller of the run with a policy's failure. It skips the panic hook, which has already reported any
+/// panic of the policy with its location.
+pub(crate) fn end_run(message: String) -> ! {
+    resume_unwind(Box::new(message))
 }
 
 fn message(payload: &(dyn Any + Send)) -> &str {
@@ -150,7 +159,7 @@ impl<T: ?Sized> Clone for Plugin<T> {
 
 impl<T: ?Sized> PartialEq for Plugin<T> {
     fn eq(&self, other: &Plugin<T>) -> bool {
-        self.name == other.name && self.parameters == other.parameters
+        self.identity() == other.identity()
     }
 }
 

@@ -4,7 +4,7 @@
 //! and this module adds stand-ins.
 
 use std::fmt::Debug;
-use std::panic::{RefUnwindSafe, resume_unwind};
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use super::Ring;
@@ -12,8 +12,18 @@ use super::layout::{Config, Layout, RingKind};
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::rng::derive;
 
+/// The owner that [`RingKind::Owners`] lists for a partition that the user places. It is not a node, so a layout that
+/// lacks the placement panics instead of building the standard ring.
+const CUSTOM_OWNER: NodeId = NodeId(u32::MAX);
+
 /// A user's policy, as the ring calls it.
 pub(crate) trait Placer: Debug + Send + Sync + RefUnwindSafe {
+    /// Returns the name and the parameters, which determine the policy's results.
+    fn identity(&self) -> (&str, &str);
+
+    /// Ends the run with an error of [`Placer::place`]. A ring that changes in mid-run has no caller to return it to.
+    fn end_run(&self, error: String) -> !;
+
     /// Returns valid lists for the sorted `holders`, or a message that names the policy.
     fn place(
         &self,
@@ -24,10 +34,9 @@ pub(crate) trait Placer: Debug + Send + Sync + RefUnwindSafe {
     ) -> Result<Vec<Vec<NodeId>>, String>;
 }
 
-/// Compares the policies' names and parameters.
 impl PartialEq for dyn Placer {
     fn eq(&self, other: &dyn Placer) -> bool {
-        format!("{self:?}") == format!("{other:?}")
+        self.identity() == other.identity()
     }
 }
 
@@ -57,10 +66,9 @@ impl CustomPlacement {
         self.policy.as_ref().map(|_| self.initial.len())
     }
 
-    /// Returns the kind that the ring's [`Config`] must have. Its owners are no nodes, so that a layout without this
-    /// placement panics instead of building the standard ring.
+    /// Returns the kind that the ring's [`Config`] must have. It states only the number of partitions.
     pub fn ring_kind(&self) -> RingKind {
-        RingKind::Owners(vec![NodeId(u32::MAX); self.initial.len()])
+        RingKind::Owners(vec![CUSTOM_OWNER; self.initial.len()])
     }
 
     /// Builds the ring of the sorted `members`, who follow those of `previous`.
@@ -71,9 +79,9 @@ impl CustomPlacement {
         }
         let is_initial = previous.is_none() && holders == layout.holders_among(&layout.config.initial_members);
         let lists = match (&self.policy, previous) {
-            (Some(policy), _) if !is_initial => &layout
-                .ask_policy(&**policy, &holders, previous)
-                .unwrap_or_else(|message| resume_unwind(Box::new(message))),
+            (Some(policy), _) if !is_initial => {
+                &layout.ask_policy(&**policy, &holders, previous).unwrap_or_else(|error| policy.end_run(error))
+            }
             (None, Some(previous)) => &replica_lists(previous),
             _ => &self.initial[..],
         };

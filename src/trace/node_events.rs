@@ -21,7 +21,7 @@ pub(super) fn writing_operation(version: &Version) -> Option<OpId> {
 }
 
 /// Returns the JSON keyword and the text suffix for the mechanism that applied a version.
-fn applied_by_labels(applied_by: AppliedBy) -> (&'static str, &'static str) {
+pub(super) fn applied_by_labels(applied_by: AppliedBy) -> (&'static str, &'static str) {
     match applied_by {
         AppliedBy::Write => ("write", ""),
         AppliedBy::ReadRepair => ("read_repair", ", by read repair"),

@@ -29,6 +29,8 @@ use crate::trace::explain::{Cause, Explanation, TimedClause, UNKNOWN_MECHANISM, 
 pub(crate) use fixes::Cure;
 pub(crate) use replay::Replay;
 
+const FAULT_BEGINS: &str = "a fault begins";
+
 /// What a check reports about its first violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Diagnosis {
@@ -51,7 +53,13 @@ impl Diagnosis {
         runs: impl Iterator<Item = (u64, Option<&'static str>)>,
     ) -> Diagnosis {
         let has_all_faults = faults.is_some();
-        let mut events = [faults.unwrap_or_default(), explanation.events.clone()].concat();
+        let mut events = faults.unwrap_or_default();
+        for (since, skew) in &explanation.skews {
+            if !events.iter().any(|(time, fault)| time == since && fault.contains(skew)) {
+                events.push((*since, format!("{FAULT_BEGINS}: {skew}")));
+            }
+        }
+        events.extend(explanation.events.iter().cloned());
         sort::by_key(&mut events, |(time, _)| *time);
         let steps = events.iter().map(|(time, clause)| format!("At {} {clause}.", timestamp(*time))).collect();
 

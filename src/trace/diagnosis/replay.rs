@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::rc::Rc;
 
-use super::{Examiner, FirstViolation};
+use super::{Examiner, FAULT_BEGINS, FirstViolation};
 use crate::campaign::shrink::case::{Candidate, is_seen_on_the_way};
 use crate::campaign::shrink::record::{Recorder, Request};
 use crate::campaign::shrink::search::Search;
@@ -155,7 +155,7 @@ impl Replay {
         let names = TraceFormatter { config: &config };
         let describe = |(step, from, to): (u32, SimTime, Option<SimTime>)| {
             let action = &config.steps[step as usize].action;
-            let kind = if matches!(action, Action::Fault(_)) { "a fault begins" } else { "the membership changes" };
+            let kind = if matches!(action, Action::Fault(_)) { FAULT_BEGINS } else { "the membership changes" };
             let length = to.filter(|to| *to > from).map(|to| format!(" (for {})", humanize::span(to.since(from))));
             (from, format!("{kind}: {}{}", names.action(action), length.unwrap_or_default()))
         };

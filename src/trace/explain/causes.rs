@@ -1,5 +1,7 @@
 //! Classifies why a read missed a write.
 
+use std::collections::BTreeSet;
+
 use super::losses::mechanism_of_loss;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use crate::kernel::ids::NodeId;
@@ -80,13 +82,15 @@ impl WriteTracker<'_> {
 
     /// Returns the write that hides `write` from a read. `write` reached a replica that answered the read, but lost to
     /// this other write, either on that replica or when the responses were merged.
-    pub(super) fn find_hiding_write(&self, read: &TrackedOp, write: &TrackedOp) -> Option<&TrackedOp> {
+    fn find_hiding_write(&self, read: &TrackedOp, write: &TrackedOp) -> Option<&TrackedOp> {
         read.quorum_replicas.iter().find_map(|&node| match write.last_event(node, read.responded_at(node))? {
             (time, ReplicaEvent::Displaced(winner)) => {
                 let was_there_first = |winner: &TrackedOp| {
                     winner.last_event(node, time).is_some_and(|(since, event)| event.is_holding() && since < time)
                 };
-                self.operation(winner).filter(|winner| read.returned(winner) || was_there_first(winner))
+                // A winner that the node has lost since then hides nothing.
+                let is_kept = || self.loss_cause(write, node, read.responded_at(node)).is_none();
+                self.operation(winner).filter(|winner| read.returned(winner) || was_there_first(winner) && is_kept())
             }
             (_, ReplicaEvent::Stored | ReplicaEvent::Restored) if !read.has_stand_in() => {
                 read.read.iter().find_map(|version| self.source_write(version))
@@ -95,12 +99,49 @@ impl WriteTracker<'_> {
         })
     }
 
+    /// Returns the writes between which `write` was hidden from a read: `write` or a later one that includes it, and the
+    /// write that replaced it without having seen it.
+    pub(super) fn find_hiding<'t>(
+        &'t self,
+        read: &TrackedOp,
+        write: &'t TrackedOp,
+    ) -> Option<(&'t TrackedOp, &'t TrackedOp)> {
+        let is_kept = |node: &&NodeId| self.loss_cause(write, **node, read.responded_at(**node)).is_none();
+        let on_replica =
+            read.quorum_replicas.iter().filter(|_| !self.uses_timestamps()).filter(is_kept).find_map(|&node| {
+                let (mut loser, mut since) = (write, SimTime::ZERO);
+                loop {
+                    let event = loser.last_event(node, read.responded_at(node)).filter(|(time, _)| *time > since)?;
+                    let (time, ReplicaEvent::Displaced(winner)) = event else { return None };
+                    let winner = self.operation(winner)?;
+                    if !self.has_seen(winner, loser) {
+                        return Some((loser, winner));
+                    }
+                    (loser, since) = (winner, time);
+                }
+            });
+        on_replica.or_else(|| Some((write, self.find_hiding_write(read, write)?)))
+    }
+
+    /// Returns whether `earlier` is in the causal past of `write`.
+    fn has_seen(&self, write: &TrackedOp, earlier: &TrackedOp) -> bool {
+        let (mut pending, mut visited) = (write.context.clone(), BTreeSet::new());
+        while let Some(seen) = pending.pop() {
+            if visited.insert(seen) {
+                pending.extend(self.operation(seen).iter().flat_map(|seen| &seen.context));
+            }
+        }
+        visited.contains(&earlier.id)
+    }
+
     pub(super) fn classify_miss(&self, read: &TrackedOp, write: &TrackedOp) -> StaleReadCause {
-        if self.find_hiding_write(read, write).is_some() {
+        if self.find_hiding(read, write).is_some() {
             return StaleReadCause::Hidden;
         }
+        let has_lost_write = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)).is_some();
         if !write.succeeded_by(read.started_at) {
-            return StaleReadCause::NotAcknowledged;
+            let is_lost = read.quorum_replicas.iter().any(has_lost_write);
+            return if is_lost { StaleReadCause::LostOutsideOverlap } else { StaleReadCause::NotAcknowledged };
         }
         let overlap: Vec<_> =
             read.quorum_replicas.iter().copied().filter(|node| write.quorum_replicas.contains(node)).collect();
@@ -120,7 +161,6 @@ impl WriteTracker<'_> {
 
         // If a replica that answered the read had stored the write and then lost it, blame that loss. Overlapping
         // quorums would not have helped.
-        let has_lost_write = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)).is_some();
         let is_displaced = |node: &NodeId| {
             matches!(write.last_event(*node, read.responded_at(*node)), Some((_, ReplicaEvent::Displaced(_))))
         };
@@ -133,14 +173,26 @@ impl WriteTracker<'_> {
         }
     }
 
+    /// Returns the latest event at `node`, up to `until`, of `write` or of the last of the writes that replaced it there
+    /// in turn. Also returns that write.
+    pub(super) fn last_fate<'t>(
+        &'t self,
+        mut write: &'t TrackedOp,
+        node: NodeId,
+        until: SimTime,
+    ) -> Option<(&'t TrackedOp, SimTime, ReplicaEvent)> {
+        let (mut time, mut event) = write.last_event(node, until)?;
+        while let ReplicaEvent::Displaced(winner) = event {
+            write = self.operation(winner)?;
+            (time, event) = write.last_event(node, until).filter(|(next, _)| *next > time)?;
+        }
+        Some((write, time, event))
+    }
+
     /// Returns how `node` lost a write by time `until`, or `None` if it did not.
     pub(super) fn loss_cause(&self, write: &TrackedOp, node: NodeId, until: SimTime) -> Option<StaleReadCause> {
-        let mut fate = write.last_event(node, until)?;
         // A later write may have replaced this one before the fault, and the two are lost together.
-        while let (displaced_at, ReplicaEvent::Displaced(winner)) = fate {
-            fate = self.operation(winner)?.last_event(node, until).filter(|(next, _)| *next > displaced_at)?;
-        }
-        match fate.1 {
+        match self.last_fate(write, node, until)?.2 {
             ReplicaEvent::Destroyed(DiskFate::Lost) => Some(StaleReadCause::LostDisk),
             ReplicaEvent::Destroyed(_) => Some(StaleReadCause::Unflushed),
             ReplicaEvent::Discarded | ReplicaEvent::HintDropped | ReplicaEvent::CleanedUp => {

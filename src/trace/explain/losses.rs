@@ -100,14 +100,15 @@ impl WriteTracker<'_> {
 
     /// Describes the get of the update `winner`, which did not return `write`.
     fn unseen_by_update_event(&self, write: &TrackedOp, winner: &TrackedOp) -> Option<TimedClause> {
+        if winner.ended_at() <= write.started_at {
+            return None;
+        }
         let get = self.reads().find(|read| parent_op(read.id) == parent_op(winner.id) && !read.returned(write))?;
-        let clause =
-            format!("{}, and does not see {}", self.describe_operation(get), self.distinct_subject(write, winner));
-        Some((get.served_at(), clause))
+        Some(self.read_event(get, &format!("does not see {}", self.distinct_subject(write, winner))))
     }
 
     /// Describes a later write in which `write` had survived, unless it is `write` itself.
-    fn successor_events(&self, write: &TrackedOp, successor: &TrackedOp) -> Vec<TimedClause> {
+    pub(super) fn successor_events(&self, write: &TrackedOp, successor: &TrackedOp) -> Vec<TimedClause> {
         let mut events = if successor.id == write.id { Vec::new() } else { self.write_events(successor) };
         if let Some((_, clause)) = events.first_mut() {
             *clause += &format!("; it legitimately supersedes {}", self.distinct_subject(write, successor));
@@ -201,10 +202,14 @@ impl WriteTracker<'_> {
         Cause { mechanism, text }
     }
 
+    pub(super) fn describe_skew(&self, skew: &ClockSkew) -> String {
+        self.names.action(&self.names.config.steps[skew.step as usize].action)
+    }
+
     fn skew_suffix(&self, write: &TrackedOp, hiding_write: &TrackedOp) -> String {
         let behind = write.skews.iter().filter(|skew| !skew.is_ahead);
         let ahead = hiding_write.skews.iter().filter(|skew| skew.is_ahead);
-        let describe = |skew: &ClockSkew| self.names.action(&self.names.config.steps[skew.step as usize].action);
+        let describe = |skew: &ClockSkew| self.describe_skew(skew);
         let active = Vec::from_iter(ahead.clone().chain(behind).filter(|skew| !skew.has_ended).map(describe));
         match ahead.map(describe).next_back() {
             _ if !active.is_empty() => format!(" ({})", active.join("; ")),

@@ -10,6 +10,8 @@ mod resurrections;
 mod sentences;
 mod tracker;
 
+use std::collections::BTreeSet;
+
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::shrink::retries::RENAMED_KEY;
 use crate::check::Property;
@@ -43,6 +45,8 @@ pub(crate) struct Explanation {
     pub told_faults: Vec<(SimTime, NodeId)>,
     /// The requests that the events tell.
     pub told_requests: Vec<OpId>,
+    /// The clock skews that the cause names, with their start times.
+    pub skews: BTreeSet<(SimTime, String)>,
 }
 
 /// Why a violation happened.
@@ -125,7 +129,7 @@ impl WriteTracker<'_> {
             }
             Convergence | NewestWriteWins => self.explain_divergence(&site.nodes, time),
             NoResurrectedDeletes | NoResurrectedSiblings => {
-                self.explain_resurrection(write?, property == NoResurrectedDeletes, time)
+                self.explain_resurrection(write?, property == NoResurrectedDeletes, time.min(run.end.ended_at))
             }
             _ => None,
         }
@@ -141,6 +145,9 @@ impl WriteTracker<'_> {
             events.iter().any(|(at, _)| *at == time)
         };
         let told_requests = self.tracked_operations().filter(has_event).map(|request| request.id).collect();
+        let skews = self.tracked_operations().filter(has_event).flat_map(|request| &request.skews);
+        let skews = skews.map(|skew| (skew.since, self.describe_skew(skew)));
+        let skews = skews.filter(|(_, skew)| cause.text.contains(skew)).collect();
         Explanation {
             events,
             cause,
@@ -148,6 +155,7 @@ impl WriteTracker<'_> {
             write_span: (write.started_at, write.ended_at()),
             told_faults,
             told_requests,
+            skews,
         }
     }
 
@@ -222,13 +230,14 @@ impl WriteTracker<'_> {
             return explanation;
         }
         let mut events = self.write_events(write);
-        events.extend(self.find_hiding_write(read, write).into_iter().flat_map(|hiding| self.write_events(hiding)));
-        events.extend(earlier.map(|earlier| {
-            (earlier.served_at(), format!("{}, and returns the write", self.describe_operation(earlier)))
-        }));
+        if let Some((loser, winner)) = self.find_hiding(read, write) {
+            events.extend(self.successor_events(write, loser));
+            events.extend(self.write_events(winner));
+        }
+        events.extend(earlier.map(|earlier| self.read_event(earlier, "returns the write")));
         let lacking = read.quorum_replicas.iter().filter(|node| !write.is_held_by(**node, read.responded_at(**node)));
         events.extend(lacking.map(|node| self.absence_event(write, *node, read.responded_at(*node))));
-        events.push((read.served_at(), format!("{}, and misses the write", self.describe_operation(read))));
+        events.push(self.read_event(read, "misses the write"));
         self.explanation(write, events, self.describe_miss(read, write))
     }
 
@@ -247,19 +256,12 @@ impl WriteTracker<'_> {
         })?;
 
         let mut events = [self.write_events(write), self.write_events(successor)].concat();
-        let first_read = self.reads().find(|earlier| earlier.id != read.id && earlier.returned(write));
-        events.extend(first_read.filter(|earlier| earlier.ended_at() <= read.started_at).map(|earlier| {
-            (
-                earlier.served_at(),
-                format!(
-                    "{}, and returns {}",
-                    self.describe_operation(earlier),
-                    self.distinct_subject(write, successor)
-                ),
-            )
-        }));
-        events
-            .push((read.served_at(), format!("{}, and returns the first write again", self.describe_operation(read))));
+        let returns_write = format!("returns {}", self.distinct_subject(write, successor));
+        // The first read orders the write before its successor.
+        let earlier_reads = self.reads().filter(|earlier| earlier.ended_at() <= read.started_at);
+        let first_read = earlier_reads.filter(|earlier| earlier.returned(write)).min_by_key(|first| first.ended_at());
+        events.extend(first_read.map(|first| self.read_event(first, &returns_write)));
+        events.push(self.read_event(read, &format!("{returns_write} again")));
         let text = format!(
             "{} was applied a second time after a timeout, which restored the value that {} had replaced",
             self.distinct_subject(write, successor),
@@ -269,18 +271,17 @@ impl WriteTracker<'_> {
     }
 
     fn explain_missing_initial_value(&self, read: &TrackedOp, earlier: Option<&TrackedOp>) -> Option<Explanation> {
-        let losses =
-            read.quorum_replicas.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
+        // A node may answer both as an owner and as a stand-in.
+        let responders = BTreeSet::from_iter(read.quorum_replicas.iter().copied());
+        let losses = responders.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
         let mut events: Vec<_> =
             losses.map(|(time, node)| (time, format!("{} loses its disk", self.node_name(node)))).collect();
-        events.extend(earlier.map(|earlier| {
-            (earlier.served_at(), format!("{}, and returns the initial value", self.describe_operation(earlier)))
-        }));
-        events.push((read.served_at(), format!("{}, and misses the initial value", self.describe_operation(read))));
+        events.extend(earlier.map(|earlier| self.read_event(earlier, "returns the initial value")));
+        events.push(self.read_event(read, "misses the initial value"));
         let has_lost_disk = |node: &NodeId| self.disk_lost_at(*node, read.ended_at()).is_some();
         let members = &self.names.config.ring.initial_members;
         let mut clauses = Vec::new();
-        let (wiped, others): (Vec<_>, Vec<_>) = read.quorum_replicas.iter().copied().partition(has_lost_disk);
+        let (wiped, others): (Vec<_>, Vec<_>) = responders.into_iter().partition(has_lost_disk);
         let (old, joined): (Vec<_>, Vec<_>) = others.into_iter().partition(|node| members.contains(node));
         for (nodes, action) in
             [(wiped, "lost it with a disk"), (joined, "joined without receiving it"), (old, "did not store it")]
@@ -316,9 +317,7 @@ impl WriteTracker<'_> {
             None => self.writes().filter(is_earlier_in_session).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
         let mut events = self.write_events(earlier);
-        events.extend(
-            read.map(|read| (read.served_at(), format!("{}, and returns the write", self.describe_operation(read)))),
-        );
+        events.extend(read.map(|read| self.read_event(read, "returns the write")));
         if wins(earlier) {
             events.extend(self.write_events(later));
             return Some(self.explanation(later, events, self.describe_hiding(later, earlier)));

@@ -4,6 +4,7 @@ use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Explanation};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
+use crate::trace::node_events::applied_by_labels;
 
 /// A node's copy of a write, and the event with which the node got it.
 #[derive(Clone, Copy)]
@@ -32,25 +33,36 @@ impl WriteTracker<'_> {
             write.version.as_ref().zip(first).is_some_and(|(version, old)| self.prevails(version, old))
         };
         let replacement = *later.iter().find(prevails).or(later.first())?;
-        let mut events = self.write_events(replacement);
-        let read = self.reads().find(|read| read.ended_at() == time);
-        let value =
-            if old.is_initial() { "the initial value".into() } else { format!("the value of {}", self.subject(old)) };
-        events.extend(
-            read.map(|read| (read.served_at(), format!("{}, and returns {value}", self.describe_operation(read)))),
-        );
+        let mut events = [self.write_events(old), self.write_events(replacement)].concat();
+        let read = self.reads().find(|read| read.ended_at() == time && read.returned(old));
+        let value = if old.is_initial() {
+            "the initial value".into()
+        } else {
+            format!("the value of {}", self.distinct_subject(old, replacement))
+        };
+        let is_stored = |node: &NodeId| {
+            matches!(old.last_event(*node, time), Some((_, ReplicaEvent::Stored | ReplicaEvent::Restored)))
+        };
+        let replicas = match read {
+            Some(read) => read.quorum_replicas.clone(),
+            None => old.involved_nodes().filter(is_stored).collect(),
+        };
+        events.push(match read {
+            Some(read) => self.read_event(read, &format!("returns {value}")),
+            None => (time, format!("the run ends with {value} on {}", self.node_names(replicas.iter().copied()))),
+        });
 
         if replacement.version.as_ref().zip(old.version.as_ref()).is_some_and(|(new, old)| self.prevails(old, new)) {
-            events.extend(self.write_events(old));
             return Some(self.explanation(replacement, events, self.describe_hiding(replacement, old)));
         }
-        let responder = read.and_then(|read| oldest_copy(old, read.quorum_replicas.iter().copied(), read.served_at()));
-        let mut source = responder.or_else(|| oldest_copy(old, old.involved_nodes(), time))?;
+        let seen = oldest_copy(old, replicas.into_iter(), read.map_or(time, TrackedOp::served_at));
+        let mut source = seen.or_else(|| oldest_copy(old, old.involved_nodes(), time))?;
         while source.event != ReplicaEvent::Restored
             && source.since > replacement.ended_at()
             && let Some(earlier) = oldest_copy(old, old.involved_nodes(), source.since)
             && earlier.since < source.since
         {
+            events.push((source.since, self.describe_store(old, &value, source)));
             source = earlier;
         }
 
@@ -60,37 +72,52 @@ impl WriteTracker<'_> {
         events.extend(absences);
         let node = self.node_name(source.node);
         let it = if is_deleted { "the delete" } else { "the newer write" };
+        let is_undone = |write: &&TrackedOp| matches!(write.last_event(source.node, source.since), Some((at, ReplicaEvent::Destroyed(_))) if at == source.since);
+        let undone = self.writes().find(is_undone).filter(|write| write.id != replacement.id);
+        let undone = undone.map_or(it.into(), |write| self.dated_subject(write));
         let (mechanism, how, event) = match source.event {
             ReplicaEvent::Restored => (
                 "a crash that restores an old value",
-                format!("{node} went down before flushing {it}, which restored the old value"),
+                format!("{node} went down before flushing {undone}, which restored the old value"),
                 format!(
-                    "{node} {} before flushing {it}, and has {value} again",
+                    "{node} {} before flushing {undone}, and has {value} again",
                     self.crash_verb(source.node, source.since)
                 ),
             ),
-            ReplicaEvent::Hinted(owner) => (
+            ReplicaEvent::Hinted(_) => (
                 "an old value in a hint",
                 format!("{node} still had the old value as a hint"),
-                format!("{node} keeps {value} as a hint for {}", self.node_name(owner)),
+                self.describe_store(old, &value, source),
             ),
             _ if source.since <= replacement.ended_at() => (
                 "a replica that missed a write",
                 format!("{node} missed {it} and kept the old value"),
-                format!("{node} stores {value}"),
+                self.describe_store(old, &value, source),
             ),
             _ => (
                 "an old value that arrives late",
                 format!("the old value reached {node} after {it}"),
-                format!("{node} stores {value}"),
+                self.describe_store(old, &value, source),
             ),
         };
         if source.since > SimTime::ZERO {
+            events.retain(|(time, clause)| *time != source.since || clause.split(' ').next() != Some(&node));
             events.push((source.since, event));
         }
         let has_no_copy = replacement.involved_nodes().all(|node| is_gone(&node));
         let text =
             if has_no_copy && is_deleted { format!("{how}, and no tombstone was left to remove it") } else { how };
         Some(self.explanation(replacement, events, Cause { mechanism, text }))
+    }
+
+    /// Describes how a node got its `copy` of `write`, which is called `value`.
+    fn describe_store(&self, write: &TrackedOp, value: &str, copy: HeldCopy) -> String {
+        let repair = write.repairs.iter().find(|(time, node, _)| (*time, *node) == (copy.since, copy.node));
+        let how = repair.map_or("", |(.., by)| applied_by_labels(*by).1);
+        let node = self.node_name(copy.node);
+        match copy.event {
+            ReplicaEvent::Hinted(owner) => format!("{node} keeps {value} as a hint for {}{how}", self.node_name(owner)),
+            _ => format!("{node} stores {value}{how}"),
+        }
     }
 }

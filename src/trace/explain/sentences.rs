@@ -95,11 +95,11 @@ impl WriteTracker<'_> {
     /// Returns the subject, with the send time appended if it would otherwise equal that of `other`.
     pub(super) fn distinct_subject(&self, operation: &TrackedOp, other: &TrackedOp) -> String {
         let subject = self.subject(operation);
-        if subject == self.subject(other) {
-            format!("{subject} (sent at {})", timestamp(operation.started_at))
-        } else {
-            subject
-        }
+        if subject == self.subject(other) { self.dated_subject(operation) } else { subject }
+    }
+
+    pub(super) fn dated_subject(&self, operation: &TrackedOp) -> String {
+        format!("{} (sent at {})", self.subject(operation), timestamp(operation.started_at))
     }
 
     /// Lists the replicas that counted towards an operation's quorum, with stand-ins last.
@@ -123,6 +123,11 @@ impl WriteTracker<'_> {
 
     pub(super) fn describe_operation(&self, operation: &TrackedOp) -> String {
         self.subject(operation) + &self.describe_outcome(operation)
+    }
+
+    /// Describes a read at the time when it was served. `result` says what it returns or misses.
+    pub(super) fn read_event(&self, read: &TrackedOp, result: &str) -> TimedClause {
+        (read.served_at(), format!("{}, and {result}{}", self.describe_operation(read), self.suspicion_clause(read)))
     }
 
     /// Describes how an operation ended, and through which coordinator and replicas.
@@ -151,9 +156,15 @@ impl WriteTracker<'_> {
         if write.is_initial() {
             return Vec::new();
         } else if write.resends.is_empty() && write.creations.len() < 2 {
-            return vec![(write.started_at, format!("{subject} is sent{through} and {result}"))];
+            let suspicions = self.suspicion_clause(write);
+            return vec![(write.started_at, format!("{subject} is sent{through} and {result}{suspicions}"))];
         }
         let mut events = vec![(write.started_at, format!("{subject} is sent"))];
+        let is_namesake = |other: &TrackedOp| {
+            let overlaps = other.started_at <= write.ended_at() && write.started_at <= other.ended_at();
+            other.id != write.id && overlaps && self.subject(other) == subject
+        };
+        let subject = if self.writes().any(is_namesake) { self.dated_subject(write) } else { subject };
         events.extend(write.resends.iter().map(|time| (*time, format!("{subject} is retried"))));
         for (index, (time, node, version)) in write.creations.iter().enumerate() {
             let again = match write.creations[..index].last() {
@@ -180,6 +191,13 @@ impl WriteTracker<'_> {
         until: SimTime,
     ) -> TimedClause {
         let name = self.node_name(node);
+        if let Some((successor, _, fate)) = self.last_fate(write, node, until)
+            && successor.id != write.id
+            && !fate.is_holding()
+        {
+            let (time, clause) = self.named_absence_event((successor, &self.dated_subject(successor)), node, until);
+            return (time, format!("{clause}; that write had superseded {it} there"));
+        }
         let Some((time, fate)) = write.last_event(node, until) else {
             let reason = match write.coordinator {
                 Some(coordinator) if write.suspected.contains(&node) => {
@@ -219,7 +237,7 @@ impl WriteTracker<'_> {
                 format!("{name} loses power before flushing {it}")
             }
             ReplicaEvent::Destroyed(DiskFate::Kept) => format!("{name} crashes while {it} is only in memory"),
-            ReplicaEvent::Discarded if write.is_delete() => format!("{name} discards the tombstone"),
+            ReplicaEvent::Discarded if write.is_delete() => format!("{name} discards the expired tombstone of {it}"),
             ReplicaEvent::Discarded => format!("{name} discards {it}"),
             ReplicaEvent::HintDropped => format!("the hint for {it} expires on {name}"),
             ReplicaEvent::HandedOff => format!("{name} hands {it} off to an owner and deletes its own copy"),
@@ -244,8 +262,8 @@ impl WriteTracker<'_> {
 
     /// Describes why a read missed a write.
     pub(super) fn describe_miss(&self, read: &TrackedOp, write: &TrackedOp) -> Cause {
-        if let Some(hiding_write) = self.find_hiding_write(read, write) {
-            return self.describe_hiding(write, hiding_write);
+        if let Some((loser, winner)) = self.find_hiding(read, write) {
+            return self.describe_hiding(loser, winner);
         }
         let cause = self.classify_miss(read, write);
         let (r, w, n) = (read.quorum_replicas.len(), write.quorum_replicas.len(), write.owners.len());
@@ -282,9 +300,15 @@ impl WriteTracker<'_> {
                 "the read and the write were served by different replicas".into()
             }
             StaleReadCause::NoOverlap => format!("{} did not have the write at that time", self.node_names(overlap)),
-            StaleReadCause::StandIn | StaleReadCause::Hidden | StaleReadCause::NotAcknowledged => {
-                cause.description().into()
+            StaleReadCause::NotAcknowledged => {
+                let holders = write.involved_nodes().filter(|node| write.is_held_by(*node, read.started_at));
+                format!(
+                    "the write was in flight or had failed; {} had it, but the read was served by {}",
+                    self.node_names(holders),
+                    self.describe_quorum(read)
+                )
             }
+            StaleReadCause::StandIn | StaleReadCause::Hidden => cause.description().into(),
         };
         Cause { mechanism: cause.mechanism(), text }
     }

@@ -14,7 +14,7 @@ use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Leg, MessageFate};
 use crate::protocol::config::{Quorum, StampClock};
 use crate::protocol::disk::DiskFate;
-use crate::protocol::node_event::NodeEvent;
+use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::protocol::operation::{Outcome, operation_of};
 use crate::ring::Placement;
 use crate::version::Version;
@@ -87,18 +87,21 @@ pub(super) struct TrackedOp {
     pub fallbacks: Vec<NodeId>,
     pub read: Vec<Version>,
     pub version: Option<Version>,
+    /// The writes in the causal context that the client sent with this write.
+    pub context: Vec<OpId>,
     /// When the writes that the read missed were acknowledged, oldest first.
     pub missed: Vec<SimTime>,
     /// Whether the latest read of the key missed this write, so that later reads may need it for their cause.
     is_missed: bool,
     /// When the client sent the request again.
     pub resends: Vec<SimTime>,
-    /// The clock skew that affected the write's timestamp: the latest skew fault active on that clock, or else the
     /// The skews of the clock that gave the write its timestamp.
     pub skews: Vec<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
     /// retried.
     pub creations: Vec<(SimTime, NodeId, Version)>,
+    /// When, where and by which mechanism the write was stored, other than by its own requests.
+    pub repairs: Vec<(SimTime, NodeId, AppliedBy)>,
     /// Replica events in chronological order. A read has one per response: `Stored` if the node has a value, otherwise
     /// `Received`.
     pub replica_events: Vec<(SimTime, NodeId, ReplicaEvent)>,
@@ -108,6 +111,7 @@ pub(super) struct TrackedOp {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ClockSkew {
     pub step: u32,
+    pub since: SimTime,
     pub is_ahead: bool,
     pub has_ended: bool,
 }
@@ -390,12 +394,23 @@ impl<'a> WriteTracker<'a> {
         if !self.has_found_initial_value {
             self.find_initial_value(nodes);
         }
+        let repair = match event {
+            NodeEvent::Applied { version, by, .. } if *by != AppliedBy::Write => Some((version, *by)),
+            NodeEvent::HintStored { version, by_read_repair: true, .. } => Some((version, AppliedBy::ReadRepair)),
+            _ => None,
+        };
+        if let Some((version, by)) = repair
+            && let Some(write) = self.operations.get_mut(&operation_of(version.write()))
+        {
+            write.repairs.push((now, node, by));
+        }
         match event {
-            NodeEvent::Coordinated { op, version, .. } => {
+            NodeEvent::Coordinated { op, version, context, .. } => {
                 let skews = self.skews_of(|nodes, _| nodes.contains(&node));
                 let clock = self.names.config.node.versioning.stamp;
                 let Some(write) = self.record_coordinator(*op, node, nodes) else { return };
                 write.version = Some(version.clone());
+                write.context = context.iter().map(|seen| operation_of(seen.write())).collect();
                 if matches!(clock, StampClock::Node | StampClock::Wall) {
                     write.skews = skews;
                 }
@@ -521,7 +536,7 @@ impl Observer for WriteTracker<'_> {
             }
             Observation::FaultBegins { step } => match self.names.config.steps[step as usize].action {
                 Action::Fault(Fault::Skew { by, .. }) => {
-                    self.skews.push(ClockSkew { step, is_ahead: by > 0, has_ended: false })
+                    self.skews.push(ClockSkew { step, since: now, is_ahead: by > 0, has_ended: false })
                 }
                 Action::Fault(Fault::Cut(_)) => self.cuts.push(step),
                 _ => {}
@@ -545,7 +560,7 @@ impl TrackedOp {
         let operation = TrackedOp {
             id, kind, key, is_part, started_at, ended, coordinator, owners, former_owners, suspected,
             quorum_replicas, read, missed, resends, version, skews, creations, replica_events, fallbacks, pending,
-            is_missed: false,
+            is_missed: false, repairs: Vec::new(), context: Vec::new(),
         };
         operation
     }

@@ -75,3 +75,72 @@ fn shrunk_client_groups_keep_the_store() {
     assert_eq!(dir.json("small.json")["store"], "scylladb-6");
     dir.run_ok("run small.json");
 }
+
+/// Ann's put reaches n2 and n3 after Bob's, and a power failure takes both puts from all nodes.
+#[test]
+fn write_lost_with_its_successor_is_not_blamed_on_timestamps() {
+    let late = json!({ "write_request": { "n2": "150ms", "n3": "150ms" } });
+    let file = json!({
+        "version": 2, "store": "cassandra-4.1", "expect": ["read_your_writes"],
+        "cluster": { "nodes": 3, "replication": { "r": 2, "w": 2 }, "hints": "off" },
+        "script": [
+            { "at": "100ms", "client": "ann", "put": { "key": "K", "value": "1", "via": "n1", "legs": late } },
+            { "at": "200ms", "client": "bob", "put": { "key": "K", "value": "2", "via": "n1" } },
+            { "at": "300ms", "for": "100ms", "crash": { "nodes": "all", "disk": "tail_lost" } },
+            { "at": "3s", "client": "ann", "get": { "key": "K", "via": "n2" } },
+        ],
+    });
+    let cause = explanation(&file, 1)["cause"].to_string();
+    assert!(cause.contains("flush") && !cause.contains("timestamp"), "{cause}");
+}
+
+/// The second delete replaces the first, and its tombstones expire 1 s later.
+#[test]
+fn resurrection_tells_the_put_and_the_expiry_of_the_last_tombstone() {
+    let delete =
+        |at| json!({ "at": at, "client": "ann", "delete": { "key": "K", "via": "n1", "reaches": ["n1", "n2"] } });
+    let file = json!({
+        "version": 2, "settle": "1min", "expect": ["no_resurrected_deletes"], "network": { "within_region": "1ms" },
+        "cluster": {
+            "nodes": 3, "hints": "off", "anti_entropy": "off", "deletes": { "tombstone": { "keep": "1s" } },
+        },
+        "script": [
+            { "at": "0s", "client": "ann", "put": { "key": "K", "value": "1", "via": "n1" } },
+            delete("100ms"), delete("200ms"),
+        ],
+    });
+    assert_has_all(&explanation(&file, 1)["events"].to_string(), &["At 0 ms ann's put", "At 1.201 s n1", "At 60."]);
+}
+
+/// Bob's second put has seen his first, which had not seen Ann's.
+#[test]
+fn cause_names_the_first_write_that_hid_the_missed_one() {
+    let put =
+        |at, client, value| json!({ "at": at, "client": client, "put": { "key": "K", "value": value, "via": "n1" } });
+    let file = json!({
+        "version": 2, "cluster": { "nodes": 3, "versioning": "vector_clock" }, "expect": ["read_your_writes"],
+        "script": [
+            put("0s", "ann", "1"), put("100ms", "bob", "2"), put("200ms", "bob", "3"),
+            { "at": "300ms", "client": "ann", "get": { "key": "K" } },
+        ],
+    });
+    assert_has_all(&explanation(&file, 1)["cause"].to_string(), &["K = 2", "K = 1"]);
+}
+
+/// Without a read before the other put, the retried put could simply be ordered last.
+#[test]
+fn repeated_write_tells_a_read_that_precedes_the_other_write() {
+    let file = json!({
+        "version": 2, "store": "cassandra-4.1", "duration": "5s", "settle": "10s", "expect": ["linearizable"],
+        "cluster": { "nodes": 3, "replication": { "r": "quorum", "w": "quorum" } },
+        "clients": [{
+            "name": "a", "count": 3, "rate": "50/s", "keys": 1, "mix": { "get": 1, "put": 1 },
+            "retries": 2, "timeout": "150ms",
+        }],
+        "chaos": ["crash", "pause", "slow", "cut", "link"],
+    });
+    let dir = folder(&[("a.json", &file.to_string())]);
+    let events = json_output(&dir, "check a.json --seeds 7..7")["explanation"]["events"].to_string();
+    let (read, other_write) = (events.find("get of k1").unwrap(), events.find("is sent via").unwrap());
+    assert!(events.contains("retried") && read < other_write, "{events}");
+}

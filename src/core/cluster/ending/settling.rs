@@ -102,10 +102,10 @@ pub(crate) fn remaining_backlog(env: &Environment<'_>) -> Option<BacklogKind> {
         Some(BacklogKind::Cpu)
     } else if is_repair_limited && running().any(|node| env.nodes[node].exchanges_open() > 0) {
         Some(BacklogKind::Repair)
-    } else if is_handoff_limited && running().any(is_sending_hints) {
-        Some(BacklogKind::Handoff)
+    } else if env.event_queue.earliest(|due| is_backlogged_message(env, due)).is_some() {
+        Some(BacklogKind::Network)
     } else {
-        env.event_queue.earliest(|due| is_backlogged_message(env, due)).map(|_| BacklogKind::Network)
+        (is_handoff_limited && running().any(is_sending_hints)).then_some(BacklogKind::Handoff)
     }
 }
 

@@ -137,7 +137,7 @@ fn modules_import_from_their_own_layer_and_below() {
         // Unit tests may build their fixtures from scenario text.
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         // A hidden re-export preserves a released path, and may refer to a higher layer.
-        let code = code.replace("#[doc(hidden)]\npub use ", "\n// ");
+        let code = code.replace("\n    pub use ", "\npub use ").replace("#[doc(hidden)]\npub use ", "\n// ");
         for (number, line) in code.lines().enumerate() {
             if ALLOWED_RELEASED_IMPORTS.iter().any(|(file, path)| inner == Path::new(file) && line.contains(path)) {
                 continue;

@@ -50,7 +50,7 @@ pub(in crate::api) fn diagnose_first_violation(
         let explanation = violation.as_ref().and_then(|violation| violation.explanation.as_ref());
         (failure.seed, explanation.map(|explanation| explanation.cause.mechanism))
     });
-    Some(Diagnosis::new(explanation, faults, cure, mechanisms))
+    Some(Diagnosis::new((violation, explanation), faults, cure, mechanisms))
 }
 
 /// Returns the property that the violated property or expectation called `name` stands for.

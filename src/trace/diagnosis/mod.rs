@@ -17,7 +17,7 @@ use crate::campaign::shrink::record::Recorder;
 use crate::campaign::shrink::{Judge, Verdict};
 use crate::check::{Finding, Property};
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::KeyId;
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
@@ -47,13 +47,13 @@ pub(crate) struct Diagnosis {
 impl Diagnosis {
     /// `faults` are those that the violation needs, if they are known. `runs` gives each run's seed and mechanism.
     pub fn new(
-        explanation: &Explanation,
+        (violation, explanation): (&FirstViolation, &Explanation),
         faults: Option<Vec<TimedClause>>,
         cure: Option<Cure>,
         runs: impl Iterator<Item = (u64, Option<&'static str>)>,
     ) -> Diagnosis {
         let has_all_faults = faults.is_some();
-        let mut events = faults.unwrap_or_default();
+        let mut events = faults.unwrap_or_else(|| violation.concurrent_faults.clone());
         for (since, skew) in &explanation.skews {
             if !events.iter().any(|(time, fault)| time == since && fault.contains(skew)) {
                 events.push((*since, format!("{FAULT_BEGINS}: {skew}")));
@@ -84,6 +84,8 @@ pub(crate) struct FirstViolation {
     /// `None` if the violation was found in the final state.
     pub at: Option<SimTime>,
     pub explanation: Option<Explanation>,
+    /// The faults that were active during the requests of the explanation.
+    concurrent_faults: Vec<TimedClause>,
     coverage: Option<Coverage>,
 }
 
@@ -116,7 +118,15 @@ impl Examiner<'_> {
             return self.examine(config, found_key);
         }
         let explanation = tracker.and_then(|tracker| tracker.explain(self.property, &run));
-        Some(FirstViolation { count, key: found_key, at: site.at, explanation, coverage: run.coverage })
+        let concurrent_faults = explanation.iter().flat_map(|told| concurrent_faults(config, &run.end, told)).collect();
+        Some(FirstViolation {
+            count,
+            key: found_key,
+            at: site.at,
+            explanation,
+            concurrent_faults,
+            coverage: run.coverage,
+        })
     }
 
     /// Returns whether the first violation in a run comes about by `mechanism`. `end` is that run's result.
@@ -173,6 +183,14 @@ impl Examiner<'_> {
             None => (None, 0),
         }
     }
+}
+
+fn concurrent_faults(config: &RunConfig, end: &RunEnd, explanation: &Explanation) -> Vec<TimedClause> {
+    let is_concurrent = |fault: &&FaultResult| {
+        explanation.request_spans.iter().any(|(from, to)| fault.from <= *to && fault.to.is_none_or(|end| end >= *from))
+    };
+    let faults = Vec::from_iter(end.faults.iter().filter(is_concurrent).cloned());
+    replay::describe_faults(config, (&faults, &[]), explanation)
 }
 
 fn is_same(violation: Option<&FirstViolation>, original: &Explanation) -> bool {

@@ -12,14 +12,14 @@ use crate::campaign::shrink::case::{Candidate, is_seen_on_the_way};
 use crate::campaign::shrink::record::{Recorder, Request};
 use crate::campaign::shrink::search::Search;
 use crate::campaign::shrink::{Judge, MAX_SCRIPTED_REQUESTS, faults, requests, retries, script};
-use crate::cluster::config::{Action, Fault};
-use crate::cluster::outcome::FaultResult;
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::outcome::{FaultResult, MoveResult};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize;
 use crate::scenario::build::failures::expand_failures;
 use crate::scenario::build::key_position;
-use crate::scenario::spec::{Name, Position, Select, Spec, Step, Targets};
+use crate::scenario::spec::{self, Name, Position, Select, Spec, Step, Targets};
 use crate::trace::explain::{Explanation, TimedClause};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
@@ -143,35 +143,56 @@ impl Replay {
         spec.clients.iter_mut().for_each(|group| group.operations.0 = Some(1));
         let config = examiner.config(&spec)?;
         let end = examiner.observe(&config, &mut Recorder::default())?;
-        let is_told = |fault: &FaultResult| match &config.steps[fault.step as usize].action {
-            Action::Fault(Fault::Crash { nodes, .. } | Fault::Wipe { nodes, .. }) => {
-                nodes.iter().all(|node| explanation.told_faults.contains(&(fault.from, *node)))
-            }
-            _ => false,
-        };
-        let faults = end.faults.iter().filter(|fault| !is_told(fault)).map(|fault| (fault.step, fault.from, fault.to));
-        let moves = end.moves.iter().map(|change| (change.step, change.from, None));
-
-        let names = TraceFormatter { config: &config };
-        let describe = |(step, from, to): (u32, SimTime, Option<SimTime>)| {
-            let action = &config.steps[step as usize].action;
-            let kind = if matches!(action, Action::Fault(_)) { FAULT_BEGINS } else { "the membership changes" };
-            let length = to.filter(|to| *to > from).map(|to| format!(" (for {})", humanize::span(to.since(from))));
-            (from, format!("{kind}: {}{}", names.action(action), length.unwrap_or_default()))
-        };
-        Some(faults.chain(moves).map(describe).collect())
+        Some(describe_faults(&config, (&end.faults, &end.moves), explanation))
     }
 }
 
-/// Removes steps, but not the faults that `explanation` tells. Others could often take their place, but did not.
+/// Describes a run's faults and membership changes, except for the faults that `explanation` tells.
+pub(super) fn describe_faults(
+    config: &RunConfig,
+    (faults, moves): (&[FaultResult], &[MoveResult]),
+    explanation: &Explanation,
+) -> Vec<TimedClause> {
+    let is_told = |fault: &FaultResult| match &config.steps[fault.step as usize].action {
+        Action::Fault(Fault::Crash { nodes, .. } | Fault::Wipe { nodes, .. }) => {
+            nodes.iter().all(|node| explanation.told_faults.contains(&(fault.from, *node)))
+        }
+        _ => false,
+    };
+    let faults = faults.iter().filter(|fault| !is_told(fault)).map(|fault| (fault.step, fault.from, fault.to));
+    let moves = moves.iter().map(|change| (change.step, change.from, None));
+
+    let names = TraceFormatter { config };
+    let describe = |(step, from, to): (u32, SimTime, Option<SimTime>)| {
+        let action = &config.steps[step as usize].action;
+        let kind = if matches!(action, Action::Fault(_)) { FAULT_BEGINS } else { "the membership changes" };
+        let length = to.filter(|to| *to > from).map(|to| format!(" (for {})", humanize::span(to.since(from))));
+        (from, format!("{kind}: {}{}", names.action(action), length.unwrap_or_default()))
+    };
+    faults.chain(moves).map(describe).collect()
+}
+
+/// Removes steps, but not the faults and changes that `explanation` tells. Others could often take their place, but did not.
 fn remove_steps(search: &mut Search<'_, Replay>, explanation: &Explanation) {
-    let names = &search.best.original.built.config.node_names;
+    let original = Rc::clone(&search.best.original);
+    let names = &original.built.config.node_names;
     let is_told = |step: &Step| {
+        if let spec::Action::Join(change) | spec::Action::Leave(change) = &step.action {
+            return explanation.told_members.iter().any(|node| names[node.index()] == change.node.0);
+        }
         let mut action = step.action.clone();
         let Targets::Nodes(nodes) = action.targets_mut() else { return false };
         let hits = |node: NodeId| nodes.0.contains(&Select::Node(Name(names[node.index()].clone())));
         explanation.told_faults.iter().any(|(time, node)| step.at == Some(Span(time.0)) && hits(*node))
     };
+    // Of several faults that would each do, the one that overlaps the events is the likeliest to have done it.
+    let times = || explanation.events.iter().map(|(time, _)| Span(time.0));
+    let (first, last) = (times().min(), times().max());
+    let is_early = |step: &Step| step.at.zip(step.for_).is_some_and(|(at, length)| Some(at + length) < first);
+    for is_remote in [&is_early as &dyn Fn(&Step) -> bool, &|step| step.at > last] {
+        let remote = script::step_indices(&search.best.base, |step| is_remote(step) && !is_told(step));
+        search.take_first([Replay { base: script::without_steps(&search.best.base, &remote), ..search.best.clone() }]);
+    }
     let steps = Vec::from_iter(script::step_indices(&search.best.base, |step| !is_told(step)));
     search.take_away(steps.len(), |replay, removed| Replay {
         base: script::without_steps(&replay.base, &removed.iter().map(|index| steps[*index]).collect()),

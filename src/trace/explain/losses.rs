@@ -60,6 +60,7 @@ impl WriteTracker<'_> {
         if let Some((loser, winner)) = hiding {
             events.extend(self.successor_events(write, loser));
             events.extend(self.unseen_by_update_event(loser, winner));
+            events.extend(self.unseen_by_update_event(winner, loser));
             events.extend(self.write_events(winner));
             events.extend(self.displacement_event(loser, winner));
             return self.explanation(write, events, self.describe_hiding(loser, winner));
@@ -98,13 +99,13 @@ impl WriteTracker<'_> {
         self.explanation(write, events, Cause { mechanism: mechanism_of_loss(loss.cause), text })
     }
 
-    /// Describes the get of the update `winner`, which did not return `write`.
-    fn unseen_by_update_event(&self, write: &TrackedOp, winner: &TrackedOp) -> Option<TimedClause> {
-        if winner.ended_at() <= write.started_at {
+    /// Describes the get of `update`, if it did not return the earlier or concurrent `write`.
+    fn unseen_by_update_event(&self, write: &TrackedOp, update: &TrackedOp) -> Option<TimedClause> {
+        if update.ended_at() <= write.started_at {
             return None;
         }
-        let get = self.reads().find(|read| parent_op(read.id) == parent_op(winner.id) && !read.returned(write))?;
-        Some(self.read_event(get, &format!("does not see {}", self.distinct_subject(write, winner))))
+        let get = self.reads().find(|read| parent_op(read.id) == parent_op(update.id) && !read.returned(write))?;
+        Some(self.read_event(get, &format!("does not see {}", self.distinct_subject(write, update))))
     }
 
     /// Describes a later write in which `write` had survived, unless it is `write` itself.

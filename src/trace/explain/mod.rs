@@ -45,6 +45,10 @@ pub(crate) struct Explanation {
     pub told_faults: Vec<(SimTime, NodeId)>,
     /// The requests that the events tell.
     pub told_requests: Vec<OpId>,
+    /// The periods in which those requests were in flight.
+    pub request_spans: Vec<(SimTime, SimTime)>,
+    /// The nodes whose joins and leaves the cause concerns.
+    pub told_members: BTreeSet<NodeId>,
     /// The clock skews that the cause names, with their start times.
     pub skews: BTreeSet<(SimTime, String)>,
 }
@@ -87,7 +91,7 @@ impl WriteTracker<'_> {
         use Property::*;
         let site = run.end.violations.get(property.name())?;
         let write = site.write.and_then(|write| self.operation(write));
-        let time = site.at.unwrap_or(SimTime::MAX);
+        let time = site.at.unwrap_or(run.end.ended_at);
         let mut reads = self.reads().filter(|read| read.ended_at() == time);
         match property {
             Regular => reads.find_map(|read| self.explain_stale_read(read)),
@@ -129,7 +133,7 @@ impl WriteTracker<'_> {
             }
             Convergence | NewestWriteWins => self.explain_divergence(&site.nodes, time),
             NoResurrectedDeletes | NoResurrectedSiblings => {
-                self.explain_resurrection(write?, property == NoResurrectedDeletes, time.min(run.end.ended_at))
+                self.explain_resurrection(write?, property == NoResurrectedDeletes, time)
             }
             _ => None,
         }
@@ -144,8 +148,11 @@ impl WriteTracker<'_> {
             let time = if request.version.is_some() { request.started_at } else { request.served_at() };
             events.iter().any(|(at, _)| *at == time)
         };
-        let told_requests = self.tracked_operations().filter(has_event).map(|request| request.id).collect();
-        let skews = self.tracked_operations().filter(has_event).flat_map(|request| &request.skews);
+        let requests = Vec::from_iter(self.tracked_operations().filter(has_event));
+        let moved = requests.iter().filter(|_| cause.mechanism == StaleReadCause::OwnersChanged.mechanism());
+        let told_members = moved.flat_map(|request| [&request.owners, &request.pending, &request.quorum_replicas]);
+        let told_members = told_members.flatten().copied().collect();
+        let skews = requests.iter().flat_map(|request| &request.skews);
         let skews = skews.map(|skew| (skew.since, self.describe_skew(skew)));
         let skews = skews.filter(|(_, skew)| cause.text.contains(skew)).collect();
         Explanation {
@@ -154,7 +161,9 @@ impl WriteTracker<'_> {
             key: self.names.config.keys.name(write.key),
             write_span: (write.started_at, write.ended_at()),
             told_faults,
-            told_requests,
+            told_requests: requests.iter().map(|request| request.id).collect(),
+            request_spans: requests.iter().map(|request| (request.started_at, request.ended_at())).collect(),
+            told_members,
             skews,
         }
     }
@@ -162,10 +171,18 @@ impl WriteTracker<'_> {
     /// Explains divergence by the latest write that some node holds but one of `replicas` lacks.
     fn explain_divergence(&self, replicas: &[NodeId], time: SimTime) -> Option<Explanation> {
         for write in self.writes().rev() {
-            let is_held = write.involved_nodes().any(|node| write.is_held_by(node, time));
-            if is_held && let Some(node) = replicas.iter().find(|node| !write.is_held_by(**node, time)) {
+            let holders = Vec::from_iter(write.involved_nodes().filter(|node| write.is_held_by(*node, time)));
+            if !holders.is_empty()
+                && let Some(node) = replicas.iter().find(|node| !holders.contains(node))
+            {
                 let mut events = self.write_events(write);
-                events.push(self.absence_event(write, *node, time));
+                let others = write.quorum_replicas.iter().filter(|other| *other != node && !holders.contains(other));
+                events.extend([node].into_iter().chain(others).map(|node| self.absence_event(write, *node, time)));
+                let name = self.node_name(*node);
+                events.push((
+                    time,
+                    format!("the run ends with the write on {}, but not on {name}", self.node_names(holders)),
+                ));
                 if let Some(winner) = self.displacer(write, *node, time).filter(|winner| winner.id != write.id) {
                     events.extend(self.write_events(winner));
                     return Some(self.explanation(write, events, self.describe_hiding(write, winner)));
@@ -175,8 +192,7 @@ impl WriteTracker<'_> {
                     None => ("a missed write that nothing repairs", "missed"),
                 };
                 let text = format!(
-                    "{} {verb} the write, and no hint, read repair or anti-entropy delivered it before the run ended",
-                    self.node_name(*node)
+                    "{name} {verb} the write, and no hint, read repair or anti-entropy delivered it before the run ended"
                 );
                 return Some(self.explanation(write, events, Cause { mechanism, text }));
             }
@@ -233,6 +249,7 @@ impl WriteTracker<'_> {
         if let Some((loser, winner)) = self.find_hiding(read, write) {
             events.extend(self.successor_events(write, loser));
             events.extend(self.write_events(winner));
+            events.extend(self.first_read_event(winner, loser, read).filter(|_| winner.creations.len() > 1));
         }
         events.extend(earlier.map(|earlier| self.read_event(earlier, "returns the write")));
         let lacking = read.quorum_replicas.iter().filter(|node| !write.is_held_by(**node, read.responded_at(**node)));
@@ -256,18 +273,21 @@ impl WriteTracker<'_> {
         })?;
 
         let mut events = [self.write_events(write), self.write_events(successor)].concat();
-        let returns_write = format!("returns {}", self.distinct_subject(write, successor));
-        // The first read orders the write before its successor.
-        let earlier_reads = self.reads().filter(|earlier| earlier.ended_at() <= read.started_at);
-        let first_read = earlier_reads.filter(|earlier| earlier.returned(write)).min_by_key(|first| first.ended_at());
-        events.extend(first_read.map(|first| self.read_event(first, &returns_write)));
-        events.push(self.read_event(read, &format!("{returns_write} again")));
+        events.extend(self.first_read_event(write, successor, read));
+        events.push(self.read_event(read, &format!("returns {} again", self.distinct_subject(write, successor))));
         let text = format!(
             "{} was applied a second time after a timeout, which restored the value that {} had replaced",
             self.distinct_subject(write, successor),
             self.distinct_subject(successor, write)
         );
         Some(self.explanation(successor, events, Cause { mechanism: losses::REPEATED_WRITE, text }))
+    }
+
+    /// Describes the first read before `last` that returned a repeated write, and so orders it before `other`.
+    fn first_read_event(&self, write: &TrackedOp, other: &TrackedOp, last: &TrackedOp) -> Option<TimedClause> {
+        let reads = self.reads().filter(|read| read.ended_at() <= last.started_at && read.returned(write));
+        let first = reads.min_by_key(|read| read.ended_at())?;
+        Some(self.read_event(first, &format!("returns {}", self.distinct_subject(write, other))))
     }
 
     fn explain_missing_initial_value(&self, read: &TrackedOp, earlier: Option<&TrackedOp>) -> Option<Explanation> {

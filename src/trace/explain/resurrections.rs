@@ -28,11 +28,11 @@ impl WriteTracker<'_> {
             .writes()
             .filter(|write| write.succeeded_by(time) && write.started_at >= old.started_at && write.id != old.id);
         let later = Vec::from_iter(later.filter(|write| write.is_delete() || !is_deleted));
-        let prevails = |write: &&&TrackedOp| {
+        let prevails = |write: &&TrackedOp| {
             let first = old.creations.first().map(|(.., version)| version).or(old.version.as_ref());
             write.version.as_ref().zip(first).is_some_and(|(version, old)| self.prevails(version, old))
         };
-        let replacement = *later.iter().find(prevails).or(later.first())?;
+        let replacement = later.iter().copied().find(prevails).or(later.first().copied())?;
         let mut events = [self.write_events(old), self.write_events(replacement)].concat();
         let read = self.reads().find(|read| read.ended_at() == time && read.returned(old));
         let value = if old.is_initial() {
@@ -73,12 +73,12 @@ impl WriteTracker<'_> {
         let node = self.node_name(source.node);
         let it = if is_deleted { "the delete" } else { "the newer write" };
         let is_undone = |write: &&TrackedOp| matches!(write.last_event(source.node, source.since), Some((at, ReplicaEvent::Destroyed(_))) if at == source.since);
-        let undone = self.writes().find(is_undone).filter(|write| write.id != replacement.id);
+        let undone = self.writes().rfind(is_undone).filter(|_| !is_undone(&replacement));
         let undone = undone.map_or(it.into(), |write| self.dated_subject(write));
         let (mechanism, how, event) = match source.event {
             ReplicaEvent::Restored => (
                 "a crash that restores an old value",
-                format!("{node} went down before flushing {undone}, which restored the old value"),
+                format!("{node} went down before flushing any write that replaced the old value, which restored it"),
                 format!(
                     "{node} {} before flushing {undone}, and has {value} again",
                     self.crash_verb(source.node, source.since)
@@ -104,7 +104,8 @@ impl WriteTracker<'_> {
             events.retain(|(time, clause)| *time != source.since || clause.split(' ').next() != Some(&node));
             events.push((source.since, event));
         }
-        let has_no_copy = replacement.involved_nodes().all(|node| is_gone(&node));
+        let mut deletes = self.writes().filter(|write| write.is_delete() && prevails(write));
+        let has_no_copy = deletes.all(|delete| delete.involved_nodes().all(|node| !delete.is_held_by(node, time)));
         let text =
             if has_no_copy && is_deleted { format!("{how}, and no tombstone was left to remove it") } else { how };
         Some(self.explanation(replacement, events, Cause { mechanism, text }))

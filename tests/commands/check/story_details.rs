@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::json_output;
-use crate::common::{assert_has_all, folder};
+use crate::common::{assert_has_all, copy_fixtures, folder};
 
 fn explanation(file: &Json, seed: u64) -> Json {
     let dir = folder(&[("a.json", &file.to_string())]);
@@ -143,4 +143,43 @@ fn repeated_write_tells_a_read_that_precedes_the_other_write() {
     let events = json_output(&dir, "check a.json --seeds 7..7")["explanation"]["events"].to_string();
     let (read, other_write) = (events.find("get of k1").unwrap(), events.find("is sent via").unwrap());
     assert!(events.contains("retried") && read < other_write, "{events}");
+}
+
+/// n1 and n2 acknowledge the put and are wiped, so only n3 has it.
+#[test]
+fn divergence_tells_every_lost_copy_and_the_surviving_one() {
+    let put = json!({ "key": "K", "value": "1", "via": "n1", "legs": { "write_request": { "n3": "50ms" } } });
+    let file = json!({
+        "version": 2, "settle": "1min", "expect": ["convergence"],
+        "cluster": { "nodes": 3, "hints": "off", "anti_entropy": "off" },
+        "script": [{ "at": "0s", "client": "ann", "put": put }, { "at": "1s", "wipe": ["n1", "n2"] }],
+    });
+    assert_has_all(&explanation(&file, 1)["events"].to_string(), &["n1 loses", "n2 loses", "on n3"]);
+}
+
+fn random_explanation(name: &str, seed: u64) -> Json {
+    let dir = copy_fixtures(&["explanations"]);
+    json_output(&dir, &format!("check {name}.json --seeds {seed}..{seed}"))["explanation"].take()
+}
+
+/// Other faults of these runs would cause the same violations. The traces show which ones did.
+#[test]
+fn steps_name_the_faults_of_the_original_run() {
+    assert_has_all(&random_explanation("overlapping-joins", 21)["events"].to_string(), &["n5 joins"]);
+    let events = random_explanation("held-write", 152)["events"].to_string();
+    assert!(events.contains("At 4.811631 s") && !events.contains("At 3.672974 s"), "{events}");
+}
+
+/// Neither violation recurs in a script. The times are those of the reads in the traces.
+#[test]
+fn steps_without_a_script_have_the_decisive_read_and_the_active_faults() {
+    assert_has_all(&random_explanation("concurrent-updates", 181)["events"].to_string(), &["At 2.185285 s"]);
+    assert_has_all(&random_explanation("retried-twice", 54)["events"].to_string(), &["At 3.448754 s", "link between"]);
+}
+
+/// n3 still has the tombstone of a later delete, but answers the read too late.
+#[test]
+fn cause_does_not_deny_a_tombstone_that_is_left() {
+    let cause = random_explanation("tombstone-elsewhere", 191)["cause"].to_string();
+    assert!(cause.contains("n1") && !cause.contains("tombstone"), "{cause}");
 }

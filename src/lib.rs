@@ -30,7 +30,7 @@ pub mod view;
 pub use crate::released::root::*;
 #[doc(hidden)]
 pub use {
-    dynamo_sim_core::{cluster, kernel, measure, network, protocol, staleness, workload},
+    dynamo_sim_core::{cluster, measure, network, protocol, staleness, workload},
     dynamo_sim_plot as plot,
 };
 

@@ -133,6 +133,24 @@ pub mod root {
         pub use dynamo_sim_core::check::*;
     }
 
+    pub mod kernel {
+        pub use dynamo_sim_core::kernel::*;
+
+        pub mod sort {
+            pub fn ascending<T: Ord>(items: &mut [T]) {
+                items.sort();
+            }
+
+            pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
+                items.sort_by_key(key);
+            }
+
+            pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> std::cmp::Ordering) {
+                items.sort_by(compare);
+            }
+        }
+    }
+
     pub mod node {
         pub use dynamo_sim_core::node::*;
 

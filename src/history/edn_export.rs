@@ -7,7 +7,6 @@ use crate::cluster::observation::Observer;
 use crate::history::export::{Nemesis, to_edn_with};
 use crate::history::log::HistoryLog;
 use crate::history::{Format, parse};
-use crate::kernel::sort;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Recording, SpanKind};
 use dynamo_sim_data::narration::names::TraceFormatter;
@@ -46,6 +45,6 @@ pub(crate) fn export_edn(
             std::iter::once(Nemesis { at_ns: span.from.0, begins: true, what: description }).chain(stop)
         })
         .collect();
-    sort::by_key(&mut faults, |fault| fault.at_ns);
+    faults.sort_by_key(|fault| fault.at_ns);
     Ok(to_edn_with(&history, &faults))
 }

@@ -10,7 +10,6 @@ use super::read::Contents;
 use super::read::schema::{Object, OptionValue, Statement, Verb};
 use super::topology::Topology;
 use super::writer::{ScenarioWriter, duration_json, format_list};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::errors::spelling_hint;
 use crate::scenario::files::nodetool::HistogramKind;
@@ -166,7 +165,7 @@ impl<'a> Schema<'a> {
             keyspaces.retain(|(name, _)| with_wanted_table.contains(name));
         }
         let tool_keyspaces = non_application_keyspaces(contents);
-        sort::by_key(&mut keyspaces, |(name, _)| tool_keyspaces.contains(name));
+        keyspaces.sort_by_key(|(name, _)| tool_keyspaces.contains(name));
         let keyspace = select_name("keyspace", &keyspaces, wanted_keyspace, writer)?;
         let is_inside = |name: &str| name.is_empty() || Some(name) == keyspace;
         let tables: Vec<(&str, &SourceLine)> = mentions

@@ -9,7 +9,6 @@ use super::writer::{ScenarioWriter, format_list};
 use crate::kernel::ids::NodeId;
 use crate::kernel::math::pow;
 use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::sort;
 use crate::ring::{Config, Layout, Ring, RingKind, shares_any};
 use crate::scenario::Loaded;
 use crate::scenario::analysis::quorums::ReplicationFactors;
@@ -124,7 +123,7 @@ impl<'a> Ownership<'a> {
                     nodes.iter().enumerate().map(|(index, node)| ((index as f64 + 0.5) / nodes.len() as f64, *node)),
                 );
             }
-            sort::by(&mut round, |left, right| left.0.total_cmp(&right.0));
+            round.sort_by(|left, right| left.0.total_cmp(&right.0));
             owners.extend(round.into_iter().map(|(_, node)| node));
         }
         owners

@@ -15,7 +15,6 @@ use super::read::Contents;
 use super::read::nodes::{NodeRow, NodeTable, State};
 use super::read::settings::{Setting, SettingValue};
 use super::writer::{ScenarioWriter, format_list, format_value, to_json};
-use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, round_significant};
 use crate::scenario::files::pasted_text::SourceLine;
 use crate::scenario::input_error::InputError;
@@ -82,7 +81,7 @@ impl<'a> Topology<'a> {
         }
         let uses_ring = !ring_nodes.is_empty() && (is_complete || status_nodes.is_empty());
         let mut nodes = if uses_ring { ring_nodes } else { status_nodes };
-        sort::by_key(&mut nodes, |node| (&node.row.data_centre, natural_sort_key(&node.row.address)));
+        nodes.sort_by_key(|node| (&node.row.data_centre, natural_sort_key(&node.row.address)));
         match contents.manifest_nodes.first() {
             Some(_) if nodes.is_empty() => nodes = self::collect_nodes(&contents.manifest_nodes, false, writer)?,
             Some(table) => writer.report_not_simulated(

@@ -7,7 +7,6 @@ use std::{fmt, fs};
 pub use dynamo_sim_data::json_text::pretty;
 
 use super::untrusted::{self, PARTIAL};
-use crate::kernel::sort;
 
 /// An error writing results.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -152,7 +151,7 @@ pub fn sorted_entries(path: &Path) -> std::io::Result<Vec<String>> {
     for entry in fs::read_dir(path)? {
         names.push(entry?.file_name().to_string_lossy().into_owned());
     }
-    sort::ascending(&mut names);
+    names.sort();
     Ok(names)
 }
 

@@ -26,7 +26,6 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::aggregate::Record;
-use crate::kernel::sort;
 use crate::results::error::{Cause, StoredError, io_error};
 use crate::results::files::{self, OutputError};
 use crate::results::line_endings::restore_line;
@@ -372,7 +371,7 @@ impl Journal {
     /// Fails on an I/O error or a damaged line.
     pub fn sorted(&self, out: &mut dyn Write) -> std::io::Result<()> {
         let mut runs = self.lines.runs.clone();
-        sort::ascending(&mut runs);
+        runs.sort();
         let mut file = untrusted::open(&self.path)?;
         // Reordering changes the checksum chain, so each line is verified and then gets a new checksum.
         let mut checksum = Checksum::default();

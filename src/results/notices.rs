@@ -11,7 +11,6 @@ use crate::campaign::runs::notices::kind::{
     HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, dedup_key, saturated_windows,
 };
 use crate::campaign::runs::notices::load::format_windows;
-use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::axis_paths;
@@ -183,7 +182,7 @@ impl SettingNotices {
 
         let (common, mut others): (Vec<&Group>, Vec<&Group>) =
             self.groups.iter().partition(|group| self.is_common(group));
-        sort::by_key(&mut others, |group| self.effective_kind(group).severity() as u8);
+        others.sort_by_key(|group| self.effective_kind(group).severity() as u8);
         let unlisted = others.split_off(others.len().min(LISTED_MAX));
         let mut notices = Vec::new();
         for group in common.into_iter().chain(others) {

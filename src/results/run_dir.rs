@@ -20,7 +20,6 @@ use super::provenance::{BUILD, Build, Header, Provenance, program};
 pub use super::stored::{StoredResults, sealed};
 use super::unfinished::{self, UnfinishedList};
 use crate::encoding::{Encoded, Named};
-use crate::kernel::sort;
 
 /// A results directory that this process has locked for writing. The operating system releases the lock even if the
 /// process is killed.
@@ -204,7 +203,7 @@ impl RunDir {
     /// # Errors
     /// See [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
-        sort::ascending(&mut self.written);
+        self.written.sort();
         self.write(MANIFEST, manifest.render(&self.runs, &self.written).as_bytes())
     }
 }

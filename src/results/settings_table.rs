@@ -31,7 +31,6 @@ use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, Unfinish
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
-use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::scenario::Loaded;
@@ -540,7 +539,7 @@ impl ColumnsBuilder<'_> {
         }
 
         let mut movable = self.columns.split_off(fixed);
-        sort::by_key(&mut movable, |column| match column {
+        movable.sort_by_key(|column| match column {
             _ if is_harm_column(column) || column.apart.is_some() => 0,
             _ if axis_metrics.contains(&column.of) => 1,
             _ if column.leads => 2,

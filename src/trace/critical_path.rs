@@ -8,7 +8,6 @@ use super::filter::LineTags;
 use super::{Kind, LineContent, Trace};
 use crate::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
 use crate::cluster::observation::Finished;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 
@@ -78,7 +77,7 @@ fn format_millis(ns: u64) -> String {
 /// Formats the latency as a sum of its components, largest first.
 fn latency_breakdown(path: &[Segment]) -> LineContent {
     let mut times = Vec::from_iter(time_by_component(path));
-    sort::by_key(&mut times, |(_, time)| Reverse(*time));
+    times.sort_by_key(|(_, time)| Reverse(*time));
     let latency = Span(times.iter().map(|(_, time)| time.0).sum());
 
     let mut text = format!("latency {} ms", format_millis(latency.0));

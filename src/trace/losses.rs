@@ -11,7 +11,6 @@ use super::Trace;
 use super::filter::{Kind, LineTags};
 use super::recording::{Highlight, HighlightKind, Recording};
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::version::Version;
@@ -67,7 +66,7 @@ pub(super) fn collect_losses(highlights: &[Highlight], recording: &Recording, na
             losses.push(loss);
         }
     }
-    sort::by_key(&mut losses, |loss| (loss.at, loss.node.is_none()));
+    losses.sort_by_key(|loss| (loss.at, loss.node.is_none()));
     losses
 }
 

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use super::scope_labels::describe_window;
-use crate::kernel::sort;
 use crate::measure::humanize::{percent, pluralize};
 use crate::measure::metrics::OpClass;
 use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
@@ -45,7 +44,7 @@ pub(super) fn ranked_components<'a>(bands: impl IntoIterator<Item = &'a LatencyB
         }
     }
     let mut components: Vec<_> = weights.keys().copied().collect();
-    sort::by(&mut components, |left, right| weights[right].total_cmp(&weights[left]));
+    components.sort_by(|left, right| weights[right].total_cmp(&weights[left]));
     components
 }
 

@@ -8,7 +8,6 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Record};
 use crate::campaign::plan::rounds::RoundPlanner;
 use crate::campaign::runs::result::RunSummary;
-use crate::kernel::sort;
 use crate::protocol::plugin;
 use crate::results::files::replace;
 use crate::results::folders::replacement::{Permission, interrupted_sweep_error};
@@ -130,7 +129,7 @@ impl Plan {
         }
         let jobs = rounds.next_round(&self.campaign, done).map_err(|error| self.stored_error(error.to_string()))?;
         let mut jobs: Vec<Job> = jobs.into_iter().map(|(setting, seed)| Job { setting, seed }).collect();
-        sort::by_key(&mut jobs, |job| (job.seed, job.setting));
+        jobs.sort_by_key(|job| (job.seed, job.setting));
         Ok(jobs)
     }
 
@@ -145,7 +144,7 @@ impl Plan {
         let jobs = self.campaign.jobs().into_iter().skip(number as usize - 1).step_by(count as usize);
         let jobs = jobs.filter(|(setting, seed)| !done.has(self.campaign.loaded.settings[*setting].number, *seed));
         let mut jobs: Vec<Job> = jobs.map(|(setting, seed)| Job { setting, seed }).collect();
-        sort::by_key(&mut jobs, |job| (job.seed, job.setting));
+        jobs.sort_by_key(|job| (job.seed, job.setting));
         jobs
     }
 

@@ -18,7 +18,6 @@ use crate::campaign::harms::total::few_seeds_warning;
 use crate::campaign::runs::status::Status;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::encoding::record;
-use crate::kernel::sort;
 use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, truncated_list, with_commas};
 
 record! {
@@ -164,9 +163,8 @@ pub(in crate::campaign) fn build_answer(
     propagate_worst_case(contenders, &mut settings);
     let first_cases: BTreeSet<usize> =
         cases::group_by_candidate(contenders).iter().map(|settings| settings[0]).collect();
-    sort::by(&mut settings, |a, b| {
-        a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
-    });
+    settings
+        .sort_by(|a, b| a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting)));
     let loads: BTreeSet<&str> = contenders.iter().map(|contender| contender.load.as_str()).collect();
     let undersampled_query = if lacks_samples_to_rank(&settings, contenders, &first_cases, &ranking) {
         rank_by.and_then(RankBy::query)

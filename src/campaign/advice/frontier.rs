@@ -19,7 +19,6 @@ use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::campaign::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS, TAIL_95};
 use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
-use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
 use crate::measure::metrics::OpClass;
@@ -172,9 +171,9 @@ impl Frontier {
                 );
             }
         }
-        sort::ascending(&mut frontier.best);
-        sort::by_key(&mut frontier.dominated, |entry| entry.setting);
-        sort::by_key(&mut frontier.trade_offs, |entry| entry.setting);
+        frontier.best.sort();
+        frontier.dominated.sort_by_key(|entry| entry.setting);
+        frontier.trade_offs.sort_by_key(|entry| entry.setting);
         Some(frontier)
     }
 }
@@ -198,7 +197,7 @@ fn competing_groups(contenders: &[Contender]) -> Vec<Vec<usize>> {
         groups.entry(&contender.conditions).or_default().push(setting);
     }
     let mut groups: Vec<Vec<usize>> = groups.into_values().filter(|members| members.len() > 1).collect();
-    sort::ascending(&mut groups);
+    groups.sort();
     groups
 }
 
@@ -390,7 +389,7 @@ impl<'a> CompetingGroup<'a> {
         let members = &self.members;
         let scores: Vec<f64> = (0..members.len()).map(|member| self.comparison.score(member)).collect();
         let mut rivals: Vec<usize> = (0..members.len()).collect();
-        sort::by(&mut rivals, |a, b| scores[*a].total_cmp(&scores[*b]).then(a.cmp(b)));
+        rivals.sort_by(|a, b| scores[*a].total_cmp(&scores[*b]).then(a.cmp(b)));
         let dominators = (0..members.len()).map(|index| {
             let may_dominate =
                 rivals.iter().copied().filter(|rival| members[*rival].dominance_blocker(&members[index]).is_none());
@@ -409,7 +408,7 @@ impl<'a> CompetingGroup<'a> {
                 continue;
             };
             let mut by: Vec<u32> = by.iter().map(|rival| members[*rival].number).collect();
-            sort::ascending(&mut by);
+            by.sort();
             let advantages = self.comparison.advantages(*cited, index);
             cites_unavailability |= advantages
                 .iter()

@@ -6,7 +6,6 @@ use super::answer::{Answer, Bound, BoundFit, Fit};
 use super::axes::Contender;
 use super::load_axis::LoadPoint;
 use crate::encoding::record;
-use crate::kernel::sort;
 use crate::measure::humanize::truncated_list;
 
 record! {
@@ -48,15 +47,15 @@ pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<Load
         curves.entry(&point.curve).or_default().push(LoadStep { setting: fit.setting, point, fits: &fit.bounds });
     }
     let mut curves: Vec<Vec<LoadStep<'_>>> = curves.into_values().collect();
-    sort::by_key(&mut curves, |steps| steps.iter().map(|step| step.setting).min());
+    curves.sort_by_key(|steps| steps.iter().map(|step| step.setting).min());
     let has_several_curves = curves.len() > 1;
     let mut limits = Vec::new();
     for mut steps in curves {
-        sort::by(&mut steps, |a, b| a.point.load.total_cmp(&b.point.load));
+        steps.sort_by(|a, b| a.point.load.total_cmp(&b.point.load));
         let mut curve_limits: Vec<LoadLimit> =
             answer.bounds.iter().enumerate().filter_map(|(index, bound)| find_limit(&steps, index, bound)).collect();
         let position = |setting: Option<usize>| steps.iter().position(|step| Some(step.setting) == setting);
-        sort::by_key(&mut curve_limits, |limit| (position(limit.beyond).unwrap_or(usize::MAX), position(limit.within)));
+        curve_limits.sort_by_key(|limit| (position(limit.beyond).unwrap_or(usize::MAX), position(limit.within)));
         if has_several_curves {
             curve_limits.truncate(1);
             for limit in &mut curve_limits {

@@ -21,7 +21,6 @@ use super::runs::facts::{Fact, FactValue, RunFacts};
 use super::runs::result::{Checks, RunSummary};
 use super::runs::summaries::RunSummaries;
 use super::statistics::latencies::Percentile;
-use crate::kernel::sort;
 use crate::measure::Metric;
 pub use distributions::Distributions;
 pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
@@ -251,7 +250,7 @@ impl Aggregate {
     pub fn windows(&self, setting: u32) -> Vec<(&str, Window)> {
         let entries = self.windows.range((setting, String::new())..(setting + 1, String::new()));
         let mut windows: Vec<(&str, Window)> = entries.map(|((_, name), window)| (name.as_str(), *window)).collect();
-        sort::by_key(&mut windows, |(_, window)| window.first);
+        windows.sort_by_key(|(_, window)| window.first);
         windows
     }
 

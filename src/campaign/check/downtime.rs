@@ -6,7 +6,6 @@ use super::faults::step_fault;
 use crate::cluster::config::{Action, RunConfig, When};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::NodeId;
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::protocol::admin::Admin;
 use crate::scenario::name_table::NameTable;
@@ -118,7 +117,7 @@ fn state_changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, StateChange,
             }
         }
     }
-    sort::ascending(&mut changes);
+    changes.sort();
     changes
 }
 

@@ -17,7 +17,6 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::Checks;
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::kernel::dist::Dist;
-use crate::kernel::sort;
 use crate::scenario::Setting;
 use crate::scenario::build::run_config;
 use crate::scenario::generate::swarm::FaultKind;
@@ -146,7 +145,7 @@ impl Check<'_> {
         let mut worst: Vec<&mut CheckHarm> = (harms.chunk_by_mut(|left, right| left.kind == right.kind))
             .filter_map(|same_kind| same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()))
             .collect();
-        sort::by_key(&mut worst, |harm| harm.has_recorded_cause);
+        worst.sort_by_key(|harm| harm.has_recorded_cause);
         for harm in worst {
             let mut settings = self.campaign.loaded.settings.iter();
             let Some(setting) = settings.find(|setting| describe(&setting.values) == harm.setting) else { continue };
@@ -171,14 +170,14 @@ fn worst_runs<'a>(
 ) -> Vec<&'a HarmedRun> {
     let events = |run: &HarmedRun| run.amounts.get(kind).events;
     let mut runs: Vec<&HarmedRun> = harmed_runs.iter().filter(|run| events(run) > 0).collect();
-    sort::by_key(&mut runs, |run| u64::MAX - (events(run) << u32::from(is_already_repeated(run))));
+    runs.sort_by_key(|run| u64::MAX - (events(run) << u32::from(is_already_repeated(run))));
     runs.truncate(SEEDS_PER_HARM.1);
     while runs.len() > SEEDS_PER_HARM.0
         && runs[..runs.len() - 1].iter().map(|run| events(run) / run.sample_factor).sum::<u64>() >= MIN_EVENTS
     {
         runs.pop();
     }
-    sort::by_key(&mut runs, |run| u64::MAX - events(run));
+    runs.sort_by_key(|run| u64::MAX - events(run));
     runs
 }
 

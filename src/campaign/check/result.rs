@@ -21,7 +21,6 @@ use crate::check::{Finding, Judgement, Property, Verdict, evaluate};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::MetricValue;
 use crate::protocol::coverage::Coverage;
@@ -293,7 +292,7 @@ pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
             stopped.extend(fault.nodes());
         }
     }
-    sort::ascending(&mut stopped);
+    stopped.sort();
     stopped.dedup();
     let needed = config.node.profiles.iter().map(|profile| profile.r.max(profile.w)).max().unwrap_or(1);
     let members = &config.ring.initial_members;

@@ -10,7 +10,6 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::RunResult;
 use crate::check::{Finding, Property};
 use crate::cluster::config::RunConfig;
-use crate::kernel::sort;
 use crate::scenario::Setting;
 use crate::scenario::sweep::describe;
 use crate::version::Scheme;
@@ -90,7 +89,7 @@ impl Survey {
     /// Returns the harms that occurred, by kind and then by setting. `command` gives the command that repeats a seed.
     pub fn harms(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
         let mut harms: Vec<CheckHarm> = self.harms.values().flat_map(|harms| harms.observed(command)).collect();
-        sort::by_key(&mut harms, |harm| harm.kind);
+        harms.sort_by_key(|harm| harm.kind);
         harms
     }
 

@@ -187,7 +187,7 @@ impl Seeds {
             }
         }
         let mut violations = Vec::from_iter(by_name);
-        crate::kernel::sort::by_key(&mut violations, |(_, runs)| std::cmp::Reverse(runs.len()));
+        violations.sort_by_key(|(_, runs)| std::cmp::Reverse(runs.len()));
         violations
     }
 

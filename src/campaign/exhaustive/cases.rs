@@ -11,7 +11,6 @@ use super::schedules::Session;
 use crate::check::probe::{MAX_PROBED_NODES, NodeMask};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{NodeId, SegmentId};
-use crate::kernel::sort;
 use crate::protocol::config::{Fanout, Quorum, WriteCoordinator};
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Position, Spec};
@@ -143,7 +142,7 @@ impl CaseBuilder<'_> {
         };
         let moving = BTreeSet::from_iter(keys.iter().filter(|key| !key.displaced.is_empty()).map(owners));
         keys.retain(|key| !key.displaced.is_empty() || !moving.contains(&owners(key)));
-        sort::by_key(&mut keys, |key| (BTreeSet::from_iter(&key.owners).len(), key.displaced.is_empty()));
+        keys.sort_by_key(|key| (BTreeSet::from_iter(&key.owners).len(), key.displaced.is_empty()));
         Ok(keys)
     }
 
@@ -227,11 +226,11 @@ impl CaseBuilder<'_> {
 
         for (region_owners, members) in &mut regions {
             if self.are_owners_symmetric(&case.clients) {
-                sort::ascending(region_owners);
+                region_owners.sort();
             }
-            sort::ascending(members);
+            members.sort();
         }
-        sort::ascending(&mut regions);
+        regions.sort();
         (regions, others.iter().take(owners.len()).map(|node| signature(node).1).collect())
     }
 }

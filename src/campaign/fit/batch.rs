@@ -11,7 +11,6 @@ use crate::cluster::observation::{Finished, Interest, Observation, Observer};
 use crate::kernel::ids::OpId;
 use crate::kernel::math::{exp, ln, sqrt};
 use crate::kernel::rng::derive;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{Leg, Place, Site};
 use crate::protocol::operation::Outcome;
@@ -100,7 +99,7 @@ impl Batch<'_> {
             }
         }
         for latencies in &mut latencies.series {
-            sort::ascending(latencies);
+            latencies.sort();
         }
         Ok(latencies)
     }

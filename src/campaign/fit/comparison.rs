@@ -9,7 +9,6 @@ use super::result::{
 };
 use super::{Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::scenario::build::representative_dist;
@@ -136,7 +135,7 @@ impl Problem<'_> {
         // Quantiles up to P99.9, evenly spaced on the figure's logarithmic axis: 64 for each factor of ten.
         let curve = (1..=192).map(|step| 1.0 - pow(10.0, -f64::from(step) / 64.0));
         let mut fractions: Vec<f64> = curve.chain(measured.points.iter().map(|point| point.0)).collect();
-        sort::by(&mut fractions, f64::total_cmp);
+        fractions.sort_by(f64::total_cmp);
         fractions.dedup();
         ComparedSeries {
             name: self.series_name(series),

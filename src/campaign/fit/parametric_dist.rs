@@ -6,7 +6,6 @@
 
 use crate::kernel::dist::Dist;
 use crate::kernel::math::{exp, exp_m1, ln, normal_quantile};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{DistSpec, Fraction, QuantilePoint, Quantiles};
 
@@ -81,7 +80,7 @@ impl ParametricDist {
         let pause_quantiles =
             PAUSE_OUTPUT_QUANTILES.map(|longer| ((1.0 - longer * pause_probability) * 1e5).round() / 1e5);
         let mut fractions = [&OUTPUT_QUANTILES[..], &pause_quantiles].concat();
-        sort::by(&mut fractions, f64::total_cmp);
+        fractions.sort_by(f64::total_cmp);
         fractions.dedup();
         DistSpec::Quantiles(Quantiles { points: Some(fractions.into_iter().map(point).collect()), file: None })
     }

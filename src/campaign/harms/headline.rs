@@ -2,7 +2,6 @@
 
 use super::CheckHarmKind;
 use crate::encoding::keyed;
-use crate::kernel::sort;
 
 /// A kind of anomaly or failure that a client's operation can suffer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -36,7 +35,7 @@ impl HarmKind {
     /// first, and the permanent ones last.
     pub(crate) fn grid_order() -> Vec<HarmKind> {
         let mut kinds = Vec::from(HarmKind::ALL);
-        sort::by_key(&mut kinds, |kind| kind.to_check_kind().declaration().is_permanent);
+        kinds.sort_by_key(|kind| kind.to_check_kind().declaration().is_permanent);
         kinds
     }
 

@@ -57,7 +57,7 @@ impl CoverCounts {
         let mut distinct = BTreeMap::<Vec<DomainId>, BTreeSet<Vec<u32>>>::new();
         for set in ranges.sets.iter().step_by(step) {
             for mut cover in enumerate_covers(&set.votes, parts, 0)? {
-                crate::kernel::sort::ascending(&mut cover);
+                cover.sort();
                 let (parts, owners) = cover.into_iter().unzip();
                 distinct.entry(parts).or_default().insert(owners);
             }

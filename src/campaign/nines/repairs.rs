@@ -6,7 +6,6 @@ use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule, MAX_REPAIR_TIM
 use super::model::{self, RepairModel};
 use super::runner::{EpisodeRunner, episode_stream};
 use crate::campaign::runs::abort::Abort;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::build::failures::{Failure, FailureClass, domain_members};
 use crate::scenario::spec::{FailureDomain, Spec};
@@ -212,7 +211,7 @@ impl RepairTimes {
     fn measure(&mut self, model: &RepairModel<'_>, wait: f64, runner: &dyn EpisodeRunner) -> Result<bool, Abort> {
         let shares = model.ranges.node_data_fractions();
         let mut holders: Vec<usize> = (0..shares.len()).filter(|&node| shares[node] > 0.0).collect();
-        sort::by(&mut holders, |left, right| shares[*left].total_cmp(&shares[*right]));
+        holders.sort_by(|left, right| shares[*left].total_cmp(&shares[*right]));
         let count = (PILOT_RANGE_BUDGET / model.ranges.all.len()).clamp(MIN_PILOTS, MAX_PILOTS);
         let groups = count.min(holders.len());
         let median_nodes: Vec<usize> =

@@ -7,7 +7,6 @@ use super::rate_estimator::RateEstimator;
 use super::runner::episode_stream;
 use super::*;
 use crate::kernel::ids::NodeId;
-use crate::kernel::sort;
 use crate::ring::{self, Assignment, Boundary, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
 
 /// Builds a ring with one range per node.
@@ -32,7 +31,7 @@ fn simulate_instant_repairs(ranges: &RangeTable, schedule: &FailureSchedule) -> 
         .iter()
         .flat_map(|failure| [(failure.at, false, failure.node), (failure.end_time(), true, failure.node)]);
     let mut events: Vec<(Span, bool, usize)> = events.filter(|(time, ..)| *time < schedule.horizon).collect();
-    sort::ascending(&mut events);
+    events.sort();
     let mut tracker = EpisodeTracker::new(ranges, schedule);
     for (now, is_up, node) in events {
         tracker.set_serving(now, node, is_up);

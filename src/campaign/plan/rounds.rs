@@ -13,7 +13,6 @@ use crate::campaign::advice::ranking::Ranking;
 use crate::campaign::advice::sampling::{PRECISION_STEP, Sampling};
 use crate::campaign::aggregate::Aggregate;
 use crate::check::expectation::Subject;
-use crate::kernel::sort;
 
 /// Plans the rounds of a sweep. It caches the measurements of runs, so that each run is read only once.
 #[derive(Debug, Default)]
@@ -92,7 +91,7 @@ impl RoundPlanner {
             loads.entry(&self.contenders[cases[0]].load).or_default().push(cases);
         }
         for mut competitors in loads.into_values() {
-            sort::by(&mut competitors, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
+            competitors.sort_by(|a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
             let evaluate = |setting: &usize| (*setting, test.evaluate(&self.evidence.settings[*setting]));
             let verdicts = competitors.iter().map(|cases| cases.iter().map(evaluate).collect::<Vec<_>>());
             let mut viable = verdicts.filter(|cases| {

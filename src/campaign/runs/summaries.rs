@@ -9,7 +9,6 @@ use super::status::Status;
 use crate::check::expectation::Query;
 use crate::check::properties::{Finding, Property};
 use crate::check::{Judgement, Runs, Verdict};
-use crate::kernel::sort;
 use crate::measure::MetricValue;
 
 /// The run summaries of one campaign, ordered by setting and then by seed.
@@ -32,7 +31,7 @@ impl RunSummaries {
         runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>,
     ) -> RunSummaries {
         let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
-        sort::by_key(&mut runs, |run| (run.setting, run.seed));
+        runs.sort_by_key(|run| (run.setting, run.seed));
         RunSummaries {
             queries: checks.queries.iter().cloned().collect(),
             facts: checks.facts.iter().cloned().collect(),

@@ -18,7 +18,6 @@ use crate::cluster::observation::Observer;
 use crate::cluster::outcome::{RunEnd, StepResult};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::SessionId;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 #[doc(hidden)]
 pub use crate::released::shrink_case::*;
@@ -420,7 +419,7 @@ fn has_overlapping_operations(run: &CandidateResult) -> bool {
             intervals.push((operation.session, start, start + latency));
         }
     }
-    sort::ascending(&mut intervals);
+    intervals.sort();
     intervals.windows(2).any(|pair| pair[0].0 == pair[1].0 && pair[1].1 < pair[0].2)
 }
 

@@ -22,7 +22,6 @@ use crate::check::expectation::{Expectation, Subject};
 use crate::check::properties::Property;
 use crate::cluster;
 use crate::cluster::outcome::RunEnd;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::failures::expand_failures;
@@ -342,7 +341,7 @@ pub(crate) fn find_violation(
     let run = case::run_spec(files, &single).ok_or("cannot run the scenario; use `run` to see the error")?;
     let expectations = super::verdicts::expect::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
-    sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));
+    violated.sort_by_key(|judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
         let index = judgement.expectation as usize;
         let found = match &expectations[index].subject {

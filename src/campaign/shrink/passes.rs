@@ -6,7 +6,6 @@ use super::Search;
 use super::case::{Case, is_restart_of};
 use super::nodes::{self, OrphanPolicy};
 use super::script::{self, step_indices, without_steps};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::decode::defaults;
 use crate::scenario::name_table::NameTable;
@@ -164,7 +163,7 @@ pub(super) fn remove_nodes(search: &mut Search<'_>, case: &Case<'_>) {
         return;
     }
     let mut keys = script::steps_by_key(&search.best);
-    sort::by_key(&mut keys, |(_, steps)| std::cmp::Reverse(steps.len()));
+    keys.sort_by_key(|(_, steps)| std::cmp::Reverse(steps.len()));
     let names: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
     let Some(candidate) = case.prepare(&search.best) else { return };
     let best = search.best.clone();
@@ -349,7 +348,7 @@ fn minimize_fields(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
     }
     let mut fields: Vec<String> = search.best.said().into_iter().filter(|path| predicate(path)).collect();
     // Try outer fields first, since removing one also removes the fields inside it.
-    sort::by_key(&mut fields, |path| path.matches('/').count());
+    fields.sort_by_key(|path| path.matches('/').count());
     search.take_away(fields.len(), |original, removed| original.without(removed.iter().map(|field| &fields[*field])));
 }
 

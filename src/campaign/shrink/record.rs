@@ -6,7 +6,6 @@ use super::requests::draws_label;
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{Leg, MessageFate};
 use crate::node::message::Message;
@@ -81,7 +80,7 @@ impl Recorder {
             operations.entry((request.session, request.op.number() / 2)).or_default().push(request);
         }
         let mut operations = Vec::from_iter(operations.into_values());
-        sort::by_key(&mut operations, |requests| requests[0].began_at);
+        operations.sort_by_key(|requests| requests[0].began_at);
         operations.into_iter()
     }
 

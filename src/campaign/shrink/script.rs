@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{
     Action, Delete, Name, Put, PutContext, RepairRanges, Select, Selector, Spec, Step, Targets,
@@ -175,7 +174,7 @@ pub(super) fn sort_steps(spec: &Spec) -> Spec {
         start_times.extend(step.name.as_ref().map(|name| (name, start)));
         order.push((start, index));
     }
-    sort::ascending(&mut order);
+    order.sort();
     let script = order.into_iter().map(|(_, index)| spec.script[index].clone()).collect();
     Spec { script, ..spec.clone() }
 }

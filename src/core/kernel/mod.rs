@@ -18,7 +18,7 @@ pub mod rng;
 pub(crate) mod sampler;
 pub(crate) mod session_map;
 pub mod shared_samples;
-pub mod sort;
+pub(crate) mod sort;
 pub mod time;
 pub(crate) mod timers;
 pub mod weights;

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use super::layout::{Config, RingKind, generated_token_counts};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::sort;
 
 /// The replication factor for which tokens are optimised, regardless of the keyspace's actual factor.
 const REPLICATION_FACTOR: usize = 3;
@@ -45,7 +44,7 @@ pub fn with_allocated_tokens(config: Config) -> Config {
             };
             allocation_order.push((!is_member(node), round, node));
         }
-        sort::ascending(&mut allocation_order);
+        allocation_order.sort();
         // With exactly three racks, each rack holds one replica and is balanced separately. With more, replicas go to
         // distinct racks, and with fewer to distinct nodes.
         let balance_per_rack = rack_sizes.len() == REPLICATION_FACTOR;

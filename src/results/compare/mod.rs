@@ -403,7 +403,7 @@ fn merge_notes(comparisons: &[SettingComparison<'_>]) -> Vec<String> {
     }
 
     let mut notes = Vec::from_iter(notes);
-    crate::kernel::sort::by_key(&mut notes, |(_, (position, _))| *position);
+    notes.sort_by_key(|(_, (position, _))| *position);
     let mut merged = Vec::new();
     for (mut text, (_, settings)) in notes {
         if settings.len() < comparisons.len() {

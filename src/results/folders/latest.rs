@@ -6,7 +6,6 @@
 use std::path::{Path, PathBuf};
 
 use super::names::is_named_after;
-use crate::kernel::sort;
 use crate::results::files::sorted_entries;
 #[cfg(feature = "cli")]
 use crate::results::files::{OutputError, replace};
@@ -34,7 +33,7 @@ impl Versions {
         let mut folders = existing_folders(if parent == Path::new("") { Path::new(".") } else { parent }, &base_name);
         folders.retain(|path| path.join(MANIFEST).is_file());
         let list = read_list(parent);
-        sort::by_key(&mut folders, |path| list.iter().position(|name| path.ends_with(name)).unwrap_or(usize::MAX));
+        folders.sort_by_key(|path| list.iter().position(|name| path.ends_with(name)).unwrap_or(usize::MAX));
         Some(Versions { folders }).filter(|versions| versions.folders.len() > 1 && versions.contains(folder))
     }
 
@@ -73,7 +72,7 @@ pub(super) fn existing_folders(parent: &Path, name: &str) -> Vec<PathBuf> {
     let entries = sorted_entries(parent).unwrap_or_default();
     let mut folders: Vec<PathBuf> = entries.iter().map(|entry| parent.join(entry)).collect();
     folders.retain(|path| is_named_after(path, name));
-    sort::by_key(&mut folders, |path| path.as_os_str().len());
+    folders.sort_by_key(|path| path.as_os_str().len());
     folders
 }
 

@@ -9,7 +9,6 @@ use std::path::Path;
 
 use super::destination::FolderKind;
 use super::suite::{ResultStatus, SuiteFolder};
-use crate::kernel::sort;
 use crate::results::command::quoted;
 use crate::results::manifest::ManifestFile;
 
@@ -178,7 +177,7 @@ impl ScenarioResults<'_> {
                 }
             }
         }
-        sort::by_key(&mut pairs, |(old, new)| (old.has_same_origin(new), old.index, new.index));
+        pairs.sort_by_key(|(old, new)| (old.has_same_origin(new), old.index, new.index));
         pairs.truncate(COMMANDS_MAX);
         pairs
             .iter()

@@ -5,7 +5,6 @@ use std::io;
 use super::varying::{MetricVariation, axis_path_segments};
 use super::{Column, StoredCell};
 use crate::campaign::aggregate::Aggregate;
-use crate::kernel::sort;
 use crate::measure::metrics::{Kind, LoadKind, Metric, Topic};
 use crate::scenario::Loaded;
 
@@ -52,7 +51,7 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
         };
         topics.push((topic, relevance));
     }
-    sort::by(&mut topics, |(_, a), (_, b)| b.partial_cmp(a).expect("a spread is a number"));
+    topics.sort_by(|(_, a), (_, b)| b.partial_cmp(a).expect("a spread is a number"));
     Ok(topics.iter().map(|(topic, _)| topic.name().into()).collect())
 }
 

@@ -5,7 +5,6 @@ use std::io;
 use super::{DISTINCT_RATIO, StoredCell, max_min_ratio};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use crate::kernel::sort;
 use crate::measure::metrics::{MetricFamily, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
@@ -61,7 +60,7 @@ pub(super) fn find_varying_metrics(
     {
         found.push(VaryingMetric { metric: FALSE_ALARMS, is_on_axis: true, is_constant: true });
     }
-    sort::by_key(&mut found, |varying| !varying.is_on_axis);
+    found.sort_by_key(|varying| !varying.is_on_axis);
     Ok(found)
 }
 
@@ -91,7 +90,7 @@ pub(super) fn most_varying_metrics(families: &[FamilyVariation], involved: &[Met
             found.extend(members.iter().find(|member| member.is_distinguishing(false)));
         }
     }
-    sort::by(&mut found, |a, b| b.ratio.total_cmp(&a.ratio));
+    found.sort_by(|a, b| b.ratio.total_cmp(&a.ratio));
     found.into_iter().map(|member| member.metric.clone()).collect()
 }
 

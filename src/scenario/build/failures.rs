@@ -6,7 +6,6 @@ use super::distributions::build_checked_dist;
 use crate::cluster::chaos::FaultStream;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::math;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::membership_rules::RuleSet;
@@ -167,7 +166,7 @@ pub fn expand_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Expanded
             }
         }
     }
-    sort::by_key(&mut failures, |failure| (failure.at, failure.node));
+    failures.sort_by_key(|failure| (failure.at, failure.node));
     if section.replaces_nodes() && failures.iter().filter(|failure| failure.loses_disk).count() > MAX_REPLACEMENTS {
         return Err(limit_error(MAX_REPLACEMENTS, "disk replacements"));
     }

@@ -10,7 +10,6 @@ use super::Builder;
 use crate::cluster::known_keys::Place;
 use crate::kernel::ids::{GroupId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::sort;
 use crate::network::EndpointSet;
 use crate::scenario::spec::Location;
 use crate::scenario::values::names::{Select, Selector};
@@ -122,7 +121,7 @@ impl Builder<'_> {
                 self.random_selector_count += 1;
                 let mut candidates = self.resolve_term(path, inner, taken);
                 candidates.retain(|endpoint| !taken.contains(endpoint));
-                sort::ascending(&mut candidates);
+                candidates.sort();
                 if candidates.len() < *count as usize {
                     self.record_error(
                         path,
@@ -131,7 +130,7 @@ impl Builder<'_> {
                 }
                 Stream::new(self.seed, Purpose::Selector, stream_id).shuffle(&mut candidates);
                 candidates.truncate(*count as usize);
-                sort::ascending(&mut candidates);
+                candidates.sort();
                 candidates
             }
         }

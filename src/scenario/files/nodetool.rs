@@ -3,7 +3,6 @@
 //! Columns are identified by their headers, since their order differs between releases.
 
 use super::pasted_text::{LineKind, Paste, SourceLine};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 
@@ -184,7 +183,7 @@ fn parse_rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<
     if rows.is_empty() {
         return Err(paste.location(header).error("expected percentile rows after this header"));
     }
-    sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
+    rows.sort_by(|left, right| left.fraction.total_cmp(&right.fraction));
     Ok(rows)
 }
 

@@ -1,7 +1,6 @@
 //! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
 use super::RuleChecker;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::{self, pluralize};
 use crate::network::Leg;
@@ -63,7 +62,7 @@ fn check_nodes(rules: &mut RuleChecker<'_>) {
         }
     }
     let mut names: Vec<&str> = name_table.node_names().collect();
-    sort::ascending(&mut names);
+    names.sort();
     for pair in names.windows(2).filter(|pair| pair[0] == pair[1]) {
         rules.fail("cluster.nodes", format!("duplicate node name {:?}", pair[0]));
     }
@@ -142,7 +141,7 @@ fn check_explicit_tokens(rules: &mut RuleChecker<'_>, tokens: &Map<Vec<Token>>) 
         }
         token_owners.extend(positions.iter().map(|token| (token.0, name)));
     }
-    sort::ascending(&mut token_owners);
+    token_owners.sort();
     for pair in token_owners.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
         rules.fail(
             format!("cluster.ring.tokens.{}", pair[1].1),

@@ -3,7 +3,6 @@
 mod ineffective_steps;
 
 use super::RuleChecker;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::AdminCommandPolicy;
@@ -155,7 +154,7 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
             _ => affected_nodes(rules, step).into_iter().for_each(|node| states[node].uncertain = true),
         }
     }
-    sort::by_key(&mut order, |(start, _)| *start);
+    order.sort_by_key(|(start, _)| *start);
     let mut leaves: Vec<usize> = Vec::new();
     let joins_may_fail = joins_may_fail(spec);
     for (start, index) in order {

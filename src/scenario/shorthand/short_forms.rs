@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 
 use super::normalize;
-use crate::kernel::sort;
 use crate::scenario::metrics::requirement;
 use crate::scenario::overrides::paths;
 use crate::scenario::spec::{Chaos, percentiles};
@@ -181,7 +180,7 @@ pub(crate) fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
             let mut named: Vec<_> = entries.drain(..).map(|entry| (name(&entry), entry)).collect();
             // Sort the axes by name, so that their order does not change when a tool reorders the fields of this
             // object.
-            sort::by_key(&mut named, |(name, _)| name.clone());
+            named.sort_by_key(|(name, _)| name.clone());
             node.value = Value::List(named.into_iter().map(build_axis).collect());
         }
         _ => {}

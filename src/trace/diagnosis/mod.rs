@@ -19,7 +19,6 @@ use crate::check::{Finding, Property};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::KeyId;
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
 use crate::protocol::coverage::Coverage;
@@ -60,7 +59,7 @@ impl Diagnosis {
             }
         }
         events.extend(explanation.events.iter().cloned());
-        sort::by_key(&mut events, |(time, _)| *time);
+        events.sort_by_key(|(time, _)| *time);
         let steps = events.iter().map(|(time, clause)| format!("At {} {clause}.", timestamp(*time))).collect();
 
         let mut mechanisms: Vec<(&str, Vec<u64>)> = Vec::new();

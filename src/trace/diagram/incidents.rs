@@ -7,7 +7,6 @@ use super::scope::Scope;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::MoveResult;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
 use crate::protocol::disk::DiskFate;
@@ -82,7 +81,7 @@ pub(super) fn collect_incidents(
         );
     }
     let mut incidents = collector.incidents;
-    sort::by_key(&mut incidents, |incident| incident.at);
+    incidents.sort_by_key(|incident| incident.at);
     if incidents.len() > MAX_INCIDENTS {
         let middle = MAX_INCIDENTS / 2..incidents.len() - MAX_INCIDENTS / 2;
         let text = format!("not shown: {}", pluralize(middle.len(), "fault event"));

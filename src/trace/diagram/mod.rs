@@ -19,7 +19,6 @@ use crate::campaign::runs::simulate::simulate;
 use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
 use crate::network::Leg;
@@ -526,7 +525,7 @@ impl GapThresholds {
         // The times are not sorted, since a message may be sent before the time of the row above it.
         let gaps = times.windows(2).map(|pair| pair[1].since(pair[0]));
         let mut gaps: Vec<Span> = gaps.filter(|gap| gap.0 > 0).collect();
-        sort::ascending(&mut gaps);
+        gaps.sort();
         let pause = gaps.get(gaps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE_FACTOR);
         let marker_cutoff =
             gaps.len().checked_sub(2 + times.len() / ROWS_PER_PAUSE).map_or(Span::ZERO, |index| gaps[index]);

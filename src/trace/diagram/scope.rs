@@ -7,7 +7,6 @@ use super::violations::{Violation, collect_violations};
 use crate::campaign::runs::result::RunResult;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
@@ -154,7 +153,7 @@ impl Scope {
         let losses = self.created_versions(recording).filter_map(|created| created.lost_at);
         let focus = self.violations.iter().map(|violation| violation.at).chain(losses).min().unwrap_or(self.from);
         let has_no_versions = |message: &Message, key| message.versions_for(key).next().is_none();
-        sort::by_key(&mut candidates, |Candidate { message, key, .. }| {
+        candidates.sort_by_key(|Candidate { message, key, .. }| {
             (has_no_versions(message, *key), message.status.is_lost(), message.sent_at.0.abs_diff(focus.0))
         });
         let count = candidates.len();

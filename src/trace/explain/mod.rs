@@ -16,7 +16,6 @@ use crate::campaign::runs::result::RunResult;
 use crate::campaign::shrink::retries::RENAMED_KEY;
 use crate::check::Property;
 use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
@@ -119,7 +118,7 @@ impl WriteTracker<'_> {
                             || read.ended_at() >= witness.started_at)
                 };
                 let mut involved = Vec::from_iter(self.reads().filter(is_involved));
-                sort::by_key(&mut involved, |read| (read.id == witness.id, read.started_at));
+                involved.sort_by_key(|read| (read.id == witness.id, read.started_at));
                 involved.into_iter().rev().find_map(|read| {
                     let missed = self.explain_stale_read(read).or_else(|| self.explain_inversion(read));
                     missed.or_else(|| self.explain_reappearance(read))

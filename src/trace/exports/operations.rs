@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use crate::cluster::config::RunConfig;
-use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::results::tables::{to_csv, to_strings};
 use crate::scenario::files::cell_escape::encode_key_cell;
@@ -36,7 +35,7 @@ pub(crate) fn operations_csv(recording: &Recording, config: &RunConfig, selected
     let mut selected: Vec<usize> = selected.iter().map(|index| *index as usize).collect();
     // An operation may start later than intended if its client is busy, and a workload trace is sorted by intended
     // time.
-    sort::by_key(&mut selected, |index| recording.operations[*index].intended_at);
+    selected.sort_by_key(|index| recording.operations[*index].intended_at);
     for index in selected {
         let operation = &recording.operations[index];
         // The get and the put of an update follow it in the list, and hold its details.

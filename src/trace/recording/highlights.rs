@@ -8,7 +8,6 @@ use super::{Highlight, HighlightKind, Operation, Recording};
 use crate::check::judge::Loss;
 use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::staleness::{MISSED_SHOWN, ReadVerdict};
@@ -37,7 +36,7 @@ impl Recording {
             ranked.select_nth_unstable(count);
             ranked.truncate(count);
         }
-        sort::ascending(&mut ranked);
+        ranked.sort();
         ranked.into_iter().map(|(_, operation)| self.new_highlight(HighlightKind::Slowest, operation, None)).collect()
     }
 
@@ -79,7 +78,7 @@ impl Recording {
         let lost = self.versions.iter().filter_map(|created| Some((created.operation?, created.lost_at?)));
         let lost = lost.map(|(operation, time)| self.new_highlight(HighlightKind::LostWrite, operation, Some(time)));
         let mut highlights: Vec<Highlight> = ended.chain(lost).chain(self.find_conflicts()).collect();
-        sort::by_key(&mut highlights, |highlight| (highlight.at, highlight.kind, highlight.operation));
+        highlights.sort_by_key(|highlight| (highlight.at, highlight.kind, highlight.operation));
         // Two coordinators may have created two versions of one lost put.
         highlights.dedup();
         highlights.extend(self.slowest_operations(SLOWEST_COUNT, |_| true));
@@ -97,7 +96,7 @@ impl Recording {
         let acked =
             (0..).zip(&self.versions).filter_map(|(index, created)| Some(((created.key, created.acked_at?), index)));
         let mut acked: Vec<_> = acked.collect();
-        sort::ascending(&mut acked);
+        acked.sort();
         for (operation, verdict) in stale {
             let operation = &mut self.operations[*operation as usize];
             let missed_times = &verdict.oldest_missed[..MISSED_SHOWN.min(verdict.missed as usize)];

@@ -2,7 +2,6 @@
 
 use super::background::{BackgroundObserver, LostMessage, TimedOperation};
 use crate::kernel::ids::OpId;
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::protocol::config::JoinMode;
 use std::sync::Arc;
@@ -44,7 +43,7 @@ pub(super) fn narrate(
     let last_read = if goal.concerns_reads() { observer.operations.last().map(|read| read.started_at) } else { None };
     let until = last_read.or(site.and_then(|site| site.at)).unwrap_or(SimTime::MAX);
     steps.extend(observer.events.iter().filter(|event| event.at <= until).map(|event| (event.at, event.sentence())));
-    sort::by_key(&mut steps, |(at, _)| *at);
+    steps.sort_by_key(|(at, _)| *at);
     Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause.text)))
 }
 
@@ -176,7 +175,7 @@ fn matching_node_names(
 ) -> Vec<String> {
     let mut nodes: Vec<_> =
         phase.choices.iter().filter(|choice| test(**choice)).filter_map(|choice| choice.node()).collect();
-    sort::ascending(&mut nodes);
+    nodes.sort();
     nodes.into_iter().map(|node| scope.node_name(execution.case, node).into()).collect()
 }
 

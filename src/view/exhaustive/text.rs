@@ -154,9 +154,7 @@ impl Report {
     /// properties, then those with fewest faults.
     pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
         let mut violations: Vec<_> = self.findings.iter().filter(|finding| finding.faults.is_some()).collect();
-        crate::kernel::sort::by_key(&mut violations, |finding| {
-            (finding.status != Status::Violated, !finding.is_named, finding.faults)
-        });
+        violations.sort_by_key(|finding| (finding.status != Status::Violated, !finding.is_named, finding.faults));
         violations
     }
 

@@ -4,7 +4,6 @@ use super::common::{NAMES_MAX, format_list, uppercase_first};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
-use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, with_commas};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::lookup::{Cell, ZeroMeaning};
@@ -80,7 +79,7 @@ pub fn zero_notes(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<String> {
 pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scorecard> {
     let mut harms: Vec<(&Setting, &Harm)> =
         settings.list.iter().filter_map(|setting| Some((setting, setting.harm(kind)?))).collect();
-    sort::by(&mut harms, |a, b| b.1.fraction.total_cmp(&a.1.fraction));
+    harms.sort_by(|a, b| b.1.fraction.total_cmp(&a.1.fraction));
     let (worst, worst_harm) = *harms.first().filter(|(_, harm)| harm.total > 0 && harms.len() > 1)?;
     let harmed_count = harms.iter().filter(|(_, harm)| harm.total > 0).count();
     let tied_count = harm_text::worst_harms(harms.iter().map(|(_, harm)| *harm)).len();
@@ -110,7 +109,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         notes.push(format!("Not drawn: {} with a lower rate.", pluralize(harms.len() - NAMES_MAX, "setting")));
         harms.truncate(NAMES_MAX);
     }
-    sort::by_key(&mut harms, |(setting, _)| setting.number);
+    harms.sort_by_key(|(setting, _)| setting.number);
     let visible: Vec<&Setting> = harms.iter().map(|(setting, _)| *setting).collect();
     notes.extend(guaranteed_zero_note(&visible, &[kind]));
     if unseen_zero_note(&visible, &[kind]).is_some() {

@@ -8,7 +8,6 @@ use super::common::{
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES_AXIS;
 use crate::campaign::harms::HarmKind;
-use crate::kernel::sort;
 use crate::results::lookup::Cell;
 use crate::results::summary::Levels;
 use crate::scenario::sweep::original_axis_name;
@@ -45,7 +44,7 @@ impl Parameter {
     pub fn values(self, settings: &[&Setting]) -> Vec<String> {
         let mut values = distinct(settings.iter().map(|setting| self.value_in(setting)));
         if values.iter().all(|value| value.parse::<u8>().is_ok()) {
-            sort::by_key(&mut values, |value| value.parse::<u8>().ok());
+            values.sort_by_key(|value| value.parse::<u8>().ok());
         }
         values
     }
@@ -107,7 +106,7 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
         groups.entry(values.collect::<Vec<_>>().join(", ")).or_default().push(setting);
     }
     let mut groups: Vec<Group> = groups.into_iter().map(|(label, settings)| Group { label, settings }).collect();
-    sort::by_key(&mut groups, |group| group.settings[0].number);
+    groups.sort_by_key(|group| group.settings[0].number);
     groups
 }
 

@@ -63,7 +63,7 @@ pub fn choose_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
 /// Chooses the scale for a sweep axis: logarithmic only if that also narrows the widest gap between its values.
 pub fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let mut sorted = Vec::from_iter(values.clone());
-    crate::kernel::sort::by(&mut sorted, f64::total_cmp);
+    sorted.sort_by(f64::total_cmp);
     let widest_gap = |transform: fn(f64) -> f64| {
         let gaps = sorted.windows(2).map(|pair| transform(pair[1]) - transform(pair[0]));
         gaps.clone().fold(0.0, f64::max) / gaps.sum::<f64>()

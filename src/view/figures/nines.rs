@@ -3,7 +3,6 @@
 use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, truncate_label, value_label};
 use super::numeric_axis::NumericAxis;
 use crate::campaign::nines::{Bias, RiskOutcome, SettingRisks};
-use crate::kernel::sort;
 use crate::measure::metrics::RiskKind;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 
@@ -37,7 +36,7 @@ fn risk_figure(
         for (color, name) in names.iter().take(SERIES_MAX).enumerate() {
             let members = rows.iter().zip(&row_lines).filter(|(_, line)| *line == name);
             let mut points: Vec<Point> = members.filter_map(|(row, _)| swept.point(row, kind)).collect();
-            sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
+            points.sort_by(|a, b| a.x.total_cmp(&b.x));
             let style = if swept.numeric.is_some() && points.len() > 1 { SeriesStyle::Line } else { SeriesStyle::Dots };
             if !points.is_empty() {
                 lines.push(series(name, color, style, points));

@@ -28,9 +28,7 @@ pub(crate) fn suggestions<'a>(sweep: &SweepSummary, drawings: &[&'a Drawing], co
     if do_failed_writes_explain_sync(sweep) {
         candidates.retain(|drawing| !is_about_sync(drawing.caption().name));
     }
-    crate::kernel::sort::by_key(&mut candidates, |drawing| {
-        (is_slice(drawing.caption().name), BACKGROUND.contains(&drawing.caption().name))
-    });
+    candidates.sort_by_key(|drawing| (is_slice(drawing.caption().name), BACKGROUND.contains(&drawing.caption().name)));
 
     let compares_settings = sweep.settings.len() > 1 && !sweep.has_cases();
     let informative = candidates.into_iter().filter(|drawing| !compares_settings || shows_difference(sweep, drawing));

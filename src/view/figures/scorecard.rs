@@ -6,7 +6,6 @@ use super::harms::{guaranteed_zero_note, unseen_zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
-use crate::kernel::sort;
 use crate::measure::humanize::pluralize;
 use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
 use crate::view::metric_columns::unequal_runs_note;
@@ -61,9 +60,9 @@ pub fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
 /// Returns the best `ROWS_MAX` settings, in sweep order.
 fn visible_settings<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
     let mut visible: Vec<&Setting> = settings.list.iter().collect();
-    sort::by_key(&mut visible, |setting| (!setting.is_recommended, setting.rank, !setting.dominated_by.is_empty()));
+    visible.sort_by_key(|setting| (!setting.is_recommended, setting.rank, !setting.dominated_by.is_empty()));
     visible.truncate(ROWS_MAX);
-    sort::by_key(&mut visible, |setting| setting.number);
+    visible.sort_by_key(|setting| setting.number);
     visible
 }
 

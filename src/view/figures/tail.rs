@@ -4,7 +4,6 @@
 use super::common::{NAMES_MAX, pluralize_op, run_subtitle, sanitize_file_name, uppercase_first};
 use super::request::Request;
 use super::settings::Settings;
-use crate::kernel::sort;
 use crate::measure::humanize::{compact_number, precise_percent, with_commas};
 use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
 use crate::plot::{Drawing, Style};
@@ -118,7 +117,7 @@ fn compared_bands<'a>(breakdowns: &[&'a LatencyBreakdown]) -> Vec<&'a LatencyBan
 /// Adds a layer for each component of the bands, and returns the components in the same order.
 fn add_layers<'a>(figure: &mut StackedBarChart, bands: impl Iterator<Item = &'a LatencyBand>) -> Vec<LatencyComponent> {
     let mut components = ranked_components(bands);
-    sort::ascending(&mut components);
+    components.sort();
     for &component in &components {
         figure.layers.push(Layer { name: component.name().into(), style: component_style(component).index() });
     }

@@ -8,7 +8,6 @@ use super::metric::{choose_scale, choose_sweep_axis_scale};
 use super::numeric_axis::NumericAxis;
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::Bound;
-use crate::kernel::sort;
 use crate::measure::humanize::{exact_with_unit, precise_percent};
 use crate::measure::metrics::{Metric, MetricOp, Unit};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
@@ -38,7 +37,7 @@ impl LoadCurves<'_> {
                 let Some(x) = self.load.position(setting) else { continue };
                 points.push(Point { x, y, y_interval, is_y_approximate: cell.is_approximate, ..setting.point() });
             }
-            sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
+            points.sort_by(|a, b| a.x.total_cmp(&b.x));
             if !points.is_empty() {
                 all_series.push(series(name.clone(), *style, SeriesStyle::Line, points));
             }

@@ -8,7 +8,6 @@ use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::check::evaluate::median;
-use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
@@ -382,7 +381,7 @@ impl PanelBuilder<'_> {
             }
         }
         if has_named_levels(settings) {
-            sort::by(&mut guides, |(left, _), (other, _)| left.x.total_cmp(&other.x));
+            guides.sort_by(|(left, _), (other, _)| left.x.total_cmp(&other.x));
         }
         guides.extend(off_axis);
         guides

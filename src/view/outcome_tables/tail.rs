@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 
 use super::labels::settings_sheet;
 use super::{Sheet, SheetColumn, SheetRow};
-use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::plot::apart;
 use crate::results::summary::latency_breakdown::{
@@ -96,7 +95,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
     }
     bands.dedup_by_key(|band| band.operations);
     let mut components = ranked_components(bands.iter().copied());
-    sort::by(&mut components, |left, right| slowest.component_ms(*right).total_cmp(&slowest.component_ms(*left)));
+    components.sort_by(|left, right| slowest.component_ms(*right).total_cmp(&slowest.component_ms(*left)));
 
     let heading = format!("{} latency{}, mean ms", operation_noun(breakdown), window_suffix(&breakdown.window));
     let mut sheet = Sheet { labels: vec![heading], ..Sheet::default() };
@@ -134,7 +133,7 @@ fn true_band_name(breakdown: &LatencyBreakdown, band: &LatencyBand) -> String {
 /// Describes how often each component was the largest. This counts operations, because one outlier can dominate a mean.
 fn describe_largest_components(band: &LatencyBand, name: &str, noun: &str) -> Option<String> {
     let mut times: Vec<_> = band.components.iter().filter(|time| time.largest_in > 0).collect();
-    sort::by_key(&mut times, |time| Reverse(time.largest_in));
+    times.sort_by_key(|time| Reverse(time.largest_in));
     let (first, others) = times.split_first()?;
 
     let mut counts = vec![format!("{} in {}", first.component.name(), pluralize(first.largest_in, noun))];

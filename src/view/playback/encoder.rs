@@ -10,7 +10,6 @@ use super::overview::encode_overview;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Leg, TrafficClass};
 use crate::protocol::config::StampClock;
@@ -56,7 +55,7 @@ impl<'a> RunEncoder<'a> {
             *key = number as i64;
         }
         let mut version_order: Vec<usize> = (0..recording.versions.len()).collect();
-        sort::by_key(&mut version_order, |index| recording.versions[*index].key);
+        version_order.sort_by_key(|index| recording.versions[*index].key);
         let mut versions = VersionNumbers::default();
         for (index, number) in version_order.iter().zip(0..) {
             versions.insert(recording.versions[*index].key, &recording.versions[*index].version, number);
@@ -267,7 +266,7 @@ impl<'a> RunEncoder<'a> {
 
     fn encode_stored(&self) -> Json {
         let mut entries: Vec<&StorageChange> = self.recording.storage_changes.iter().collect();
-        sort::by_key(&mut entries, |entry| (entry.key, entry.at));
+        entries.sort_by_key(|entry| (entry.key, entry.at));
         let rows = entries.iter().map(|entry| {
             [
                 self.keys[&entry.key],
@@ -287,7 +286,7 @@ impl<'a> RunEncoder<'a> {
     fn encode_hints(&self) -> Json {
         let mut hints: Vec<&Hint> =
             self.recording.hints.iter().filter(|hint| self.keys.contains_key(&hint.key)).collect();
-        sort::by_key(&mut hints, |hint| (hint.key, hint.at));
+        hints.sort_by_key(|hint| (hint.key, hint.at));
         let rows = hints.iter().map(|hint| {
             let end = match hint.removal.map(|(_, end_kind)| end_kind) {
                 None => 0,
@@ -322,7 +321,7 @@ impl<'a> RunEncoder<'a> {
     fn encode_preference_lists(&self) -> Json {
         let mut lists: Vec<_> =
             self.recording.preference_lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
-        sort::by_key(&mut lists, |list| (list.key, list.at));
+        lists.sort_by_key(|list| (list.key, list.at));
         let rows = lists.iter().map(|list| [self.keys[&list.key], self.ticks(list.at), i64::from(list.owner_count)]);
         let mut json = encode_table([("key", Delta), ("at", SignedDelta), ("owners", Plain)], rows);
         let nodes =

@@ -7,7 +7,6 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
-use crate::kernel::sort;
 use crate::network::{CutSpec, EndpointSet, Site};
 use crate::trace::recording::Operation;
 use crate::workload::config::{GroupConfig, Routing};
@@ -55,7 +54,7 @@ impl<'a> Lanes<'a> {
             Some(side) => side + 1,
             None => 1,
         };
-        sort::by_key(&mut nodes, |node| (config.network.nodes[node.index()].region, side(*node), *node));
+        nodes.sort_by_key(|node| (config.network.nodes[node.index()].region, side(*node), *node));
         let mut positions = vec![0; nodes.len()];
         for (position, node) in nodes.iter().enumerate() {
             positions[node.index()] = position;
@@ -71,7 +70,7 @@ impl<'a> Lanes<'a> {
         }
         let mut clients: Vec<(usize, LaneOwner)> =
             request_counts.iter().map(|(owner, counts)| (most_frequent_coordinator(counts), *owner)).collect();
-        sort::ascending(&mut clients);
+        clients.sort();
         // Lanes of several sessions go above all nodes, as do clients whose coordinator is in the upper half.
         let mut above = Vec::new();
         let mut below = Vec::new();

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::trace::recording::Recording;
@@ -93,7 +92,7 @@ fn divergence_deltas(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
         lists.entry(list.key).or_default().push((list.at, owners));
     }
     for (key, mut changes) in changes {
-        sort::by_key(&mut changes, |(at, _, _)| *at);
+        changes.sort_by_key(|(at, _, _)| *at);
         let lists = lists.get(&key).map_or(&[][..], |lists| lists);
         let mut replica_hashes: BTreeMap<NodeId, u64> = BTreeMap::new();
         for (index, (at, node, versions)) in changes.iter().enumerate() {

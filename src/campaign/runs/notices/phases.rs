@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::cluster::config::{Action, RunConfig, When};
 use crate::kernel::ids::NodeId;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
 use crate::workload::rate_at;
@@ -127,7 +126,7 @@ fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
             }
         }
     }
-    sort::ascending(&mut changes);
+    changes.sort();
     changes
 }
 

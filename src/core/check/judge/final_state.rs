@@ -10,7 +10,6 @@ use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{BacklogKind, Ending};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::{pluralize, span};
 use crate::measure::judged::{MIN_SETTLE, REPAIR_SETTLE_TIME};
@@ -224,7 +223,7 @@ impl Judge<'_> {
         // Non-members learn of changes late or never.
         let members = nodes.iter().filter(|node| up[node.id().index()] && placement.ring.is_member(node.id()));
         let mut views: Vec<u128> = members.map(|node| node.view().hash()).collect();
-        sort::ascending(&mut views);
+        views.sort();
         views.dedup();
         if views.len() > 1 {
             self.violations.add(Property::ViewsConverge, || {

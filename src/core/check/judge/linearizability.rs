@@ -16,7 +16,6 @@ use crate::check::linear::KeyVerdict;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::key_map::KeyMap;
 use crate::kernel::map::Map;
-use crate::kernel::sort;
 use crate::version::{Scheme, Version, WriteId};
 use key_history::KeyHistory;
 
@@ -96,7 +95,7 @@ impl LinearizabilityChecker {
             history.check_remaining_operations(self.budget);
         }
         let mut verdicts: Vec<_> = self.keys.iter().map(|(key, history)| (key, history.verdict())).collect();
-        sort::by_key(&mut verdicts, |(key, _)| *key);
+        verdicts.sort_by_key(|(key, _)| *key);
         verdicts
     }
 }

@@ -12,7 +12,6 @@ use petgraph::graph::{Graph, NodeIndex};
 
 use super::Operation;
 use super::models::RegisterCall;
-use crate::kernel::sort;
 
 /// Returns whether the history of one register is regular, or `None` if values do not identify writes: two writes have
 /// the same value, or there is a compare-and-set.
@@ -27,14 +26,14 @@ pub fn is_regular(initial: Option<i64>, history: &[Operation<RegisterCall>]) -> 
             RegisterCall::Cas { .. } => return None,
         }
     }
-    sort::by_key(&mut writes, |(value, operation)| (*value, operation.is_some()));
+    writes.sort_by_key(|(value, operation)| (*value, operation.is_some()));
     if writes.windows(2).any(|pair| pair[0].0 == pair[1].0) {
         return None;
     }
     let mut order: Graph<(), ()> = Graph::with_capacity(writes.len(), writes.len());
     let nodes: Vec<NodeIndex> = writes.iter().map(|_| order.add_node(())).collect();
     let mut by_return: Vec<usize> = (0..writes.len()).collect();
-    sort::by_key(&mut by_return, |&write| writes[write].1.map_or((0, 0), |op| (1, op.returned.unwrap_or(u64::MAX))));
+    by_return.sort_by_key(|&write| writes[write].1.map_or((0, 0), |op| (1, op.returned.unwrap_or(u64::MAX))));
     let returned_before =
         |write: usize, time: u64| writes[write].1.is_none_or(|op| op.returned.is_some_and(|end| end < time));
     // Avoid an edge for every pair of writes. Each prefix of `by_return` gets a barrier vertex that follows its last

@@ -15,7 +15,6 @@ use smallvec::{SmallVec, smallvec};
 use super::visited::VisitedSet;
 use super::{HistoryVerdict, Model, Operation};
 use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::sort;
 
 /// The maximum number of related operations reported with the witness.
 const MAX_INVOLVED: usize = 8;
@@ -111,8 +110,8 @@ impl<'a, M: Model> Search<'a, M> {
         if mutant::is(Mutant::TIMED_OUT_WRITE_IS_FAILED) {
             open.clear();
         }
-        sort::by_key(&mut closed, |&i| (history[i].invoked, i));
-        sort::by_key(&mut open, |&i| (history[i].invoked, i));
+        closed.sort_by_key(|&i| (history[i].invoked, i));
+        open.sort_by_key(|&i| (history[i].invoked, i));
         let current = SearchState {
             placed: vec![0; closed.len().div_ceil(64)],
             low: 0,
@@ -164,7 +163,7 @@ impl<'a, M: Model> Search<'a, M> {
                 return None;
             }
         }
-        sort::ascending(&mut ends);
+        ends.sort();
         let is_subsumed_by = |left: &Configuration<M::State>, right: &Configuration<M::State>| {
             left != right
                 && left.state == right.state

@@ -8,7 +8,6 @@
 
 use super::Operation;
 use super::models::RegisterCall;
-use crate::kernel::sort;
 
 /// The write of a value and its reads.
 #[derive(Clone, Copy, Debug)]
@@ -58,7 +57,7 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
             RegisterCall::Cas { .. } => return Widening::CannotTell,
         }
     }
-    sort::by_key(&mut zones, |(value, _)| *value);
+    zones.sort_by_key(|(value, _)| *value);
     if zones.windows(2).any(|pair| pair[0].0 == pair[1].0) {
         return Widening::CannotTell;
     }
@@ -75,7 +74,7 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
     }
     // Only overlapping zones can conflict, so sweep over zones in order of their start.
     let mut zones: Vec<Zone> = zones.into_iter().map(|(_, zone)| zone).collect();
-    sort::by_key(&mut zones, |zone| zone.first_end.min(zone.last_start));
+    zones.sort_by_key(|zone| zone.first_end.min(zone.last_start));
     let mut active: Vec<Zone> = Vec::new();
     let mut delta = 0;
     for zone in zones {

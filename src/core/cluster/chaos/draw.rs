@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::Stream;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, EndpointSet};
 use crate::protocol::admin::Admin;
@@ -111,7 +110,7 @@ impl<'a> FaultGenerator<'a> {
             return None;
         }
         // The sort is stable, so simultaneous faults keep the order in which their classes were sampled.
-        sort::by_key(&mut self.steps, |&(at, _)| at);
+        self.steps.sort_by_key(|&(at, _)| at);
         Some(DrawnFaults { steps: self.steps.into_iter().map(|(_, step)| step).collect(), skipped: self.skipped })
     }
 
@@ -392,7 +391,7 @@ impl<'a> FaultGenerator<'a> {
     fn members_at(&self, at: SimTime) -> Vec<NodeId> {
         let mut members = self.nodes.members.clone();
         let mut changes: Vec<_> = self.membership.iter().filter(|&&(when, ..)| when <= at).collect();
-        sort::by_key(&mut changes, |&&(when, ..)| when);
+        changes.sort_by_key(|&&(when, ..)| when);
         for &&(_, node, joins) in &changes {
             if joins {
                 members.push(node);
@@ -426,8 +425,8 @@ fn shaped_cut(
     // The front of the list becomes the smaller side, which an episode's other faults aim at.
     match &sampled.role {
         Role::Independent => {}
-        Role::Isolates(victims) => sort::by_key(&mut nodes, |node| !victims.contains(node)),
-        Role::Related | Role::Destroys => sort::by_key(&mut nodes, |node| *node != sampled.node),
+        Role::Isolates(victims) => nodes.sort_by_key(|node| !victims.contains(node)),
+        Role::Related | Role::Destroys => nodes.sort_by_key(|node| *node != sampled.node),
     }
     let weights: Vec<f64> = shapes.iter().map(|&(_, weight)| weight).collect();
     cut_specs(shapes[weighted_index(stream, &weights)].0, &nodes)

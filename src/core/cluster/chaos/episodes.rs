@@ -13,7 +13,6 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::math::pow;
 use crate::kernel::rng::Stream;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 
 /// The fraction of episodes that isolate nodes and then destroy their data, if the enabled classes allow that.
@@ -88,7 +87,7 @@ pub(super) fn sample(
 
     let mut faults = planner.faults;
     faults.retain(|fault| fault.start < config.to);
-    sort::by_key(&mut faults, |fault| fault.start);
+    faults.sort_by_key(|fault| fault.start);
     faults
 }
 
@@ -166,7 +165,7 @@ impl Planner<'_> {
         let mut candidates = self.config.eligible_nodes(class, self.nodes);
         let isolable = candidates.len() - 1;
         let mut destructible = self.config.eligible_nodes(destruction, self.nodes);
-        sort::ascending(&mut destructible);
+        destructible.sort();
         candidates.retain(|node| destructible.binary_search(node).is_ok());
         let mut victims = self.pick_group(destruction, candidates);
         victims.truncate(isolable);

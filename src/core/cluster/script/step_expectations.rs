@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::slice::from_ref;
 
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Siblings, Value, Version};
@@ -24,7 +23,7 @@ pub(crate) fn format_value(config: &RunConfig, value: &Value) -> String {
         Value::Set(_) => {
             let name = |item: u32| config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("#{item}"));
             let mut items: Vec<String> = value.items().iter().map(|&item| name(item)).collect();
-            sort::ascending(&mut items);
+            items.sort();
             format!("[{}]", items.join(", "))
         }
         Value::Counter(_) => value.total().to_string(),
@@ -36,7 +35,7 @@ fn format_literal(config: &RunConfig, literal: &Literal) -> String {
         Literal::Text(text) => config.texts[*text as usize].clone(),
         Literal::Set(items) => {
             let mut items: Vec<&str> = items.iter().map(|&item| config.texts[item as usize].as_str()).collect();
-            sort::ascending(&mut items);
+            items.sort();
             format!("[{}]", items.join(", "))
         }
     }
@@ -45,7 +44,7 @@ fn format_literal(config: &RunConfig, literal: &Literal) -> String {
 /// Formats literals in the notation of scripts, and sorts them.
 fn format_literals(config: &RunConfig, literals: &[Literal]) -> Vec<String> {
     let mut texts: Vec<String> = literals.iter().map(|literal| format_literal(config, literal)).collect();
-    sort::ascending(&mut texts);
+    texts.sort();
     texts
 }
 
@@ -56,7 +55,7 @@ fn format_live_values(config: &RunConfig, versions: &[Version]) -> Vec<String> {
         .filter(|version| *version.value() != Value::Tombstone)
         .map(|version| format_value(config, version.value()))
         .collect();
-    sort::ascending(&mut texts);
+    texts.sort();
     texts
 }
 

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 
 use crate::cluster::transport::reconnection::Reconnections;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Connections;
 use crate::node::message::Message;
@@ -123,7 +122,7 @@ impl Environment<'_> {
         }
         let mut held = self.end_stall(direction).held;
         let send_order = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
-        sort::by(&mut held, |left, right| send_order(left).cmp(&send_order(right)));
+        held.sort_by_key(send_order);
         for mut delivery in held {
             if self.has_expired(&delivery) {
                 self.drop_in_flight(&delivery);

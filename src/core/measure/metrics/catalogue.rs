@@ -72,7 +72,7 @@ impl Subject {
                 _ => entries.push((path, description.into())),
             }
         }
-        crate::kernel::sort::by_key(&mut entries, |(path, _)| path.clone());
+        entries.sort_by_key(|(path, _)| path.clone());
         Section { heading: self.heading(), entries }
     }
 }

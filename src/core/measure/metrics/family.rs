@@ -58,7 +58,7 @@ impl MetricFamily {
     /// Groups `metrics` by family. Families and their members are sorted by rank.
     pub fn group_metrics(metrics: &[Metric]) -> Vec<(MetricFamily, Vec<Metric>)> {
         let mut ranked: Vec<_> = metrics.iter().filter_map(|metric| Some((metric.rank()?, metric))).collect();
-        crate::kernel::sort::by_key(&mut ranked, |(rank, _)| *rank);
+        ranked.sort_by_key(|(rank, _)| *rank);
 
         let mut families: Vec<(MetricFamily, Vec<Metric>)> = Vec::new();
         for (rank, metric) in ranked {

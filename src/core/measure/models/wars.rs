@@ -12,7 +12,6 @@
 
 use crate::kernel::math;
 use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::sort;
 use crate::network::DelaySampler;
 
 #[doc(hidden)]
@@ -143,7 +142,7 @@ fn find_sample<K: PartialEq>(samples: &[(K, Sample)], quorum: K) -> &Sample {
 
 /// Allocates an empty column for each distinct quorum.
 fn columns<K: Ord>(mut quorums: Vec<K>, trials: usize) -> Vec<(K, Vec<u64>)> {
-    sort::ascending(&mut quorums);
+    quorums.sort();
     quorums.dedup();
     quorums.into_iter().map(|quorum| (quorum, Vec::with_capacity(trials))).collect()
 }

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use super::sums::{BucketSums, OperationSums};
 use crate::cluster::critical_path::Component;
 use crate::kernel::ids::NodeId;
-use crate::kernel::sort;
 
 /// The minimum number of operations in a tail band.
 const MIN_BAND_OPERATIONS: u64 = 10;
@@ -59,7 +58,7 @@ impl OperationSums {
 
         let mut components: Vec<_> = Component::ALL.iter().map(|&component| total(component, &buckets)).collect();
         components.retain(|total| total.time_ns > 0);
-        sort::by_key(&mut components, |total| Reverse(total.time_ns));
+        components.sort_by_key(|total| Reverse(total.time_ns));
         Some(TailBand { operations, components })
     }
 }

@@ -5,7 +5,6 @@
 //! throttle sends such reports too.
 
 use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::dispatch::StateMachines;
@@ -20,7 +19,7 @@ impl StateMachines {
     /// Sends a progress report to every node that waits for a batch in this node's storage queue.
     pub(crate) fn on_progress_timer(&mut self, cx: &mut Context) {
         let mut batches: Vec<(NodeId, OpId)> = cx.memory.storage.awaited_batches().collect();
-        sort::ascending(&mut batches);
+        batches.sort();
         batches.dedup();
         cx.memory.progress_timer_set = false;
         if !batches.is_empty() {

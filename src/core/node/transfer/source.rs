@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::message::KEY_BYTES;
@@ -216,7 +215,7 @@ impl Source {
         for (receiver, mut segments) in offers(cx, step) {
             let streams = self.streams.values().filter(|stream| stream.receiver == receiver);
             let mut on_the_way: Vec<SegmentId> = streams.flat_map(Stream::unfinished).collect();
-            sort::ascending(&mut on_the_way);
+            on_the_way.sort();
             segments.retain(|(segment, _)| on_the_way.binary_search(segment).is_err());
             if !segments.is_empty() {
                 send(cx, receiver, TransferMessage::Offer { to, segments });

@@ -21,7 +21,6 @@ use crate::files::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, is_summ
 use crate::files::table::TableLine;
 use crate::files::{FileErrors, Parsed};
 use crate::input_error::InputError;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::{pluralize, truncated_list};
 use crate::quantity::{self, DecimalMark, Dimension, ParseContext, QuantityError};
@@ -214,9 +213,7 @@ fn is_percentile(heading: &&Heading) -> bool {
 /// Reduces each percentile's time series to its median, ignoring the zeros of intervals without requests.
 fn reduce_to_medians(series: &mut RawSeries) {
     series.quantiles.retain(|row| row.value.0 > 0);
-    sort::by(&mut series.quantiles, |left, right| {
-        left.fraction.total_cmp(&right.fraction).then(left.value.cmp(&right.value))
-    });
+    series.quantiles.sort_by(|left, right| left.fraction.total_cmp(&right.fraction).then(left.value.cmp(&right.value)));
     series.quantiles = series
         .quantiles
         .chunk_by(|left, right| left.fraction == right.fraction)

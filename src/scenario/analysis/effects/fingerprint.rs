@@ -6,7 +6,6 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::timeline::{Anchor, StepTime, Timeline};
-use crate::kernel::sort;
 use crate::scenario::decode::Decode;
 use crate::scenario::name_table::{NameTable, step_indices};
 use crate::scenario::spec::{Action, Spec, Step};
@@ -43,7 +42,7 @@ impl Fingerprint {
         }
         let mut hash_lists = [faults, events.faults_by_node(), others];
         for hashes in &mut hash_lists {
-            sort::ascending(hashes);
+            hashes.sort();
         }
         let [faults, faults_by_node, others] = hash_lists;
         Fingerprint { faults, faults_by_node, others }
@@ -86,9 +85,7 @@ impl<'a> EventEncoder<'a> {
             events.step_hashes.push(hash_json(&json!([when, step.action.name(), step.action.keys()])));
         }
         let mut operations: Vec<_> = spec.script.iter().enumerate().filter(|(_, step)| step.client.is_some()).collect();
-        sort::by_key(&mut operations, |(index, _)| {
-            (events.timeline.start(*index).earliest, events.step_hashes[*index])
-        });
+        operations.sort_by_key(|(index, _)| (events.timeline.start(*index).earliest, events.step_hashes[*index]));
         for (rank, client) in operations.iter().filter_map(|(_, step)| step.client.as_deref()).enumerate() {
             events.client_names.entry(client).or_insert_with(|| format!("#{rank}"));
         }
@@ -149,7 +146,7 @@ impl<'a> EventEncoder<'a> {
             for term in terms.iter_mut() {
                 self.normalize_selector(term);
             }
-            sort::by_key(terms, Json::to_string);
+            terms.sort_by_key(Json::to_string);
         } else if let Some(name) =
             selector.as_str().and_then(|text| self.client_names.get(text.strip_prefix("client:")?))
         {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::clients::duration_bounds;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::name_table::{NameTable, step_indices};
 use crate::scenario::spec::{Action, Spec, Step, TurnBy, any_fault};
@@ -292,7 +291,7 @@ impl<'a> Timeline<'a> {
         }
         let begins = &self.starts;
         for steps in self.restarts.values_mut() {
-            sort::by_key(steps, |index| (begins[*index].earliest, *index));
+            steps.sort_by_key(|index| (begins[*index].earliest, *index));
         }
         let mut has_changed = false;
         if !self.restarts.is_empty() {

@@ -109,7 +109,7 @@ impl KeySetFacts<'_> {
                 if chaos.leave == Mechanism::Off { nodes.len() } else { self.spec.cluster.replication.n as usize + 1 };
             starts.extend(std::iter::repeat_n(load_end, joins + nodes.len().saturating_sub(remaining)));
         }
-        crate::kernel::sort::ascending(&mut starts);
+        starts.sort();
         let end = starts.into_iter().fold(0, |end, start| start.0.max(end).saturating_add(wait.0));
         Span(end.saturating_sub(load_end.0))
     }

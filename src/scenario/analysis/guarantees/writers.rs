@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::{KeySetFacts, is_write};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::analysis::effects::Timing;
@@ -31,7 +30,7 @@ pub(super) fn has_overlapping_writes(spec: &Spec, timeline: &Timeline<'_>) -> bo
         Some((key, timeline.start(index).earliest, index))
     };
     let mut writes: Vec<_> = spec.script.iter().enumerate().filter_map(write).collect();
-    sort::ascending(&mut writes);
+    writes.sort();
     let timeout = Timing::new(spec).max_put_time().unwrap_or(Span::MAX);
     writes.windows(2).any(|pair| {
         let (key, _, write) = &pair[0];

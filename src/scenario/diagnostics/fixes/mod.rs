@@ -20,7 +20,6 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use crate::kernel::sort;
 use crate::measure::humanize::capitalize;
 use crate::scenario::decode::Decode;
 use crate::scenario::decode::unsupported_features::unsupported_feature_message;
@@ -86,7 +85,7 @@ pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> 
     }
     let remaining = fixer.errors.iter().filter(|error| !fixer.is_follow_on_error(error));
     explained.extend(remaining.map(|error| (fixer.fallback_message(error), error.clone())));
-    sort::by_key(&mut explained, |(_, error)| match error.problem.origin {
+    explained.sort_by_key(|(_, error)| match error.problem.origin {
         Origin::File { start, .. } => start,
         _ => u32::MAX,
     });

@@ -27,7 +27,6 @@ use report::Report;
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::files::nodetool::{HistogramKind, Histograms, read_histograms};
 use crate::scenario::input_error::InputError;
@@ -439,7 +438,7 @@ fn missing_summary_error(text: &str) -> Option<FileErrors> {
 
 fn select_points(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
     drop_rounded_repeats(&mut rows, |row| (row.fraction, row.value));
-    sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
+    rows.sort_by(|left, right| left.fraction.total_cmp(&right.fraction));
     if let Some(pair) =
         rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
     {

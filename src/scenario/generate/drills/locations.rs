@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use super::DrillContext;
 use super::context::loads_by_region;
 use crate::kernel::ids::{NodeId, SegmentId};
-use crate::kernel::sort;
 use crate::network::Site;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Action, Spec};
@@ -62,7 +61,7 @@ impl LossSignature {
         }
         let mut capacities: Vec<f64> =
             nodes.iter().map(|node| subject.name_table.nodes[node.index()].capacity).collect();
-        sort::by(&mut capacities, f64::total_cmp);
+        capacities.sort_by(f64::total_cmp);
         let clients = config.groups.iter().zip(&config.network.groups).map(|(group, site)| {
             let listed = pinned_nodes(&group.routing).iter().filter(|node| nodes.contains(node)).count();
             (listed, nodes.iter().any(|node| *site == Site::Rack(config.network.nodes[node.index()])))
@@ -106,9 +105,9 @@ impl RegionSignature {
         let location = |node: &NodeId| subject.config.network.nodes[node.index()];
         let mut nodes = subject.config.ring.initial_members.clone();
         nodes.retain(|node| location(node).region == region);
-        sort::ascending(&mut nodes);
+        nodes.sort();
         let signature = nodes.first().map(|_| LossSignature::new(subject, &nodes))?;
-        sort::by_key(&mut nodes, |node| (location(node).rack, *node));
+        nodes.sort_by_key(|node| (location(node).rack, *node));
         let racks = nodes.chunk_by(|left, right| location(left).rack == location(right).rack);
         let mut racks: Vec<LossSignature> = racks.map(|nodes| LossSignature::new(subject, nodes)).collect();
         // Round, because sums of equal shares differ by floating-point error.
@@ -116,7 +115,7 @@ impl RegionSignature {
             [rack.replica_fractions.last().copied().unwrap_or(0.0), rack.largest_owner.1]
                 .map(|share| (share * 1e6).round() as u64)
         };
-        sort::by_key(&mut racks, |rack| {
+        racks.sort_by_key(|rack| {
             (std::cmp::Reverse((rack.replica_fractions.len(), weight(rack))), rack.largest_owner.0)
         });
         let loads =
@@ -160,7 +159,7 @@ impl<'s, 'a> Locations<'s, 'a> {
         let is_elsewhere = |region: &RegionSignature| {
             subject.node_info(region.signature.largest_owner.0).region != subject.victim.region
         };
-        sort::by_key(&mut regions, |region| (is_elsewhere(region), region.signature.largest_owner.0));
+        regions.sort_by_key(|region| (is_elsewhere(region), region.signature.largest_owner.0));
         // Entries in `network.links` may give each region different delays, and then no region can represent another.
         // The exception is a single symmetric link between the only two regions.
         let has_one_link = regions.len() == 2 && matches!(&network.links[..], [link] if link.symmetric);

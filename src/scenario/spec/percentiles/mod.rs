@@ -8,7 +8,6 @@ use serde_json::{Value as Json, json};
 
 use super::distribution::{DistSpec, QuantilePoint, Quantiles, Quantity};
 use crate::cluster::notice::NoticeKind;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::humanize::precise_percent;
 use crate::scenario::decode::{Decode, Definitions, wrong};
@@ -79,7 +78,7 @@ fn decode_fields<T: Quantity>(entries: &[Entry], cx: &mut Errors) -> Option<Vec<
         decoded.push(point.map(|point| (point, entry)));
     }
     let mut fields: Vec<_> = decoded.into_iter().collect::<Option<_>>()?;
-    sort::by(&mut fields, |(left, _), (right, _)| left.at.0.total_cmp(&right.at.0));
+    fields.sort_by(|(left, _), (right, _)| left.at.0.total_cmp(&right.at.0));
 
     for ((lower, lower_entry), (upper, entry)) in fields.iter().zip(fields.iter().skip(1)) {
         let reason = if lower.at == upper.at {

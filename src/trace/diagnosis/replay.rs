@@ -17,8 +17,10 @@ use crate::cluster::outcome::{FaultResult, MoveResult};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize;
+use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::build::failures::expand_failures;
 use crate::scenario::build::key_position;
+use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{self, Name, Position, Select, Spec, Step, Targets};
 use crate::trace::explain::{Explanation, TimedClause};
 use dynamo_sim_data::narration::names::TraceFormatter;
@@ -186,12 +188,17 @@ fn remove_steps(search: &mut Search<'_, Replay>, explanation: &Explanation) {
         explanation.told_faults.iter().any(|(time, node)| step.at == Some(Span(time.0)) && hits(*node))
     };
     // Of several faults that would each do, the one that overlaps the events is the likeliest to have done it.
-    let times = || explanation.events.iter().map(|(time, _)| Span(time.0));
-    let (first, last) = (times().min(), times().max());
-    let is_early = |step: &Step| step.at.zip(step.for_).is_some_and(|(at, length)| Some(at + length) < first);
-    for is_remote in [&is_early as &dyn Fn(&Step) -> bool, &|step| step.at > last] {
-        let remote = script::step_indices(&search.best.base, |step| is_remote(step) && !is_told(step));
-        search.take_first([Replay { base: script::without_steps(&search.best.base, &remote), ..search.best.clone() }]);
+    let times = || explanation.events.iter().map(|(time, _)| time.0);
+    let is_early = |timeline: &Timeline<'_>, step| Some(timeline.latest_end(step)) < times().min();
+    let is_late = |timeline: &Timeline<'_>, step| Some(timeline.start(step).earliest) > times().max();
+    for is_remote in [&is_early as &dyn Fn(&Timeline<'_>, usize) -> bool, &is_late] {
+        let base = &search.best.base;
+        let name_table = NameTable::of(base);
+        let timeline = Timeline::new(base, &name_table);
+        let mut remote = script::step_indices(base, |step| !is_told(step));
+        remote.retain(|step| is_remote(&timeline, *step));
+        let candidate = Replay { base: script::without_steps(base, &remote), ..search.best.clone() };
+        search.take_first([candidate]);
     }
     let steps = Vec::from_iter(script::step_indices(&search.best.base, |step| !is_told(step)));
     search.take_away(steps.len(), |replay, removed| Replay {

@@ -51,7 +51,7 @@ fn retry_is_a_step_and_the_cause() {
 #[test]
 fn resurrection_names_the_node_that_restored_the_value() {
     let (explanation, steps) = story(&fixtures(), "riak-reap.json --seeds 1..1");
-    assert_eq!(count_steps(&steps, &["discards the tombstone"]), 3, "{steps:#?}");
+    assert_eq!(count_steps(&steps, &["discards", "tombstone"]), 3, "{steps:#?}");
     assert_eq!(count_steps(&steps, &["16.759878 s", "n3 loses power"]), 1, "{steps:#?}");
     assert_has_all(explanation["cause"].as_str().unwrap(), &["n3", "flushing"]);
 }

@@ -109,7 +109,7 @@ fn resurrection_tells_the_put_and_the_expiry_of_the_last_tombstone() {
             delete("100ms"), delete("200ms"),
         ],
     });
-    assert_has_all(&explanation(&file, 1)["events"].to_string(), &["At 0 ms ann's put", "At 1.201 s n1", "At 60."]);
+    assert_has_all(&explanation(&file, 1)["events"].to_string(), &["At 0 ms ann's put", "At 1.201 s n1", "on n3"]);
 }
 
 /// Bob's second put has seen his first, which had not seen Ann's.

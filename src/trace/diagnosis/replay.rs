@@ -3,6 +3,7 @@
 //! Clients wait for responses, so removing any fault from a run shifts all later requests, and a violation vanishes by
 //! chance. In a script, each request keeps its time, its node and its random delays.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::rc::Rc;
@@ -17,6 +18,7 @@ use crate::cluster::outcome::{FaultResult, MoveResult};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize;
+use crate::network::DropReason;
 use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::build::failures::expand_failures;
 use crate::scenario::build::key_position;
@@ -113,6 +115,16 @@ impl Replay {
         starts
     }
 
+    /// Returns the steps that `explanation` does not tell, each with the nanoseconds of its start and its end.
+    fn untold_steps(&self, explanation: &Explanation) -> Vec<(usize, (u64, u64))> {
+        let name_table = NameTable::of(&self.base);
+        let timeline = Timeline::new(&self.base, &name_table);
+        let names = &self.original.built.config.node_names;
+        let steps =
+            (0..self.base.script.len()).map(|step| (step, (timeline.start(step).earliest, timeline.latest_end(step))));
+        steps.filter(|(step, period)| !is_told(explanation, &self.base.script[*step], *period, names)).collect()
+    }
+
     fn with_operations(&self, keep: impl Fn(&[&Request]) -> bool) -> Replay {
         let kept = self.requests.operations().filter(|operation| keep(operation)).flatten();
         let kept = BTreeSet::from_iter(kept.map(|request| request.op));
@@ -174,37 +186,45 @@ pub(super) fn describe_faults(
     faults.chain(moves).map(describe).collect()
 }
 
-/// Removes steps, but not the faults and changes that `explanation` tells. Others could often take their place, but did not.
+/// Removes steps, but not the faults and changes that `explanation` tells. Others could often take their place, but did
+/// not.
 fn remove_steps(search: &mut Search<'_, Replay>, explanation: &Explanation) {
-    let original = Rc::clone(&search.best.original);
-    let names = &original.built.config.node_names;
-    let is_told = |step: &Step| {
-        if let spec::Action::Join(change) | spec::Action::Leave(change) = &step.action {
-            return explanation.told_members.iter().any(|node| names[node.index()] == change.node.0);
-        }
-        let mut action = step.action.clone();
-        let Targets::Nodes(nodes) = action.targets_mut() else { return false };
-        let hits = |node: NodeId| nodes.0.contains(&Select::Node(Name(names[node.index()].clone())));
-        explanation.told_faults.iter().any(|(time, node)| step.at == Some(Span(time.0)) && hits(*node))
-    };
     // Of several faults that would each do, the one that overlaps the events is the likeliest to have done it.
     let times = || explanation.events.iter().map(|(time, _)| time.0);
-    let is_early = |timeline: &Timeline<'_>, step| Some(timeline.latest_end(step)) < times().min();
-    let is_late = |timeline: &Timeline<'_>, step| Some(timeline.start(step).earliest) > times().max();
-    for is_remote in [&is_early as &dyn Fn(&Timeline<'_>, usize) -> bool, &is_late] {
-        let base = &search.best.base;
-        let name_table = NameTable::of(base);
-        let timeline = Timeline::new(base, &name_table);
-        let mut remote = script::step_indices(base, |step| !is_told(step));
-        remote.retain(|step| is_remote(&timeline, *step));
-        let candidate = Replay { base: script::without_steps(base, &remote), ..search.best.clone() };
-        search.take_first([candidate]);
+    let is_early = |(_, end)| Some(end) < times().min();
+    let is_late = |(start, _)| Some(start) > times().max();
+    for is_remote in [&is_early as &dyn Fn((u64, u64)) -> bool, &is_late] {
+        let steps = search.best.untold_steps(explanation).into_iter();
+        let remote = steps.filter(|(_, period)| is_remote(*period)).map(|(step, _)| step).collect();
+        search.take_first([Replay { base: script::without_steps(&search.best.base, &remote), ..search.best.clone() }]);
     }
-    let steps = Vec::from_iter(script::step_indices(&search.best.base, |step| !is_told(step)));
+    // Among those, the first has already done it, so later ones go first.
+    let mut steps = search.best.untold_steps(explanation);
+    steps.sort_by_key(|(_, (start, _))| Reverse(*start));
     search.take_away(steps.len(), |replay, removed| Replay {
-        base: script::without_steps(&replay.base, &removed.iter().map(|index| steps[*index]).collect()),
+        base: script::without_steps(&replay.base, &removed.iter().map(|index| steps[*index].0).collect()),
         ..replay.clone()
     });
+}
+
+/// Returns whether `explanation` tells an effect of `step`, which is active from `start` to `end`.
+fn is_told(explanation: &Explanation, step: &Step, (start, end): (u64, u64), names: &[String]) -> bool {
+    let mut misses = explanation.told_misses.iter().filter(|(time, ..)| (start..=end).contains(&time.0));
+    match &step.action {
+        spec::Action::Join(change) | spec::Action::Leave(change) => {
+            explanation.told_members.iter().any(|node| names[node.index()] == change.node.0)
+        }
+        spec::Action::Cut(_) => misses.any(|(.., reason)| *reason == Some(DropReason::Cut)),
+        spec::Action::Link(_) => misses.any(|(.., reason)| *reason == Some(DropReason::Chance)),
+        action => {
+            let is_outage = matches!(action, spec::Action::Crash(_) | spec::Action::Pause(_));
+            let mut action = action.clone();
+            let Targets::Nodes(nodes) = action.targets_mut() else { return false };
+            let hits = |node: NodeId| nodes.0.contains(&Select::Node(Name(names[node.index()].clone())));
+            explanation.told_faults.iter().any(|(time, node)| start == time.0 && hits(*node))
+                || is_outage && misses.any(|(_, node, reason)| reason.is_none() && hits(*node))
+        }
+    }
 }
 
 impl fmt::Display for Replay {

@@ -17,13 +17,14 @@ use crate::campaign::shrink::retries::RENAMED_KEY;
 use crate::check::Property;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
+use crate::network::DropReason;
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
 pub(crate) use causes::StaleReadCause;
 pub(crate) use sentences::join_with_and;
-use tracker::TrackedOp;
 pub(crate) use tracker::WriteTracker;
+use tracker::{ReplicaEvent, TrackedOp};
 
 pub(crate) const UNKNOWN_MECHANISM: &str = "an unknown cause";
 
@@ -42,6 +43,9 @@ pub(crate) struct Explanation {
     pub write_span: (SimTime, SimTime),
     /// The crashes and wipes that the events tell.
     pub told_faults: Vec<(SimTime, NodeId)>,
+    /// The messages that the events tell as missed: when, by which node, and why. `None` means that the node was down or
+    /// paused.
+    pub told_misses: Vec<(SimTime, NodeId, Option<DropReason>)>,
     /// The requests that the events tell.
     pub told_requests: Vec<OpId>,
     /// The periods in which those requests were in flight.
@@ -148,6 +152,13 @@ impl WriteTracker<'_> {
             events.iter().any(|(at, _)| *at == time)
         };
         let requests = Vec::from_iter(self.tracked_operations().filter(has_event));
+        let miss = |&(time, node, event): &(SimTime, NodeId, ReplicaEvent)| match event {
+            ReplicaEvent::Dropped(reason) => Some((time, node, Some(reason))),
+            ReplicaEvent::ReceiverDown | ReplicaEvent::ReceiverPaused => Some((time, node, None)),
+            _ => None,
+        };
+        let misses = requests.iter().flat_map(|request| &request.replica_events).filter_map(miss);
+        let told_misses = misses.filter(|(time, ..)| events.iter().any(|(at, _)| at == time)).collect();
         let moved = requests.iter().filter(|_| cause.mechanism == StaleReadCause::OwnersChanged.mechanism());
         let told_members = moved.flat_map(|request| [&request.owners, &request.pending, &request.quorum_replicas]);
         let told_members = told_members.flatten().copied().collect();
@@ -160,6 +171,7 @@ impl WriteTracker<'_> {
             key: self.names.config.keys.name(write.key),
             write_span: (write.started_at, write.ended_at()),
             told_faults,
+            told_misses,
             told_requests: requests.iter().map(|request| request.id).collect(),
             request_spans: requests.iter().map(|request| (request.started_at, request.ended_at())).collect(),
             told_members,
@@ -175,8 +187,8 @@ impl WriteTracker<'_> {
                 && let Some(node) = replicas.iter().find(|node| !holders.contains(node))
             {
                 let mut events = self.write_events(write);
-                let others = write.quorum_replicas.iter().filter(|other| *other != node && !holders.contains(other));
-                events.extend([node].into_iter().chain(others).map(|node| self.absence_event(write, *node, time)));
+                let others = write.involved_nodes().filter(|other| other != node && !holders.contains(other));
+                events.extend([*node].into_iter().chain(others).map(|node| self.absence_event(write, node, time)));
                 let name = self.node_name(*node);
                 events.push((
                     time,
@@ -201,7 +213,7 @@ impl WriteTracker<'_> {
 
     /// Returns the write that `node` keeps instead of `write` at `time`.
     fn displacer(&self, write: &TrackedOp, node: NodeId, time: SimTime) -> Option<&TrackedOp> {
-        let (_, tracker::ReplicaEvent::Displaced(winner)) = write.last_event(node, time)? else { return None };
+        let (_, ReplicaEvent::Displaced(winner)) = write.last_event(node, time)? else { return None };
         self.operation(winner).filter(|winner| winner.is_held_by(node, time))
     }
 

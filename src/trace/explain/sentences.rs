@@ -166,6 +166,11 @@ impl WriteTracker<'_> {
         };
         let subject = if self.writes().any(is_namesake) { self.dated_subject(write) } else { subject };
         events.extend(write.resends.iter().map(|time| (*time, format!("{subject} is retried"))));
+        if write.creations.len() > 1 {
+            events.extend(write.forwards.iter().map(|(time, from, to)| {
+                (*time, format!("{} forwards {subject} to {}", self.node_name(*from), self.node_name(*to)))
+            }));
+        }
         for (index, (time, node, version)) in write.creations.iter().enumerate() {
             let again = match write.creations[..index].last() {
                 None => "",
@@ -301,9 +306,13 @@ impl WriteTracker<'_> {
             }
             StaleReadCause::NoOverlap => format!("{} did not have the write at that time", self.node_names(overlap)),
             StaleReadCause::NotAcknowledged => {
-                let holders = write.involved_nodes().filter(|node| write.is_held_by(*node, read.started_at));
+                let has_stored = |node: &NodeId| {
+                    let mut events = write.replica_events.iter().filter(|(time, ..)| *time <= read.started_at);
+                    events.any(|(_, replica, event)| replica == node && event.is_holding())
+                };
+                let holders = write.involved_nodes().filter(has_stored);
                 format!(
-                    "the write was in flight or had failed; {} had it, but the read was served by {}",
+                    "the write was in flight or had failed; it had reached {}, but the read was served by {}",
                     self.node_names(holders),
                     self.describe_quorum(read)
                 )

@@ -12,6 +12,7 @@ use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Leg, MessageFate};
+use crate::node::message::Message;
 use crate::protocol::config::{Quorum, StampClock};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
@@ -95,6 +96,8 @@ pub(super) struct TrackedOp {
     is_missed: bool,
     /// When the client sent the request again.
     pub resends: Vec<SimTime>,
+    /// When the request was forwarded to a coordinator, from which node and to which.
+    pub forwards: Vec<(SimTime, NodeId, NodeId)>,
     /// The skews of the clock that gave the write its timestamp.
     pub skews: Vec<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
@@ -286,6 +289,15 @@ impl<'a> WriteTracker<'a> {
     fn record_event(&mut self, op: OpId, event: (SimTime, NodeId, ReplicaEvent)) {
         if let Some(operation) = self.operations.get_mut(&op) {
             operation.replica_events.push(event);
+        }
+    }
+
+    fn on_forward(&mut self, now: SimTime, header: Header) {
+        if let Some((from, to)) = header.from.as_node().zip(header.to.as_node())
+            && let Some(write) = self.operations.get_mut(&header.op)
+            && !write.forwards.iter().any(|(_, earlier_from, earlier_to)| (*earlier_from, *earlier_to) == (from, to))
+        {
+            write.forwards.push((now, from, to));
         }
     }
 
@@ -504,6 +516,9 @@ impl Observer for WriteTracker<'_> {
             }
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note: event, nodes } => self.on_node_event((now, node), event, nodes),
+            Observation::Sent { header, message: Message::Put { .. }, .. } if header.leg == Leg::Forward => {
+                self.on_forward(now, header)
+            }
             Observation::Sent { header, fate, .. } => {
                 let is_cut = |step: &u32| is_cut_between(self.names.config, *step, header.from, header.to);
                 let event = match fate {
@@ -560,7 +575,7 @@ impl TrackedOp {
         let operation = TrackedOp {
             id, kind, key, is_part, started_at, ended, coordinator, owners, former_owners, suspected,
             quorum_replicas, read, missed, resends, version, skews, creations, replica_events, fallbacks, pending,
-            is_missed: false, repairs: Vec::new(), context: Vec::new(),
+            is_missed: false, repairs: Vec::new(), context: Vec::new(), forwards: Vec::new(),
         };
         operation
     }

@@ -168,6 +168,22 @@ fn steps_name_the_faults_of_the_original_run() {
     assert_has_all(&random_explanation("overlapping-joins", 21)["events"].to_string(), &["n5 joins"]);
     let events = random_explanation("held-write", 152)["events"].to_string();
     assert!(events.contains("At 4.811631 s") && !events.contains("At 3.672974 s"), "{events}");
+    assert_has_all(&random_explanation("unwritten-hints", 1241)["events"].to_string(), &["At 542.486 ms"]);
+    assert_has_all(&random_explanation("lost-hint", 1251)["events"].to_string(), &["At 3.156375 s", "link between n3"]);
+}
+
+#[test]
+fn write_with_two_coordinators_tells_both_forwards() {
+    assert_has_all(
+        &random_explanation("forwarded-twice", 1151)["events"].to_string(),
+        &["At 726.539 ms", "At 3.727133 s"],
+    );
+}
+
+/// n3 returned the write to the first read, and lost it before the second.
+#[test]
+fn cause_names_the_replica_that_a_failed_write_had_reached() {
+    assert_has_all(random_explanation("lost-after-read", 1131)["cause"].as_str().unwrap(), &["n3", "n5"]);
 }
 
 /// Neither violation recurs in a script. The times are those of the reads in the traces.

@@ -312,7 +312,8 @@ impl WriteTracker<'_> {
                 };
                 let holders = write.involved_nodes().filter(has_stored);
                 format!(
-                    "the write was in flight or had failed; it had reached {}, but the read was served by {}",
+                    "{}: {} had stored it, but the read was served by {}",
+                    cause.description(),
                     self.node_names(holders),
                     self.describe_quorum(read)
                 )

@@ -113,3 +113,8 @@ fn leaver_follows_a_slow_leave_with_push_gossip() {
 fn node_keeps_ranges_of_joint_step_that_may_still_complete() {
     assert_guarantees_hold(&["rival-joint-step"]);
 }
+
+#[test]
+fn request_to_banned_node_may_time_out() {
+    assert_guarantees_hold(&["banned-coordinator"]);
+}

@@ -96,6 +96,8 @@ impl FaultState {
         self.lossless
             && self.faults.is_empty()
             && self.awaiting_hints.is_empty()
+            // A ban partitions the node from the others, while clients still reach it.
+            && self.banned.is_empty()
             && !self.forks.is_forked
             && self
                 .last_fault

@@ -118,3 +118,9 @@ fn node_keeps_ranges_of_joint_step_that_may_still_complete() {
 fn request_to_banned_node_may_time_out() {
     assert_guarantees_hold(&["banned-coordinator"]);
 }
+
+/// n4 has two vnodes of the key, and the write expires in only one of their queues.
+#[test]
+fn either_of_two_local_copies_may_expire() {
+    assert_guarantees_hold(&["twin-expires"]);
+}

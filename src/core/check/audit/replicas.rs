@@ -34,6 +34,8 @@ struct PendingRequest {
     may_be_lost: bool,
     /// Whether an earlier response may have answered this request instead of its twin.
     is_ambiguous: bool,
+    /// Requests for other vnodes that were assumed to be shed, although this one may have been instead.
+    shed_twins: Vec<Message>,
 }
 
 /// Returns the worker pool for `stage`. Without stages, one pool serves everything.
@@ -206,6 +208,7 @@ impl ReplicaAudit {
                 arrived_at: step.now,
                 may_be_lost: false,
                 is_ambiguous: false,
+                shed_twins: Vec::new(),
             })
         };
         match msg.message {
@@ -270,6 +273,9 @@ impl ReplicaAudit {
         let to = msg.peer_node();
         let response = msg.message;
         let is_match = |request: &PendingRequest| request.from == to && is_response_to(response, &request.message);
+        if !self.pending.iter().any(is_match) {
+            self.restore_shed_twin(to, response);
+        }
         // A duplicate read may be served from memory on arrival, while the original waits for the disk.
         let is_from_memory = step.background_timer.is_none() && matches!(response, Message::ReadReply { .. });
         // A node may receive one write or repair twice: as a replica and as a stand-in. Only the former can be

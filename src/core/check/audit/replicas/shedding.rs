@@ -78,6 +78,15 @@ impl ReplicaAudit {
         true
     }
 
+    /// Corrects the guess of which twin has expired, if `response` answers the one that was assumed to.
+    pub(super) fn restore_shed_twin(&mut self, to: NodeId, response: &Message) {
+        for request in self.pending.iter_mut().filter(|request| request.from == to) {
+            if let Some(twin) = request.shed_twins.iter_mut().find(|twin| is_response_to(response, twin)) {
+                return std::mem::swap(&mut request.message, twin);
+            }
+        }
+    }
+
     fn foreground_requests(&self, step: &AuditedStep<'_>, pool: Stage) -> impl Iterator<Item = &PendingRequest> {
         self.pending.iter().filter(move |request| request.id().is_some() && request.pool(step) == pool)
     }
@@ -116,7 +125,11 @@ impl ReplicaAudit {
                     "dropped a queued request as expired after only {}",
                     span(waited)
                 );
-                self.pending.remove(index);
+                let shed = self.pending.remove(index).expect("the index was just found");
+                if let Some(twin) = self.pending.iter_mut().rfind(|request| is_match(request)) {
+                    twin.shed_twins.push(shed.message);
+                    twin.shed_twins.extend(shed.shed_twins);
+                }
             } else {
                 let is_repair = matches!(self.pending[index].message, Message::Repair { .. });
                 require!(step, ReplicasAnswerHonestly, is_repair, "rejected a request without sending a response");

@@ -94,7 +94,7 @@ fn divergence_is_not_lasting_before_slow_repair_has_had_its_rounds() {
     }
 }
 
-/// Over 500 hints of 100 bytes need more than 27 minutes at 30 bytes per second.
+/// Three stand-ins hold about 550 hints of 100 bytes, and need over ten minutes at 30 bytes per second each.
 #[test]
 fn throttled_handoff_that_outlasts_the_cool_down_is_inconclusive() {
     let dir = copy_fixtures(&["alarms"]);

@@ -41,9 +41,7 @@ pub(in crate::api) fn diagnose_first_violation(
 
     let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);
     let spec = changed(&Vec::new())?;
-    let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_RUNS, &mut |texts| {
-        scenario.judge_on_host(texts, &|text| examiner.verdict(text, explanation))
-    });
+    let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_RUNS);
     let faults = replay.as_ref().and_then(|replay| replay.fault_events(&examiner, explanation));
     let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed);
     let mechanisms = failures.iter().zip(&examined).map(|(failure, violation)| {

@@ -42,9 +42,7 @@ impl Scenario {
         let config = examiner.config(start).filter(|_| WriteTracker::can_explain(property))?;
         let violation = examiner.examine(&config, None)?;
         let explanation = violation.explanation.as_ref()?;
-        let (replay, runs) = examiner.isolate(start, &violation, budget, &mut |texts| {
-            self.judge_on_host(texts, &|text| examiner.verdict(text, explanation))
-        });
+        let (replay, runs) = examiner.isolate(start, &violation, budget);
         let spec = replay.as_ref().and_then(|replay| Some(Spec { expect: start.expect.clone(), ..replay.spec()? }));
         let spec = spec.filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
         // A bound on a metric may take many violations, or another than the first.

@@ -259,11 +259,7 @@ impl Scenario {
     }
 
     /// Gives the verdicts on candidates in parallel, at least up to the first that fails.
-    pub(in crate::api) fn judge_on_host(
-        &self,
-        texts: &[String],
-        verdict: &(dyn Fn(&str) -> Verdict + Sync),
-    ) -> Vec<Verdict> {
+    fn judge_on_host(&self, texts: &[String], verdict: &(dyn Fn(&str) -> Verdict + Sync)) -> Vec<Verdict> {
         let host = &*self.host;
         let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { verdict(text) };
         if host.is_stopped() {

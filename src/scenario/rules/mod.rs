@@ -25,7 +25,7 @@ use super::defaults::spares::ANY_SPARE;
 use super::errors::{Errors, suggestion};
 use super::name_table::{NameTable, step_indices};
 use super::spec::Spec;
-use super::syntax::json::{Node, Value};
+use super::syntax::json::{Node, Origin, Value};
 use super::values::names::{Select, Selector};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::kernel::time::Span;
@@ -51,6 +51,13 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     failures::check(&mut rules);
     sampling::check(&mut rules);
     limits::check(&mut rules);
+}
+
+/// Returns whether a setting that a program has edited is still valid. It has no file in which to locate errors.
+pub(crate) fn is_valid(spec: &Spec) -> bool {
+    let mut errors = Errors::default();
+    check(spec, &Node::empty_map(Origin::Nowhere), &mut errors);
+    errors.is_empty()
 }
 
 /// Returns the path of each step, using its name or its index in the file. Indices count `null` entries, which the

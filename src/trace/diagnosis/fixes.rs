@@ -80,7 +80,7 @@ impl Examiner<'_> {
 
     fn find_control_seed(&self, replay: &Replay, violation: &FirstViolation) -> Option<u64> {
         let original = violation.explanation.as_ref()?;
-        let mut config = self.config(replay)?;
+        let mut config = replay.config()?;
         let first = !config.seed;
         (0..CONTROL_RUNS).map(|offset| first.wrapping_add(offset)).find(|seed| {
             config.seed = *seed;
@@ -94,7 +94,7 @@ impl Trials<'_> {
     fn cures_script(&self, overrides: &Overrides) -> Option<Spec> {
         let changed = (self.changed)(overrides)?;
         let Some(replay) = self.replay else { return Some(changed) };
-        let mut config = self.examiner.config(&replay.with_settings_of(&changed))?;
+        let mut config = replay.with_settings_of(&changed).config()?;
         let mut seeds = [config.seed].into_iter().chain(self.control_seed);
         let is_cured = seeds.all(|seed| {
             config.seed = seed;

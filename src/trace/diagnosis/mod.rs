@@ -7,14 +7,12 @@
 mod fixes;
 mod replay;
 
-use std::fmt::Display;
 use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_while;
 use crate::campaign::shrink::case::{Candidate, observe, parse_candidate};
 use crate::campaign::shrink::record::Recorder;
-use crate::campaign::shrink::{Judge, Verdict};
 use crate::check::{Finding, Property};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::{FaultResult, RunEnd};
@@ -140,7 +138,7 @@ impl Examiner<'_> {
     }
 
     /// Returns the configuration of a scenario's run; `None` if it is invalid.
-    pub fn config(&self, scenario: &dyn Display) -> Option<RunConfig> {
+    pub fn config(&self, scenario: &Spec) -> Option<RunConfig> {
         Some(self.prepare(&scenario.to_string())?.built.config)
     }
 
@@ -157,28 +155,12 @@ impl Examiner<'_> {
         self.examine(config, last_key)
     }
 
-    /// Returns whether a script has the violation that `original` explains.
-    pub fn verdict(&self, text: &str, original: &Explanation) -> Verdict {
-        let Some(candidate) = self.prepare(text) else { return Verdict::NoScenario };
-        if is_same(self.examine_script(&candidate.built.config).as_ref(), original) {
-            Verdict::Fails
-        } else {
-            Verdict::Holds
-        }
-    }
-
     /// Reduces the run of `spec` to the faults and requests that `violation` needs, within a budget of runs. Returns
-    /// the number of runs too. `judge` must give the [`verdict`](Self::verdict) on each candidate.
-    pub fn isolate(
-        &self,
-        spec: &Spec,
-        violation: &FirstViolation,
-        budget: u64,
-        judge: &mut Judge<'_>,
-    ) -> (Option<Replay>, u64) {
+    /// the number of runs too.
+    pub fn isolate(&self, spec: &Spec, violation: &FirstViolation, budget: u64) -> (Option<Replay>, u64) {
         let expect = vec![Expectation::of_property(self.property.name(), Some(Must::Break))];
         match Replay::record(self, &Spec { expect, ..spec.clone() }, violation).zip(violation.explanation.as_ref()) {
-            Some((replay, explanation)) => replay.reduce(explanation, budget, judge),
+            Some((replay, explanation)) => replay.reduce(self, explanation, budget),
             None => (None, 0),
         }
     }

@@ -36,7 +36,7 @@ use crate::ring::{Placement, RingTransition};
 use crate::version::Siblings;
 
 pub use message::{LeftoverMessage, TransferMessage};
-pub(crate) use ranges::RangeOwnership;
+pub(crate) use ranges::{RangeOwnership, ReadyRing};
 
 use message::reply;
 use receiver::{Batch, Receiver};

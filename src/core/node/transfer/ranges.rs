@@ -87,10 +87,20 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
     }
 }
 
-/// Returns whether any change of `step` is pending. A joint step may still complete after a rival step has put some of
-/// its changes into force.
-fn may_come_into_force(step: &RingTransition, placement: &Placement) -> bool {
-    step.changes.iter().any(|change| placement.pending.contains(change))
+/// A ring whose data a node has announced that it has.
+#[derive(Clone, Debug)]
+pub(crate) struct ReadyRing {
+    ring: Rc<Ring>,
+    /// The membership changes that are in force in that ring, in ascending order.
+    changes: Vec<u32>,
+}
+
+impl ReadyRing {
+    /// Returns whether any of the changes is pending. Rival steps may put them into force in another order, even after
+    /// some of them have been in force, and the announcement counts for each such step.
+    fn may_come_into_force(&self, placement: &Placement) -> bool {
+        placement.pending.iter().any(|change| self.changes.binary_search(change).is_ok())
+    }
 }
 
 impl Context<'_> {
@@ -113,21 +123,23 @@ impl Context<'_> {
 
     /// Records on disk that this node has received all ranges that it gains by `step`. Called just before the node
     /// announces that it is ready.
-    pub fn persist_ready(&mut self, step: &Rc<RingTransition>) {
+    pub fn persist_ready(&mut self, step: &RingTransition) {
         let placement = self.placement();
         let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&self.id));
         self.disk.former_segments.extend(gained.map(|moved| moved.segment));
-        self.disk.ready_steps.retain(|earlier| earlier.to != step.to && may_come_into_force(earlier, &placement));
-        self.disk.ready_steps.push(Rc::clone(step));
+        self.disk.ready_rings.retain(|earlier| earlier.may_come_into_force(&placement));
+        let mut changes = [&placement.in_force[..], &step.changes].concat();
+        changes.sort_unstable();
+        self.disk.ready_rings.extend(step.after.clone().map(|ring| ReadyRing { ring, changes }));
     }
 
-    /// Returns whether this node has announced that it has received `segment`, for a membership step that it still sees
-    /// as pending. Other nodes may already consider that step in force, even if this node has turned to another step.
+    /// Returns whether this node has announced that it has `segment`, for a ring that it still sees as pending. Other
+    /// nodes may already use that ring, even if this node has turned to another step.
     pub(super) fn has_announced_ready(&self, placement: &Placement, segment: SegmentId) -> bool {
-        self.disk.ready_steps.iter().any(|step| {
-            may_come_into_force(step, placement)
-                && step.segment_move(segment).is_some_and(|moved| moved.gainers.contains(&self.id))
-        })
+        self.disk
+            .ready_rings
+            .iter()
+            .any(|ready| ready.may_come_into_force(placement) && ready.ring.holds(self.id, segment))
     }
 
     /// Schedules a handover to the current owners if this node has stored a write for a range that it no longer owns. A

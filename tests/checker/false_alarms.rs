@@ -124,3 +124,31 @@ fn request_to_banned_node_may_time_out() {
 fn either_of_two_local_copies_may_expire() {
     assert_guarantees_hold(&["twin-expires"]);
 }
+
+/// A delete with a truncated clock replaces the put, and a delete that has seen neither replaces that one.
+#[test]
+fn former_owner_may_drop_version_whose_truncated_successor_was_replaced() {
+    assert_guarantees_hold(&["truncated-successor"]);
+}
+
+#[test]
+fn late_request_for_hints_may_start_a_new_delivery() {
+    assert_guarantees_hold(&["late-hint-request"]);
+}
+
+/// The cut ends at 10 ms, but the message that it blocks is due at 150 ms, and stalls the connection until 350 ms.
+#[test]
+fn connection_may_stall_after_its_partition_has_healed() {
+    assert_guarantees_hold(&["stall-after-cut"]);
+}
+
+#[test]
+fn either_of_two_copies_of_one_read_may_be_the_slow_one() {
+    assert_guarantees_hold(&["twin-read-latency"]);
+}
+
+/// n7 sees a leave in force, until it learns that an earlier join was complete first.
+#[test]
+fn node_keeps_announced_ranges_when_a_change_is_pending_again() {
+    assert_guarantees_hold(&["leave-pending-again"]);
+}

@@ -187,7 +187,9 @@ impl Connections {
     pub fn max_recovery_delay(self, stalled_for: Span) -> Span {
         // Messages queued behind a lost packet follow one round trip later.
         let head_of_line_delay = if self.recovers_losses { Connections::MAX_ROUND_TRIP } else { Span::ZERO };
-        self.timeout(stalled_for, Connections::MAX_ROUND_TRIP).min(self.give_up_after) + head_of_line_delay
+        let wait = |stalled_for| self.timeout(stalled_for, Connections::MAX_ROUND_TRIP).min(self.give_up_after);
+        // A blocked message stalls its connection only when it is due, which may be after the partition.
+        wait(stalled_for).max(Connections::RTO_BOUNDS[0] + wait(Span::ZERO)) + head_of_line_delay
     }
 
     fn timeout(self, stalled_for: Span, round_trip: Span) -> Span {

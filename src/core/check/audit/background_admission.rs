@@ -17,14 +17,14 @@ const MAX_SLOTS: u64 = 60;
 /// Audits one process's admission controller.
 #[derive(Default)]
 pub(super) struct BackgroundAdmissionAudit {
-    /// Each recent read's end time and latency.
-    reads: VecDeque<(SimTime, Span)>,
+    /// Each recent read's end time and latency, if that is known.
+    reads: VecDeque<(SimTime, Option<Span>)>,
     /// Total slices granted by the node, and this process's latest grant.
     granted: (u64, Option<u32>),
 }
 
 impl BackgroundAdmissionAudit {
-    pub fn on_read(&mut self, step: &AuditedStep<'_>, latency: Span) {
+    pub fn on_read(&mut self, step: &AuditedStep<'_>, latency: Option<Span>) {
         if matches!(step.protocol().storage.background, Background::Admission { .. }) && !step.is_storage_instant {
             self.reads.push_back((step.now, latency));
         }
@@ -48,18 +48,18 @@ impl BackgroundAdmissionAudit {
         while self.reads.front().is_some_and(|(ended_at, _)| step.now.since(*ended_at).0 > over.0 + 2 * slot) {
             self.reads.pop_front();
         }
-        let count = |recent_only: bool, min_latency_ratio: f64| {
-            let is_counted = |&&(ended_at, latency): &&(SimTime, Span)| {
-                (!recent_only || step.now.since(ended_at).0 + slot < over.0)
-                    && latency.0 as f64 >= min_latency_ratio * target.0 as f64
-            };
-            self.reads.iter().filter(is_counted).count() as f64
-        };
+        let is_recent = |ended_at: SimTime| step.now.since(ended_at).0 + slot < over.0;
+        let exceeds = |latency: Span, ratio: f64| latency.0 as f64 >= ratio * target.0 as f64;
+        let (mut recent, mut surely_slow, mut maybe_slow) = (0.0, 0.0, 0.0);
+        for &(ended_at, latency) in &self.reads {
+            recent += f64::from(is_recent(ended_at));
+            surely_slow += f64::from(is_recent(ended_at) && latency.is_some_and(|latency| exceeds(latency, MARGIN)));
+            maybe_slow += f64::from(latency.is_none_or(|latency| exceeds(latency, 1.0 / MARGIN)));
+        }
         // The controller ignores reads served from the write buffer.
-        let is_slow = count(true, MARGIN) > (1.0 - percentile) * count(false, 0.0) + 1.0;
-        let is_fast = count(false, 1.0 / MARGIN) == 0.0
-            || step.protocol().storage.buffer.is_none()
-                && count(false, 1.0 / MARGIN) + 1.0 < (1.0 - percentile) * count(true, 0.0);
+        let is_slow = surely_slow > (1.0 - percentile) * self.reads.len() as f64 + 1.0;
+        let is_fast = maybe_slow == 0.0
+            || step.protocol().storage.buffer.is_none() && maybe_slow + 1.0 < (1.0 - percentile) * recent;
         let halved = (previous / 2).max(1);
         let grown = (previous + 1).min(slices.max(1));
         let is_valid = granted == halved && !is_fast || granted == grown && !is_slow;

@@ -301,7 +301,12 @@ impl HandoffAudit {
             Message::HintsWanted { batch, .. } => {
                 let Some(batch) = self.batches.get_mut(batch) else { return };
                 batch.last_activity_at = step.now;
-                let is_sent = step.has_sent(msg.peer_node(), |message| matches!(message, Message::Hints { .. }));
+                // A late request may end a suspicion, and so start a delivery that replaces its batch.
+                let is_sent = step.has_sent(msg.peer_node(), |message| match message {
+                    Message::Hints { .. } => true,
+                    Message::HintsOffer { .. } => batch.has_timed_out,
+                    _ => false,
+                });
                 require!(step, HintsAreHandedOver, is_sent, "did not send the requested hints");
             }
             Message::InProgress { batch }

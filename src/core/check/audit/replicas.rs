@@ -304,7 +304,7 @@ impl ReplicaAudit {
             is_unambiguous = false;
         }
         if matches!((&request, step.background_timer), (Message::Read { .. }, Some(BackgroundTimer::Storage(_)))) {
-            self.admission.on_read(step, step.now.since(arrived_at));
+            self.admission.on_read(step, is_unambiguous.then(|| step.now.since(arrived_at)));
         }
         let is_storage_done = step.is_storage_instant
             || step.protocol().storage.buffer.is_some()

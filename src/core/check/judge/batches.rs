@@ -92,7 +92,7 @@ impl Judge<'_> {
         }
         let has_version = |node: NodeId| {
             let stored = nodes.get(node).map_or(&[][..], |node| node.versions(key));
-            stored.iter().any(|copy| self.truth.subsumes(key, copy, version, self.scheme))
+            stored.iter().any(|copy| self.truth.may_have_replaced(key, copy, version, self.scheme))
         };
         let owners = self.replicas.owners(key);
         let owner_has_version = if owners.contains(&owner) && self.replicas.has_static_membership {
@@ -104,7 +104,7 @@ impl Judge<'_> {
             let mut readdressed = nodes.get(owner).into_iter().flat_map(|owner| owner.hints().of_key(key));
             owners.iter().any(|&owner| has_version(owner))
                 || self.config.node.membership.rules.supervises_changes()
-                    && readdressed.any(|copy| self.truth.subsumes(key, copy, version, self.scheme))
+                    && readdressed.any(|copy| self.truth.may_have_replaced(key, copy, version, self.scheme))
                 || nodes.iter().any(|node| node.answers_for(segment) && has_version(node.id()))
         };
         // A hint redirected to several owners was sent in several batches.

@@ -487,6 +487,14 @@ impl GroundTruth {
             || self.key(key).is_some_and(|truth| truth.any_includes(slice::from_ref(stored), version))
     }
 
+    /// Like [`subsumes`](Self::subsumes), but also accepts any version that a write has seen if clocks are truncated.
+    /// That write may have replaced it, and then lost to `stored`, whose clock shows neither step.
+    pub fn may_have_replaced(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
+        self.subsumes(key, stored, version, scheme)
+            || matches!(scheme, Scheme::VectorClock { max_entries: Some(_), .. })
+                && self.key(key).and_then(|truth| truth.find(version)).is_some_and(|write| write.seen)
+    }
+
     /// Returns the keys that the run has touched, with their histories.
     pub fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {
         self.keys.iter()

@@ -342,7 +342,7 @@ impl Judge<'_> {
     fn check_other_copy_remains(&mut self, node: NodeId, key: KeyId, before: &[Version]) {
         let missed = before.iter().find(|version| {
             let mut others = self.replicas.all_versions(key, |other| other != node);
-            !others.any(|stored| self.truth.subsumes(key, stored, version, self.scheme))
+            !others.any(|stored| self.truth.may_have_replaced(key, stored, version, self.scheme))
         });
         if let Some(version) = missed {
             let node = self.node_name(node);

@@ -152,3 +152,14 @@ fn either_of_two_copies_of_one_read_may_be_the_slow_one() {
 fn node_keeps_announced_ranges_when_a_change_is_pending_again() {
     assert_guarantees_hold(&["leave-pending-again"]);
 }
+
+/// The writer's puts become siblings, and a read returns a later one without an earlier one.
+#[test]
+fn one_writer_that_omits_its_own_writes_is_not_guaranteed_to_be_linearizable() {
+    assert_guarantees_hold(&["sibling-puts-of-one-writer"]);
+}
+
+#[test]
+fn two_copies_of_one_write_may_have_different_deadlines() {
+    assert_guarantees_hold(&["twin-deadlines"]);
+}

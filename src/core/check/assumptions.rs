@@ -248,7 +248,7 @@ impl Property {
                 &[SloppyQuorums, NotFoundEarly],
                 DATA_LOSS,
                 &[MembersChange, NoWriteBack, SeveralWriters, TimestampsDecide],
-                &[TombstonesExpire, ClocksTruncated, BlindWrites, CopiesBeyondOwners],
+                &[TombstonesExpire, ClocksTruncated, BlindWrites, OwnWritesUnseen, CopiesBeyondOwners],
                 FALSE_CAUSALITY,
                 &[WritesAbandoned, CoordinatedTwice],
             ],

@@ -107,7 +107,10 @@ impl ReplicaAudit {
             let waited = expired_after.unwrap_or(Span::ZERO);
             let is_match =
                 |request: &PendingRequest| request.id() == Some(id) && step.now.since(request.arrived_at) == waited;
-            let Some(index) = self.pending.iter().rposition(is_match) else {
+            // Twins may have different deadlines.
+            let expired =
+                self.pending.iter().rposition(|request| is_match(request) && request.has_expired(step, waited));
+            let Some(index) = expired.or_else(|| self.pending.iter().rposition(is_match)) else {
                 // A response was attributed to the shed request, but answered its twin, which is left over instead.
                 let is_twin = |request: &PendingRequest| request.id() == Some(id) && request.is_ambiguous;
                 if let Some(twin) = self.pending.iter().rposition(is_twin) {
@@ -117,11 +120,10 @@ impl ReplicaAudit {
                 return require!(step, ReplicasAnswerHonestly, false, "shed a request that was not in its queue");
             };
             if expired_after.is_some() {
-                let has_expired = self.pending[index].has_expired(step, waited);
                 require!(
                     step,
                     LifetimesAreKept,
-                    has_expired,
+                    expired.is_some() || self.pending[index].is_ambiguous,
                     "dropped a queued request as expired after only {}",
                     span(waited)
                 );

@@ -163,3 +163,13 @@ fn one_writer_that_omits_its_own_writes_is_not_guaranteed_to_be_linearizable() {
 fn two_copies_of_one_write_may_have_different_deadlines() {
     assert_guarantees_hold(&["twin-deadlines"]);
 }
+
+#[test]
+fn operation_may_need_more_replicas_than_a_leave_leaves() {
+    assert_guarantees_hold(&["short-ring"]);
+}
+
+#[test]
+fn paused_node_may_report_a_change_late_if_n_was_set_meanwhile() {
+    assert_guarantees_hold(&["replicate-while-paused"]);
+}

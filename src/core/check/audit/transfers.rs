@@ -49,13 +49,14 @@ impl RingHistory {
         let previous = self.placement.replace(Rc::clone(step.placement));
         // Without keys, a node does not track its ranges.
         let before = if step.cluster.keys.is_empty() { None } else { previous };
-        if let Some(before) = &before {
-            check_changes_reported(step, before);
-        }
         let is_new =
             |change: &&u32| before.as_ref().is_some_and(|before| before.in_force.binary_search(change).is_err());
         let sets_replication = |change: &u32| matches!(step.changes.get(*change).kind, ChangeKind::SetReplication(_));
         let has_replication_changed = step.placement.in_force.iter().filter(is_new).any(sets_replication);
+        // A script sets N in the view of a paused node too, which may handle other input before it reports the result.
+        if let Some(before) = before.as_ref().filter(|_| !has_replication_changed) {
+            check_changes_reported(step, before);
+        }
         self.former
             .extend(before.filter(|before| before.name != step.placement.name).map(|before| Rc::clone(&before.ring)));
         if has_replication_changed {

@@ -49,6 +49,8 @@ pub(super) struct FaultState {
     forks: RingForkDetector,
     /// When the last ring fork ended.
     last_fork: Option<SimTime>,
+    /// Whether a ring has ever had fewer members than the N of an operation that exceeds the cluster's N.
+    has_short_ring: bool,
     /// Whether only a fault can make an operation time out.
     timeouts_require_fault: bool,
     /// Whether admission control has ever delayed or rejected a request.
@@ -109,7 +111,7 @@ impl FaultState {
     /// Returns whether only a fault can explain `outcome`. Load can also cause timeouts.
     pub fn requires_fault(&self, outcome: Outcome) -> bool {
         match outcome {
-            Outcome::TooFewReplicas => true,
+            Outcome::TooFewReplicas => !self.has_short_ring,
             Outcome::NoCoordinator => !self.has_saturated_coordinator,
             Outcome::Timeout => self.timeouts_require_fault && !self.has_saturated_coordinator,
             Outcome::Ok | Outcome::Refused => false,
@@ -197,8 +199,11 @@ impl Judge<'_> {
         self.fault_state.last_fault = Some(self.now);
     }
 
-    /// Updates fork detection after a node learns of a membership change.
-    pub(super) fn check_for_forks(&mut self, placement: &Placement, nodes: Inspector<'_>) {
+    /// Notes whether a ring that a node has adopted is forked or too short.
+    pub(super) fn check_ring_health(&mut self, placement: &Placement, nodes: Inspector<'_>) {
+        let config = &self.config.node;
+        let limit = placement.ring.members().len().max(config.n.into());
+        self.fault_state.has_short_ring |= config.profiles.iter().any(|profile| usize::from(profile.n) > limit);
         let FaultState { forks, down_since, last_fork, .. } = &mut self.fault_state;
         forks.on_placement_changed(placement);
         if forks.try_resolve(placement, nodes, |node| down_since[node.index()].is_none()) {

@@ -1,8 +1,8 @@
 //! Searches for the smallest failing candidate by delta debugging (Zeller and Hildebrandt 2002), within a budget of
 //! runs.
 //!
-//! The search tells candidates apart by their text, and sees runs as verdicts. Candidates are checked in a fixed order
-//! and the first that fails is taken, so the result does not depend on how many are checked in parallel.
+//! The search sees candidates only as text, and runs only as verdicts. Candidates are checked in a fixed order and the
+//! first that fails is taken, so the result does not depend on how many are checked in parallel.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -36,12 +36,6 @@ pub fn judge_by(chunk_size: usize, candidates: &[String], judge: impl Fn(&[Strin
     verdicts
 }
 
-/// The way in which a search checks candidates.
-enum Checker<'a, T> {
-    Texts(&'a mut Judge<'a>),
-    Values(&'a dyn Fn(&T) -> Verdict),
-}
-
 /// The maximum number of candidates passed to the [`Judge`] in one call.
 const BATCH_SIZE: usize = 8;
 
@@ -57,23 +51,14 @@ pub struct Search<'a, T> {
     is_cancelled: &'a dyn Fn() -> bool,
     /// Hashes of the texts that did not fail.
     rejected: BTreeSet<u128>,
-    checker: Checker<'a, T>,
-    progress: Option<&'a mut dyn FnMut(u64, &T)>,
+    judge: &'a mut Judge<'a>,
+    progress: &'a mut dyn FnMut(u64, &T),
 }
 
 impl<'a, T: Clone + Display> Search<'a, T> {
     /// Creates a search from a candidate that is known to fail. `progress` receives the run count and the best
     /// candidate.
     pub fn new(start: T, budget: u64, judge: &'a mut Judge<'a>, progress: &'a mut dyn FnMut(u64, &T)) -> Search<'a, T> {
-        Search { progress: Some(progress), ..Search::with_checker(start, budget, Checker::Texts(judge)) }
-    }
-
-    /// Creates a search that checks one candidate at a time. Its text only has to identify it.
-    pub(crate) fn of_values(start: T, budget: u64, verdict: &'a dyn Fn(&T) -> Verdict) -> Search<'a, T> {
-        Search::with_checker(start, budget, Checker::Values(verdict))
-    }
-
-    fn with_checker(start: T, budget: u64, checker: Checker<'a, T>) -> Search<'a, T> {
         let best_hash = xxh3_128(start.to_string().as_bytes());
         Search {
             best: start,
@@ -83,13 +68,13 @@ impl<'a, T: Clone + Display> Search<'a, T> {
             is_stopped: false,
             is_cancelled: &|| false,
             rejected: BTreeSet::new(),
-            checker,
-            progress: None,
+            judge,
+            progress,
         }
     }
 
     /// Adds a cancellation check between candidates, since serializing a large scenario can take longer than its run.
-    pub(crate) fn with_stop_check(self, is_cancelled: &'a dyn Fn() -> bool) -> Search<'a, T> {
+    pub(super) fn with_stop_check(self, is_cancelled: &'a dyn Fn() -> bool) -> Search<'a, T> {
         Search { is_cancelled, ..self }
     }
 
@@ -108,8 +93,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         let candidates = candidates.into_iter().enumerate();
         let mut candidates = candidates.filter_map(|(index, candidate)| Some((index, candidate.into()?))).peekable();
         while !self.is_spent() && candidates.peek().is_some() {
-            let batch_size = if matches!(self.checker, Checker::Texts(_)) { BATCH_SIZE } else { 1 };
-            let capacity = (self.budget - self.runs).min(batch_size as u64) as usize;
+            let capacity = (self.budget - self.runs).min(BATCH_SIZE as u64) as usize;
             let mut batch: Vec<(usize, T, u128)> = Vec::with_capacity(capacity);
             let mut texts = Vec::with_capacity(capacity);
             while batch.len() < capacity
@@ -124,30 +108,21 @@ impl<'a, T: Clone + Display> Search<'a, T> {
                     texts.push(text);
                 }
             }
-            let verdicts = match &mut self.checker {
-                Checker::Texts(judge) => judge(&texts),
-                Checker::Values(verdict) => batch.iter().map(|(_, candidate, _)| verdict(candidate)).collect(),
-            };
+            let verdicts = (self.judge)(&texts);
             self.is_stopped = verdicts.is_empty() && !texts.is_empty();
             for ((index, candidate, hash), verdict) in batch.into_iter().zip(verdicts) {
                 self.runs += u64::from(verdict != Verdict::NoScenario);
                 if verdict == Verdict::Fails {
                     self.best = candidate;
                     self.best_hash = hash;
-                    self.report_progress();
+                    (self.progress)(self.runs, &self.best);
                     return Some(index);
                 }
                 self.rejected.insert(hash);
             }
-            self.report_progress();
+            (self.progress)(self.runs, &self.best);
         }
         None
-    }
-
-    fn report_progress(&mut self) {
-        if let Some(progress) = &mut self.progress {
-            progress(self.runs, &self.best);
-        }
     }
 
     /// Restores an earlier best candidate.

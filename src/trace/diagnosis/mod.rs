@@ -1,10 +1,11 @@
 //! Diagnoses the first violation of a property in a run.
 //!
-//! The run is explained, and then reduced to a script that still has the same violation (`replay`). The faults in that
-//! script join the explanation, a fix must cure it (`fixes`), and `shrink` starts from it. So the steps, the fix and
-//! the regression test all concern one violation.
+//! The run is explained, and then reduced to a script that still has the same violation (`replay`, `reduction`). The
+//! faults in that script join the explanation, a fix must cure it (`fixes`), and `shrink` starts from it. So the steps,
+//! the fix and the regression test all concern one violation.
 
 mod fixes;
+mod reduction;
 mod replay;
 
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use crate::scenario::source::Source;
 use crate::scenario::spec::{Expectation, Must, Spec};
 use crate::trace::explain::{Cause, Explanation, TimedClause, UNKNOWN_MECHANISM, WriteTracker};
 pub(crate) use fixes::Cure;
+use reduction::Reduction;
 pub(crate) use replay::Replay;
 
 const FAULT_BEGINS: &str = "a fault begins";
@@ -81,7 +83,7 @@ pub(crate) struct FirstViolation {
     /// `None` if the violation was found in the final state.
     pub at: Option<SimTime>,
     pub explanation: Option<Explanation>,
-    /// The faults that were active during the requests of the explanation.
+    /// The faults that were active in the decisive periods of the explanation.
     concurrent_faults: Vec<TimedClause>,
     coverage: Option<Coverage>,
 }
@@ -160,15 +162,23 @@ impl Examiner<'_> {
     pub fn isolate(&self, spec: &Spec, violation: &FirstViolation, budget: u64) -> (Option<Replay>, u64) {
         let expect = vec![Expectation::of_property(self.property.name(), Some(Must::Break))];
         match Replay::record(self, &Spec { expect, ..spec.clone() }, violation).zip(violation.explanation.as_ref()) {
-            Some((replay, explanation)) => replay.reduce(self, explanation, budget),
+            Some((empty, explanation)) => Reduction::run(self, explanation, empty, budget),
             None => (None, 0),
         }
     }
 }
 
+/// Returns the periods in which the told requests were in flight, and in which their coordinators came to suspect nodes.
+fn decisive_periods(config: &RunConfig, explanation: &Explanation) -> Vec<(SimTime, SimTime)> {
+    let timeout = config.node.coordination.peer_timeout.unwrap_or_default();
+    let suspicions = explanation.told.suspicions.iter().map(|time| (SimTime(time.0.saturating_sub(timeout.0)), *time));
+    explanation.told.requests.iter().map(|(_, from, to)| (*from, *to)).chain(suspicions).collect()
+}
+
 fn concurrent_faults(config: &RunConfig, end: &RunEnd, explanation: &Explanation) -> Vec<TimedClause> {
+    let periods = decisive_periods(config, explanation);
     let is_concurrent = |fault: &&FaultResult| {
-        explanation.request_spans.iter().any(|(from, to)| fault.from <= *to && fault.to.is_none_or(|end| end >= *from))
+        periods.iter().any(|(from, to)| fault.from <= *to && fault.to.is_none_or(|end| end >= *from))
     };
     let faults = Vec::from_iter(end.faults.iter().filter(is_concurrent).cloned());
     replay::describe_faults(config, (&faults, &[]), explanation)

@@ -153,8 +153,7 @@ impl WriteTracker<'_> {
         if has_new_owner || quorum_has_former_owner(read) || quorum_has_former_owner(write) {
             return StaleReadCause::OwnersChanged;
         }
-        let quorums_too_small =
-            overlap.is_empty() && read.quorum_replicas.len() + write.quorum_replicas.len() <= write.owners.len();
+        let quorums_too_small = overlap.is_empty() && read.quorum_size() + write.quorum_size() <= write.owners.len();
         if !quorums_too_small && (read.has_stand_in() || write.has_stand_in()) {
             return StaleReadCause::StandIn;
         }

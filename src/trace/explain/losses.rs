@@ -59,8 +59,8 @@ impl WriteTracker<'_> {
         let hiding = loss.hiding().and_then(|hiding| self.operation(hiding.write).zip(self.operation(hiding.winner?)));
         if let Some((loser, winner)) = hiding {
             events.extend(self.successor_events(write, loser));
-            events.extend(self.unseen_by_update_event(loser, winner));
-            events.extend(self.unseen_by_update_event(winner, loser));
+            events.extend(self.unseen_by_update_events(loser, winner));
+            events.extend(self.unseen_by_update_events(winner, loser));
             events.extend(self.write_events(winner));
             events.extend(self.displacement_event(loser, winner));
             return self.explanation(write, events, self.describe_hiding(loser, winner));
@@ -99,13 +99,15 @@ impl WriteTracker<'_> {
         self.explanation(write, events, Cause { mechanism: mechanism_of_loss(loss.cause), text })
     }
 
-    /// Describes the get of `update`, if it did not return the earlier or concurrent `write`.
-    fn unseen_by_update_event(&self, write: &TrackedOp, update: &TrackedOp) -> Option<TimedClause> {
-        if update.ended_at() <= write.started_at {
-            return None;
-        }
-        let get = self.reads().find(|read| parent_op(read.id) == parent_op(update.id) && !read.returned(write))?;
-        Some(self.read_event(get, &format!("does not see {}", self.distinct_subject(write, update))))
+    /// Describes the get of `update` if it did not return the earlier or concurrent `write`, and why.
+    fn unseen_by_update_events(&self, write: &TrackedOp, update: &TrackedOp) -> Vec<TimedClause> {
+        let get = self.reads().find(|read| parent_op(read.id) == parent_op(update.id) && !read.returned(write));
+        let Some(get) = get.filter(|_| update.ended_at() > write.started_at) else { return Vec::new() };
+        let name = self.distinct_subject(write, update);
+        let is_earlier = write.creations.first().is_some_and(|(time, ..)| *time < get.started_at);
+        let mut events = if is_earlier { self.absences_from_read((write, &name), get) } else { Vec::new() };
+        events.push(self.read_event(get, &format!("does not see {name}")));
+        events
     }
 
     /// Describes a later write in which `write` had survived, unless it is `write` itself.

@@ -2,12 +2,13 @@
 //! copy, and which replicas responded to the read.
 //!
 //! `tracker` observes the run, and the checker says which write is concerned. `causes` classifies missed writes,
-//! `losses` and `resurrections` explain those harms, and `sentences` formats the text.
+//! `losses` and `resurrections` explain those harms, `sentences` formats the text, and `told` lists its facts.
 
 mod causes;
 mod losses;
 mod resurrections;
 mod sentences;
+mod told;
 mod tracker;
 
 use std::collections::BTreeSet;
@@ -17,12 +18,12 @@ use crate::campaign::shrink::retries::RENAMED_KEY;
 use crate::check::Property;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
-use crate::network::DropReason;
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
 pub(crate) use causes::StaleReadCause;
 pub(crate) use sentences::join_with_and;
+pub(crate) use told::Told;
 pub(crate) use tracker::WriteTracker;
 use tracker::{ReplicaEvent, TrackedOp};
 
@@ -41,17 +42,7 @@ pub(crate) struct Explanation {
     pub key: String,
     /// When the write that was lost, missed or undone began and ended.
     pub write_span: (SimTime, SimTime),
-    /// The crashes and wipes that the events tell.
-    pub told_faults: Vec<(SimTime, NodeId)>,
-    /// The messages that the events tell as missed: when, by which node, and why. `None` means that the node was down or
-    /// paused.
-    pub told_misses: Vec<(SimTime, NodeId, Option<DropReason>)>,
-    /// The requests that the events tell.
-    pub told_requests: Vec<OpId>,
-    /// The periods in which those requests were in flight.
-    pub request_spans: Vec<(SimTime, SimTime)>,
-    /// The nodes whose joins and leaves the cause concerns.
-    pub told_members: BTreeSet<NodeId>,
+    pub told: Told,
     /// The clock skews that the cause names, with their start times.
     pub skews: BTreeSet<(SimTime, String)>,
 }
@@ -143,39 +134,15 @@ impl WriteTracker<'_> {
     }
 
     fn explanation(&self, write: &TrackedOp, events: Vec<TimedClause>, cause: Cause) -> Explanation {
-        let is_told = |(time, node): &(SimTime, NodeId)| {
-            events.iter().any(|(at, clause)| at == time && clause.split(' ').next() == Some(&self.node_name(*node)))
-        };
-        let told_faults = self.data_losses.iter().map(|(time, node, _)| (*time, *node)).filter(is_told).collect();
-        let has_event = |request: &&TrackedOp| {
-            let time = if request.version.is_some() { request.started_at } else { request.served_at() };
-            events.iter().any(|(at, _)| *at == time)
-        };
-        let requests = Vec::from_iter(self.tracked_operations().filter(has_event));
-        let miss = |&(time, node, event): &(SimTime, NodeId, ReplicaEvent)| match event {
-            ReplicaEvent::Dropped(reason) => Some((time, node, Some(reason))),
-            ReplicaEvent::ReceiverDown | ReplicaEvent::ReceiverPaused => Some((time, node, None)),
-            _ => None,
-        };
-        let misses = requests.iter().flat_map(|request| &request.replica_events).filter_map(miss);
-        let told_misses = misses.filter(|(time, ..)| events.iter().any(|(at, _)| at == time)).collect();
-        let moved = requests.iter().filter(|_| cause.mechanism == StaleReadCause::OwnersChanged.mechanism());
-        let told_members = moved.flat_map(|request| [&request.owners, &request.pending, &request.quorum_replicas]);
-        let told_members = told_members.flatten().copied().collect();
-        let skews = requests.iter().flat_map(|request| &request.skews);
+        let skews = self.told_requests(&events).into_iter().flat_map(|request| &request.skews);
         let skews = skews.map(|skew| (skew.since, self.describe_skew(skew)));
-        let skews = skews.filter(|(_, skew)| cause.text.contains(skew)).collect();
         Explanation {
-            events,
-            cause,
+            skews: skews.filter(|(_, skew)| cause.text.contains(skew)).collect(),
+            told: self.told(&events, &cause),
             key: self.names.config.keys.name(write.key),
             write_span: (write.started_at, write.ended_at()),
-            told_faults,
-            told_misses,
-            told_requests: requests.iter().map(|request| request.id).collect(),
-            request_spans: requests.iter().map(|request| (request.started_at, request.ended_at())).collect(),
-            told_members,
-            skews,
+            events,
+            cause,
         }
     }
 
@@ -263,8 +230,7 @@ impl WriteTracker<'_> {
             events.extend(self.first_read_event(winner, loser, read).filter(|_| winner.creations.len() > 1));
         }
         events.extend(earlier.map(|earlier| self.read_event(earlier, "returns the write")));
-        let lacking = read.quorum_replicas.iter().filter(|node| !write.is_held_by(**node, read.responded_at(**node)));
-        events.extend(lacking.map(|node| self.absence_event(write, *node, read.responded_at(*node))));
+        events.extend(self.absences_from_read((write, write.noun()), read));
         events.push(self.read_event(read, "misses the write"));
         self.explanation(write, events, self.describe_miss(read, write))
     }

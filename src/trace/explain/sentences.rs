@@ -1,5 +1,7 @@
 //! Formats the clauses and sentences that make up an explanation.
 
+use std::collections::BTreeSet;
+
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, StaleReadCause, TimedClause};
 use crate::kernel::ids::{NodeId, OpId};
@@ -153,10 +155,13 @@ impl WriteTracker<'_> {
     pub(super) fn write_events(&self, write: &TrackedOp) -> Vec<TimedClause> {
         let subject = self.subject(write);
         let (through, result) = self.outcome_phrases(write);
+        let suspicions = self.suspicion_clause(write);
+        let last_creation = write.creations.last().map(|(time, ..)| *time);
+        let forwards = write.forwards.iter().filter(|(time, ..)| Some(*time) <= last_creation);
+        let is_forwarded_again = write.creations.len() > 1 || forwards.clone().count() > 1;
         if write.is_initial() {
             return Vec::new();
-        } else if write.resends.is_empty() && write.creations.len() < 2 {
-            let suspicions = self.suspicion_clause(write);
+        } else if write.resends.is_empty() && !is_forwarded_again {
             return vec![(write.started_at, format!("{subject} is sent{through} and {result}{suspicions}"))];
         }
         let mut events = vec![(write.started_at, format!("{subject} is sent"))];
@@ -166,8 +171,8 @@ impl WriteTracker<'_> {
         };
         let subject = if self.writes().any(is_namesake) { self.dated_subject(write) } else { subject };
         events.extend(write.resends.iter().map(|time| (*time, format!("{subject} is retried"))));
-        if write.creations.len() > 1 {
-            events.extend(write.forwards.iter().map(|(time, from, to)| {
+        if is_forwarded_again {
+            events.extend(forwards.map(|(time, from, to)| {
                 (*time, format!("{} forwards {subject} to {}", self.node_name(*from), self.node_name(*to)))
             }));
         }
@@ -179,13 +184,20 @@ impl WriteTracker<'_> {
             };
             events.push((*time, format!("{} coordinates {subject}{again}", self.node_name(*node))));
         }
-        events.extend(write.ended.map(|(time, _)| (time, format!("{subject} {result}"))));
+        events.extend(write.ended.map(|(time, _)| (time, format!("{subject} {result}{suspicions}"))));
         events
     }
 
     /// Describes why `node` lacks a write at time `until`.
     pub(super) fn absence_event(&self, write: &TrackedOp, node: NodeId, until: SimTime) -> TimedClause {
-        self.named_absence_event((write, if write.is_delete() { "the delete" } else { "the write" }), node, until)
+        self.named_absence_event((write, write.noun()), node, until)
+    }
+
+    /// Describes why each replica that served `read` lacked a write, which is called `it`.
+    pub(super) fn absences_from_read(&self, (write, it): (&TrackedOp, &str), read: &TrackedOp) -> Vec<TimedClause> {
+        let responses = BTreeSet::from_iter(read.quorum_replicas.iter().map(|node| (*node, read.responded_at(*node))));
+        let lacking = responses.into_iter().filter(|(node, time)| !write.is_held_by(*node, *time));
+        lacking.map(|(node, time)| self.named_absence_event((write, it), node, time)).collect()
     }
 
     /// Like `absence_event`, but calls the write `it`.
@@ -271,7 +283,7 @@ impl WriteTracker<'_> {
             return self.describe_hiding(loser, winner);
         }
         let cause = self.classify_miss(read, write);
-        let (r, w, n) = (read.quorum_replicas.len(), write.quorum_replicas.len(), write.owners.len());
+        let (r, w, n) = (read.quorum_size(), write.quorum_size(), write.owners.len());
         let responders = || read.quorum_replicas.iter().copied();
         let overlap = Vec::from_iter(responders().filter(|node| write.quorum_replicas.contains(node)));
         let new_owners = Vec::from_iter(read.owners.iter().copied().filter(|node| !write.owners.contains(node)));

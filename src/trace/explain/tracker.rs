@@ -139,6 +139,8 @@ pub(crate) struct WriteTracker<'a> {
     changing_placement: Option<Rc<Placement>>,
     /// The crashes and wipes, with their effect on the disk.
     pub(super) data_losses: Vec<(SimTime, NodeId, DiskFate)>,
+    /// When a node began to suspect a peer. Empty if all keys are tracked.
+    pub(super) suspicions: Vec<(SimTime, NodeId, NodeId)>,
     has_found_initial_value: bool,
     skews: Vec<ClockSkew>,
     /// The script steps of the active partitions.
@@ -163,6 +165,7 @@ impl<'a> WriteTracker<'a> {
             former_placement: None,
             changing_placement: None,
             data_losses: Vec::new(),
+            suspicions: Vec::new(),
             has_found_initial_value: false,
             skews: Vec::new(),
             cuts: Vec::new(),
@@ -438,6 +441,7 @@ impl<'a> WriteTracker<'a> {
                     operation.former_owners.extend(Vec::from_iter(others.map(|position| from[position])));
                 }
             }
+            NodeEvent::Suspected { peer, .. } if self.tracked_key.is_some() => self.suspicions.push((now, node, *peer)),
             NodeEvent::Replied { op, .. } => self.on_reply(site, *op, nodes),
             NodeEvent::Shed { op, .. } => self.record_event(*op, (now, node, ReplicaEvent::Shed)),
             NodeEvent::HintDropped { key, .. } => self.poll_key(site, *key, ReplicaEvent::HintDropped, nodes),
@@ -602,12 +606,21 @@ impl TrackedOp {
             || self.fallbacks.contains(&self.quorum_replicas[position])
     }
 
+    /// Returns R or W. Pending replicas respond in addition to those.
+    pub fn quorum_size(&self) -> usize {
+        self.quorum_replicas.iter().filter(|node| !self.pending.contains(node)).count()
+    }
+
     pub fn has_stand_in(&self) -> bool {
         (0..self.quorum_replicas.len()).any(|position| self.is_stand_in(position))
     }
 
     pub fn is_delete(&self) -> bool {
         self.version.as_ref().is_some_and(Version::is_tombstone)
+    }
+
+    pub fn noun(&self) -> &'static str {
+        if self.is_delete() { "the delete" } else { "the write" }
     }
 
     /// Returns whether this read returned a version of `write`.

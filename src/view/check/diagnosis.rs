@@ -9,7 +9,7 @@ use crate::trace::diagnosis::{Cure, Diagnosis};
 const INDENT: &str = "            ";
 
 const UNCONFIRMED_STEPS: &str =
-    "the steps may omit faults, because the violation does not recur when the requests are scripted";
+    "the steps may omit faults, because no short script was found that repeats the violation";
 
 /// `failing_runs` is the number of all runs with this violation.
 pub(super) fn lines(diagnosis: &Diagnosis, failing_runs: usize) -> Vec<String> {

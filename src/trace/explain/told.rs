@@ -1,0 +1,107 @@
+//! Lists the facts that an explanation tells, so that a script of the run can keep them.
+
+use std::collections::BTreeSet;
+use std::mem::{Discriminant, discriminant};
+
+use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
+use super::{Cause, StaleReadCause, TimedClause};
+use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::time::SimTime;
+use crate::network::DropReason;
+use crate::workload::OpKind;
+
+/// The facts in the events of an explanation.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Told {
+    /// The crashes and wipes.
+    pub faults: Vec<(SimTime, NodeId)>,
+    /// The missed messages: when, by which node, and why. `None` means that the node was down or paused.
+    pub misses: Vec<(SimTime, NodeId, Option<DropReason>)>,
+    /// The nodes whose joins and leaves the cause concerns.
+    pub members: BTreeSet<NodeId>,
+    /// The requests, each with the period in which it was in flight.
+    pub requests: Vec<(OpId, SimTime, SimTime)>,
+    /// When the coordinators of those requests began to suspect owners.
+    pub suspicions: Vec<SimTime>,
+    pub courses: Vec<Course>,
+}
+
+impl Told {
+    pub fn has_request(&self, op: OpId) -> bool {
+        self.requests.iter().any(|(told, ..)| *told == op)
+    }
+}
+
+/// The course of a request. It has no times or IDs, because those differ between a run and its script.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Course {
+    /// The replicas that served a read, or the non-owners that acknowledged a write.
+    replicas: BTreeSet<NodeId>,
+    /// The owners that stand-ins replaced.
+    suspected: Vec<NodeId>,
+    /// The events that kept a write from a node, or took it away.
+    mishaps: Vec<(NodeId, Discriminant<ReplicaEvent>)>,
+}
+
+impl WriteTracker<'_> {
+    pub(super) fn told_requests(&self, events: &[TimedClause]) -> Vec<&TrackedOp> {
+        let is_told = |request: &&TrackedOp| {
+            let time = if request.version.is_some() { request.started_at } else { request.served_at() };
+            events.iter().any(|(at, _)| *at == time)
+        };
+        self.tracked_operations().filter(is_told).collect()
+    }
+
+    pub(super) fn told(&self, events: &[TimedClause], cause: &Cause) -> Told {
+        let is_told = |time: SimTime, node: NodeId| {
+            let name = self.node_name(node);
+            events.iter().any(|(at, clause)| *at == time && clause.split([' ', ';']).any(|word| word == name))
+        };
+        let faults = self.data_losses.iter().map(|(time, node, _)| (*time, *node));
+        let mut told = Told {
+            faults: faults.filter(|(time, node)| is_told(*time, *node)).collect(),
+            misses: Vec::new(),
+            members: BTreeSet::new(),
+            requests: Vec::new(),
+            suspicions: Vec::new(),
+            courses: Vec::new(),
+        };
+        for request in self.told_requests(events) {
+            let mut mishaps = Vec::new();
+            for &(time, node, event) in request.replica_events.iter().filter(|(time, node, _)| is_told(*time, *node)) {
+                match event {
+                    ReplicaEvent::Dropped(reason) => told.misses.push((time, node, Some(reason))),
+                    ReplicaEvent::ReceiverDown | ReplicaEvent::ReceiverPaused => told.misses.push((time, node, None)),
+                    ReplicaEvent::Shed
+                    | ReplicaEvent::Destroyed(_)
+                    | ReplicaEvent::Discarded
+                    | ReplicaEvent::HintDropped
+                    | ReplicaEvent::CleanedUp => {}
+                    _ => continue,
+                }
+                mishaps.push((node, discriminant(&event)));
+            }
+            mishaps.sort_by_key(|(node, _)| *node);
+            if cause.mechanism == StaleReadCause::OwnersChanged.mechanism() {
+                told.members
+                    .extend([&request.owners, &request.pending, &request.quorum_replicas].into_iter().flatten());
+            }
+            for peer in
+                request.suspected.iter().filter(|peer| request.has_stand_in() || is_told(request.started_at, **peer))
+            {
+                let onset = self.suspicions.iter().rfind(|(time, node, suspect)| {
+                    (Some(*node), suspect) == (request.coordinator, peer) && *time <= request.ended_at()
+                });
+                told.suspicions.extend(onset.map(|(time, ..)| *time));
+            }
+            let is_decisive = |node: &NodeId| request.kind == OpKind::Get || !request.owners.contains(node);
+            told.requests.push((request.id, request.started_at, request.ended_at()));
+            told.courses.push(Course {
+                replicas: request.quorum_replicas.iter().copied().filter(is_decisive).collect(),
+                suspected: if request.has_stand_in() { request.suspected.clone() } else { Vec::new() },
+                mishaps,
+            });
+        }
+        told
+    }
+}

@@ -200,7 +200,12 @@ fn run_check(arguments: &CheckArguments, file: &str, display: ProgressMode) -> R
     if arguments.skip_sla {
         scenario = scenario.without_sla()?;
     }
-    let options =
-        CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
+    let is_summary_only = arguments.format == VerdictFormat::Text && !arguments.details && arguments.files.len() == 1;
+    let options = CheckOptions {
+        as_is: arguments.as_is,
+        fail_fast: arguments.fail_fast.map(u64::from),
+        defers_notices: true,
+        is_summary_only,
+    };
     TerminalHost::new(arguments.jobs.count, display).run(scenario, |scenario| scenario.check_with(&options))
 }

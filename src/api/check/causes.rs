@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::api::{Host, Scenario};
-use crate::campaign::check::{Check, CheckHarm, CheckHarmKind, Overrides, Seeds};
+use crate::api::{Host, Progress, Scenario};
+use crate::campaign::check::{Check, CheckHarm, CheckHarmKind, Overrides, Seeds, Simulator};
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::result::Checks;
 use crate::check::Property;
@@ -15,15 +15,15 @@ use crate::trace::explain::WriteTracker;
 /// The number of failing runs whose causes are determined. Each takes one more run.
 const MAX_EXAMINED_RUNS: usize = 20;
 
-/// The budget of runs for finding the faults that a violation needs.
-const ISOLATION_RUNS: u64 = 50;
+/// The budget for finding the faults that a violation needs, in small scripts. Each costs about half a run.
+const ISOLATION_BUDGET: u64 = 80;
 
-/// Diagnoses the first run with the most frequent violation.
-pub(in crate::api) fn diagnose_first_violation(
+/// Diagnoses the first run with the most frequent violation. `harms` returns the explained harms, which are costly.
+pub(in crate::api) fn diagnose_first_violation<'h>(
     scenario: &Scenario,
     check: &Check<'_>,
     seeds: &Seeds,
-    harms: &[CheckHarm],
+    harms: &dyn Fn() -> &'h [CheckHarm],
 ) -> Option<Diagnosis> {
     let host = &*scenario.host;
     let violations = seeds.violations();
@@ -41,7 +41,7 @@ pub(in crate::api) fn diagnose_first_violation(
 
     let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);
     let spec = changed(&Vec::new())?;
-    let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_RUNS);
+    let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_BUDGET);
     let faults = replay.as_ref().and_then(|replay| replay.fault_events(&examiner, explanation));
     let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed);
     let mechanisms = failures.iter().zip(&examined).map(|(failure, violation)| {
@@ -64,9 +64,24 @@ fn violated_property(check: &Check<'_>, name: &str) -> Option<Property> {
     Property::from_name(name).or(metric_property)
 }
 
+/// Adds causes and fixes to `harms`. Also returns the number of runs of the experiments.
+pub(super) fn explain_harms(
+    host: &dyn Host,
+    (check, seeds): (&Check<'_>, &Seeds),
+    mut harms: Vec<CheckHarm>,
+    simulate: &Simulator<'_>,
+) -> (Vec<CheckHarm>, u64) {
+    explain_stale_reads(host, check, &mut harms);
+    let runs = check.explain(seeds, &mut harms, &|trials, done, budget| {
+        host.progress(Progress::Experiments { done, budget });
+        host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, simulate)).ok().flatten())
+    });
+    (harms, runs)
+}
+
 /// Finds the most common reason why reads missed a write, and stores it in the harm's `cause`. For each kind of harm,
 /// this repeats the first affected run of the setting where that harm is worst.
-pub(in crate::api) fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
+fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
     let mut tracked = None;
     for same_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {
         let Some(harm) = same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()) else { continue };

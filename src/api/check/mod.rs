@@ -8,6 +8,7 @@ pub(super) mod distributed;
 pub(super) mod exhaustive;
 pub(super) mod seed_scenario;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -39,6 +40,8 @@ pub struct CheckOptions {
     pub fail_fast: Option<u64>,
     /// Whether the caller shows the notices itself, in which case they are not sent to the host before the result.
     pub(crate) defers_notices: bool,
+    /// Whether the caller shows only [`Check::text`], so that causes which it omits need not be found.
+    pub(crate) is_summary_only: bool,
 }
 
 /// The result of checking properties over many seeds.
@@ -158,14 +161,14 @@ impl Scenario {
                 seed,
             ))
         };
-        let mut harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
-        causes::explain_stale_reads(host, &check, &mut harms);
-        let experiment_runs = check.explain(&seeds, &mut harms, &|trials, done, budget| {
-            host.progress(Progress::Experiments { done, budget });
-            host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, &simulate)).ok().flatten())
-        });
-        let diagnose = || causes::diagnose_first_violation(self, &check, &seeds, &harms);
+        let harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
+        let explained = LazyCell::new(|| causes::explain_harms(host, (&check, &seeds), harms.clone(), &simulate));
+        let diagnose = || causes::diagnose_first_violation(self, &check, &seeds, &|| &explained.0);
         let diagnosis = if is_built_in { None } else { host.catch_unless_stopped(diagnose).ok().flatten() };
+        let is_diagnosis_enough = options.is_summary_only
+            && diagnosis.is_some()
+            && !Report::summarizes_causes_beside_diagnosis(&seeds, check.user_expectation_count());
+        let (harms, experiment_runs) = if is_diagnosis_enough { (harms.clone(), 0) } else { explained.clone() };
         if host.is_stopped() {
             return Err(self.report_interrupted_check(&seeds, last, additions));
         }

@@ -54,7 +54,7 @@ impl Scenario {
             let examiner = Examiner { files: self.sharing_source(), property, is_stopped: &|| self.host.is_stopped() };
             examiner.has_mechanism(config, end, mechanism)
         }));
-        let cure = examiner.find_cure((start, &violation), replay.as_ref(), &[], changed);
+        let cure = examiner.find_cure((start, &violation), replay.as_ref(), &|| &[], changed);
         Some(IsolatedViolation { spec, runs, property: Some(property), cure: cure.map(|cure| cure.overrides) })
     }
 

@@ -36,11 +36,11 @@ impl Examiner<'_> {
     ///
     /// Any change shifts the timing, which alone removes some violations. Unless a control run has the violation too,
     /// only the changes count that experiments have shown to remove this kind of harm.
-    pub fn find_cure(
+    pub fn find_cure<'h>(
         &self,
         (spec, violation): (&Spec, &FirstViolation),
         replay: Option<&Replay>,
-        harms: &[CheckHarm],
+        harms: &dyn Fn() -> &'h [CheckHarm],
         changed: &dyn Fn(&Overrides) -> Option<Spec>,
     ) -> Option<Cure> {
         let control_seed = replay.and_then(|replay| self.find_control_seed(replay, violation));
@@ -51,7 +51,8 @@ impl Examiner<'_> {
             property => CheckHarmKind::from_property(property).unwrap_or(CheckHarmKind::StaleReads),
         };
         if control_seed.is_none() {
-            let fixes = harms.iter().filter(|harm| harm.kind.is_subsumed_by(kind)).filter_map(|harm| harm.fix.as_ref());
+            let fixes =
+                harms().iter().filter(|harm| harm.kind.is_subsumed_by(kind)).filter_map(|harm| harm.fix.as_ref());
             return trials.best_cure(BTreeSet::from_iter(fixes.map(|fix| &fix.overrides)));
         }
         let is_reached = |point| violation.coverage.as_ref().is_some_and(|coverage| coverage.count(point) > 0);
@@ -104,7 +105,14 @@ impl Trials<'_> {
     }
 
     fn best_cure<'o>(&self, changes: impl IntoIterator<Item = &'o Overrides>) -> Option<Cure> {
-        changes.into_iter().filter_map(|overrides| self.cure(overrides.clone())).min_by_key(|cure| cure.remaining)
+        let mut cures = Vec::new();
+        for cure in changes.into_iter().filter_map(|overrides| self.cure(overrides.clone())) {
+            if cure.remaining == 0 {
+                return Some(cure);
+            }
+            cures.push(cure);
+        }
+        cures.into_iter().min_by_key(|cure| cure.remaining)
     }
 
     fn cure(&self, overrides: Overrides) -> Option<Cure> {

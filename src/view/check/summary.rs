@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};
 use crate::campaign::Status;
-use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Survey, UntriedFault, Violation};
+use crate::campaign::check::{
+    CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation,
+};
 use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::harms::uncounted_losses_note;
 use crate::campaign::nines::refers_to_nines;
@@ -46,6 +48,11 @@ impl Report<'_> {
         }
         let seen = wrap_row("also seen", others.into_iter().map(describe_harm).collect());
         join_paragraphs([[verdicts, self.fault_row(), seen, self.closing_lines()].concat()])
+    }
+
+    /// Returns whether a summary that diagnoses its first violation also gives the cause of any harm.
+    pub fn summarizes_causes_beside_diagnosis(seeds: &Seeds, user_expectation_count: usize) -> bool {
+        user_expectation_count == 0 || seeds.violations().len() > 1
     }
 
     /// Formats the summary for a scenario without expectations, whose user wants to know what can go wrong, and why.

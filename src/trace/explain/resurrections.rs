@@ -21,20 +21,19 @@ fn oldest_copy(write: &TrackedOp, nodes: impl Iterator<Item = NodeId>, time: Sim
     copies.filter(|copy| copy.event.is_holding()).min_by_key(|copy| copy.since)
 }
 
+/// A value that has come back, although a write or a delete had replaced it.
+struct Resurrection<'t> {
+    old: &'t TrackedOp,
+    replacement: &'t TrackedOp,
+    is_deleted: bool,
+    /// The noun phrase for the old value.
+    value: String,
+}
+
 impl WriteTracker<'_> {
     /// Explains why a replica has `old` at `time`, although an acknowledged write, or delete if `is_deleted`, replaced it.
     pub(super) fn explain_resurrection(&self, old: &TrackedOp, is_deleted: bool, time: SimTime) -> Option<Explanation> {
-        let later = self
-            .writes()
-            .filter(|write| write.succeeded_by(time) && write.started_at >= old.started_at && write.id != old.id);
-        let later = Vec::from_iter(later.filter(|write| write.is_delete() || !is_deleted));
-        let prevails = |write: &&TrackedOp| {
-            let first = old.creations.first().map(|(.., version)| version).or(old.version.as_ref());
-            write.version.as_ref().zip(first).is_some_and(|(version, old)| self.prevails(version, old))
-        };
-        let replacement = later.iter().copied().find(prevails).or(later.first().copied())?;
-        let mut events = [self.write_events(old), self.write_events(replacement)].concat();
-        let read = self.reads().find(|read| read.ended_at() == time && read.returned(old));
+        let replacement = self.find_replacement(old, is_deleted, time)?;
         let value = if old.is_initial() {
             "the initial value".into()
         } else {
@@ -43,19 +42,22 @@ impl WriteTracker<'_> {
         let is_stored = |node: &NodeId| {
             matches!(old.last_event(*node, time), Some((_, ReplicaEvent::Stored | ReplicaEvent::Restored)))
         };
-        let replicas = match read {
-            Some(read) => read.quorum_replicas.clone(),
-            None => old.involved_nodes().filter(is_stored).collect(),
+        let (replicas, sighting) = match self.reads().find(|read| read.ended_at() == time && read.returned(old)) {
+            Some(read) => (read.quorum_replicas.clone(), self.read_event(read, &format!("returns {value}"))),
+            None => {
+                let replicas = Vec::from_iter(old.involved_nodes().filter(is_stored));
+                let clause = format!("the run ends with {value} on {}", self.node_names(replicas.clone()));
+                (replicas, (time, clause))
+            }
         };
-        events.push(match read {
-            Some(read) => self.read_event(read, &format!("returns {value}")),
-            None => (time, format!("the run ends with {value} on {}", self.node_names(replicas.iter().copied()))),
-        });
-
+        let seen_at = sighting.0;
+        let mut events = [self.write_events(old), self.write_events(replacement), vec![sighting]].concat();
         if replacement.version.as_ref().zip(old.version.as_ref()).is_some_and(|(new, old)| self.prevails(old, new)) {
             return Some(self.explanation(replacement, events, self.describe_hiding(replacement, old)));
         }
-        let seen = oldest_copy(old, replicas.into_iter(), read.map_or(time, TrackedOp::served_at));
+
+        // Follow the value back to the copy that outlived its replacement.
+        let seen = oldest_copy(old, replicas.into_iter(), seen_at);
         let mut source = seen.or_else(|| oldest_copy(old, old.involved_nodes(), time))?;
         while source.event != ReplicaEvent::Restored
             && source.since > replacement.ended_at()
@@ -65,50 +67,66 @@ impl WriteTracker<'_> {
             events.push((source.since, self.describe_store(old, &value, source)));
             source = earlier;
         }
+        let lacking = replacement.involved_nodes().filter(|node| !replacement.is_held_by(*node, time));
+        events.extend(lacking.map(|node| self.absence_event(replacement, node, time)));
 
-        let is_gone = |node: &NodeId| !replacement.is_held_by(*node, time);
-        let absences =
-            replacement.involved_nodes().filter(is_gone).map(|node| self.absence_event(replacement, node, time));
-        events.extend(absences);
+        let (mut cause, clause) = self.describe_source(&Resurrection { old, replacement, is_deleted, value }, source);
+        if source.since > SimTime::ZERO {
+            let node = self.node_name(source.node);
+            events.retain(|(time, clause)| *time != source.since || clause.split(' ').next() != Some(&node));
+            events.push((source.since, clause));
+        }
+        let mut deletes = self.writes().filter(|write| write.is_delete() && self.replaces(write, old));
+        if is_deleted && deletes.all(|delete| delete.involved_nodes().all(|node| !delete.is_held_by(node, time))) {
+            cause.text += ", and no tombstone was left to remove it";
+        }
+        Some(self.explanation(replacement, events, cause))
+    }
+
+    /// Returns the first write, or delete if `is_deleted`, that had replaced `old` by `time`, or else should have.
+    fn find_replacement(&self, old: &TrackedOp, is_deleted: bool, time: SimTime) -> Option<&TrackedOp> {
+        let is_later = |write: &&TrackedOp| write.started_at >= old.started_at && write.id != old.id;
+        let later = self.writes().filter(|write| write.succeeded_by(time) && (write.is_delete() || !is_deleted));
+        let later = Vec::from_iter(later.filter(is_later));
+        later.iter().find(|write| self.replaces(write, old)).or(later.first()).copied()
+    }
+
+    /// Returns whether `write` prevails over the first version of `old`.
+    fn replaces(&self, write: &TrackedOp, old: &TrackedOp) -> bool {
+        let first = old.creations.first().map(|(.., version)| version).or(old.version.as_ref());
+        write.version.as_ref().zip(first).is_some_and(|(version, old)| self.prevails(version, old))
+    }
+
+    /// Describes why the copy `source` outlived its replacement, and how its node got it.
+    fn describe_source(&self, resurrection: &Resurrection<'_>, source: HeldCopy) -> (Cause, String) {
+        let Resurrection { old, replacement, is_deleted, ref value } = *resurrection;
         let node = self.node_name(source.node);
         let it = if is_deleted { "the delete" } else { "the newer write" };
-        let is_undone = |write: &&TrackedOp| matches!(write.last_event(source.node, source.since), Some((at, ReplicaEvent::Destroyed(_))) if at == source.since);
-        let undone = self.writes().rfind(is_undone).filter(|_| !is_undone(&replacement));
-        let undone = undone.map_or(it.into(), |write| self.dated_subject(write));
-        let (mechanism, how, event) = match source.event {
-            ReplicaEvent::Restored => (
-                "a crash that restores an old value",
-                format!("{node} went down before flushing any write that replaced the old value, which restored it"),
-                format!(
-                    "{node} {} before flushing {undone}, and has {value} again",
-                    self.crash_verb(source.node, source.since)
-                ),
-            ),
-            ReplicaEvent::Hinted(_) => (
-                "an old value in a hint",
-                format!("{node} still had the old value as a hint"),
-                self.describe_store(old, &value, source),
-            ),
-            _ if source.since <= replacement.ended_at() => (
-                "a replica that missed a write",
-                format!("{node} missed {it} and kept the old value"),
-                self.describe_store(old, &value, source),
-            ),
-            _ => (
-                "an old value that arrives late",
-                format!("the old value reached {node} after {it}"),
-                self.describe_store(old, &value, source),
-            ),
+        let mut clause = self.describe_store(old, value, source);
+        let (mechanism, text) = match source.event {
+            ReplicaEvent::Restored => {
+                let is_undone = |write: &&TrackedOp| {
+                    let last = write.last_event(source.node, source.since);
+                    matches!(last, Some((at, ReplicaEvent::Destroyed(_))) if at == source.since)
+                };
+                let undone = self.writes().rfind(is_undone).filter(|_| !is_undone(&replacement));
+                let undone = undone.map_or(it.into(), |write| self.dated_subject(write));
+                let crashes = self.crash_verb(source.node, source.since);
+                clause = format!("{node} {crashes} before flushing {undone}, and has {value} again");
+                (
+                    "a crash that restores an old value",
+                    format!(
+                        "{node} went down before flushing any write that replaced the old value, which restored it"
+                    ),
+                )
+            }
+            ReplicaEvent::Hinted(_) => ("an old value in a hint", format!("{node} still had the old value as a hint")),
+            _ if source.since <= replacement.ended_at() => {
+                ("a replica that missed a write", format!("{node} missed {it} and kept the old value"))
+            }
+            _ => ("an old value that arrives late", format!("the old value reached {node} after {it}")),
         };
-        if source.since > SimTime::ZERO {
-            events.retain(|(time, clause)| *time != source.since || clause.split(' ').next() != Some(&node));
-            events.push((source.since, event));
-        }
-        let mut deletes = self.writes().filter(|write| write.is_delete() && prevails(write));
-        let has_no_copy = deletes.all(|delete| delete.involved_nodes().all(|node| !delete.is_held_by(node, time)));
-        let text =
-            if has_no_copy && is_deleted { format!("{how}, and no tombstone was left to remove it") } else { how };
-        Some(self.explanation(replacement, events, Cause { mechanism, text }))
+        (Cause { mechanism, text }, clause)
     }
 
     /// Describes how a node got its `copy` of `write`, which is called `value`.

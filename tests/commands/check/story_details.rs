@@ -199,3 +199,61 @@ fn cause_does_not_deny_a_tombstone_that_is_left() {
     let cause = random_explanation("tombstone-elsewhere", 191)["cause"].to_string();
     assert!(cause.contains("n1") && !cause.contains("tombstone"), "{cause}");
 }
+
+/// The read would miss the put without the crash of n3 too, but the put would have only one stand-in.
+#[test]
+fn steps_have_the_faults_behind_every_stand_in() {
+    let file = json!({
+        "version": 2, "expect": ["read_your_writes"], "keys": { "K": { "first": "n1" } },
+        "cluster": {
+            "nodes": 5, "ring": { "owners": ["n1", "n2", "n3", "n4", "n5"] }, "detector": "perfect",
+            "replication": { "r": 1, "w": 3 },
+        },
+        "script": [
+            { "at": "0s", "for": "200ms", "crash": "n2" },
+            { "at": "0s", "for": "200ms", "crash": "n3" },
+            { "at": "100ms", "client": "ann", "put": { "key": "K", "value": "1", "via": "n1" } },
+            { "at": "210ms", "client": "ann", "get": { "key": "K", "via": "n2" } },
+        ],
+    });
+    assert_has_all(&explanation(&file, 1)["events"].to_string(), &["crash of n2", "crash of n3"]);
+}
+
+/// Ann's get takes two messages of 1 ms, and her put one more.
+#[test]
+fn lost_update_tells_why_its_read_missed_the_write() {
+    let update =
+        |at, client, via| json!({ "at": at, "client": client, "update": { "key": "K", "add": client, "via": via } });
+    let file = json!({
+        "version": 2, "expect": ["no_lost_acknowledged_writes"], "network": { "within_region": "1ms" },
+        "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "r": 1, "w": 2, "quorum": "strict" } },
+        "script": [
+            { "at": "0s", "for": "50ms", "cut": { "between": ["n1", "n3"] } },
+            update("10ms", "ann", "n1"), update("60ms", "bob", "n3"),
+        ],
+    });
+    assert_has_all(&explanation(&file, 1)["events"].to_string(), &["partition blocks", "to n3"]);
+}
+
+/// The level is ONE, and the joining n6 acknowledges in addition.
+#[test]
+fn pending_replica_brings_its_join_and_does_not_count_as_w() {
+    let story = random_explanation("pending-replica", 1);
+    assert_has_all(&story["events"].to_string(), &["n6 joins"]);
+    assert_has_all(story["cause"].as_str().unwrap(), &["R = 2, W = 1"]);
+}
+
+/// In the trace, the first forward is lost, and the update is coordinated after one that was sent later.
+#[test]
+fn write_that_is_forwarded_again_tells_when_it_was_coordinated() {
+    assert_has_all(&random_explanation("late-forward", 1)["events"].to_string(), &["At 877.018 ms", "At 981.089 ms"]);
+}
+
+/// Over a hundred cuts precede the violation, and suspicions carry their effects forward.
+#[test]
+fn steps_stay_short_if_the_search_for_a_script_runs_out() {
+    let story = random_explanation("chain-of-cuts", 3);
+    assert_eq!(story["has_all_faults"], false);
+    assert_has_all(&story["events"].to_string(), &["At 2.084547 s"]);
+    assert!(story["events"].as_array().unwrap().len() < 15, "{story}");
+}

@@ -140,7 +140,7 @@ fn two_writes_of_one_session_have_different_names() {
         "network": { "client": "20ms" }, "clients": [ { "count": 1, "rate": "100/s", "keys": 1, "mix": { "update": 1 } } ],
         "expect": [ "no_lost_acknowledged_writes" ] }"#;
     let output = crate::common::folder(&[("s.json", scenario)]).assert_exit("check s.json --as-is --seeds 1", 1, &[]);
-    let (_, rest) = output.split_once("last replica to drop ").expect(&output);
+    let (_, rest) = output.split_once(" drops ").expect(&output);
     let (dropped, kept) = rest.split_once(" in favour of ").expect(&output);
     assert!(!kept.starts_with(dropped), "{output}");
 }

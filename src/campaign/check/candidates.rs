@@ -156,12 +156,12 @@ fn quorum_levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
     changes
 }
 
-fn finer_timestamps(spec: &Spec) -> Overrides {
+pub(crate) fn finer_timestamps(spec: &Spec) -> Overrides {
     let Versioning::LastWriteWins(stamps) = &spec.cluster.versioning else { return Vec::new() };
     override_if(stamps.tick > Span(1_000), "cluster.versioning.last_write_wins.tick", "1us")
 }
 
-fn no_retries(spec: &Spec) -> Overrides {
+pub(crate) fn no_retries(spec: &Spec) -> Overrides {
     // A client's timestamp stays the same when it retries.
     if matches!(&spec.cluster.versioning, Versioning::LastWriteWins(stamps) if stamps.clock == StampClock::Client) {
         return Vec::new();
@@ -172,7 +172,7 @@ fn no_retries(spec: &Spec) -> Overrides {
     groups.flat_map(|group| single_override(&format!("clients.{}.retries", group.name), "0")).collect()
 }
 
-fn joins_with_data(spec: &Spec) -> Overrides {
+pub(crate) fn joins_with_data(spec: &Spec) -> Overrides {
     override_if(spec.cluster.transfer.joins == JoinMode::Empty, "cluster.transfer.joins", "with_data")
 }
 

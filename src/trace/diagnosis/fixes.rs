@@ -4,10 +4,14 @@ use std::collections::BTreeSet;
 
 use super::{Examiner, FirstViolation, Replay, is_same};
 use crate::campaign::check::CheckHarm;
-use crate::campaign::check::candidates::{CandidateCause, Overrides, configuration_weaknesses, late_read_repair};
+use crate::campaign::check::candidates::{
+    CandidateCause, Overrides, configuration_weaknesses, finer_timestamps, joins_with_data, late_read_repair,
+    no_retries,
+};
 use crate::campaign::harms::CheckHarmKind;
 use crate::check::Property;
 use crate::scenario::spec::Spec;
+use crate::trace::explain::{EQUAL_TIMESTAMPS, OWNERS_CHANGED, REPEATED_WRITE};
 
 /// The number of control runs, which repeat a script with other random delays.
 const CONTROL_RUNS: u64 = 4;
@@ -31,8 +35,8 @@ struct Trials<'a> {
 }
 
 impl Examiner<'_> {
-    /// Returns the change that removes `violation` from the run of `spec` and from its `replay`, and leaves the fewest
-    /// other violations. `changed` applies overrides to `spec`.
+    /// Returns the change that removes `violation` from the run of `spec` and from its `replay`: the one aimed at its
+    /// cause, or else the one that leaves the fewest other violations. `changed` applies overrides to `spec`.
     ///
     /// Any change shifts the timing, which alone removes some violations. Unless a control run has the violation too,
     /// only the changes count that experiments have shown to remove this kind of harm.
@@ -54,6 +58,12 @@ impl Examiner<'_> {
             let fixes =
                 harms().iter().filter(|harm| harm.kind.is_subsumed_by(kind)).filter_map(|harm| harm.fix.as_ref());
             return trials.best_cure(BTreeSet::from_iter(fixes.map(|fix| &fix.overrides)));
+        }
+        let direct = direct_fix(violation.explanation.as_ref()?.cause.mechanism, spec);
+        if !direct.is_empty()
+            && let Some(cure) = trials.cure(direct)
+        {
+            return Some(cure);
         }
         let is_reached = |point| violation.coverage.as_ref().is_some_and(|coverage| coverage.count(point) > 0);
         let mut candidates = configuration_weaknesses(kind, spec, &is_reached);
@@ -87,6 +97,16 @@ impl Examiner<'_> {
             config.seed = *seed;
             is_same(self.examine_script(&config).as_ref(), original)
         })
+    }
+}
+
+/// Returns the change that is aimed at a mechanism. It is empty if there is none.
+fn direct_fix(mechanism: &str, spec: &Spec) -> Overrides {
+    match mechanism {
+        EQUAL_TIMESTAMPS => finer_timestamps(spec),
+        REPEATED_WRITE => no_retries(spec),
+        OWNERS_CHANGED => joins_with_data(spec),
+        _ => Vec::new(),
     }
 }
 

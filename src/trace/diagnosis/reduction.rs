@@ -45,7 +45,7 @@ pub(super) struct Reduction<'a> {
     explanation: &'a Explanation,
     best: Replay,
     likeness: Likeness,
-    /// The times of the events, and those at which lost messages may have caused their suspicions.
+    /// The times of the events, and of what may have caused their suspicions or destroyed their hints.
     times: Vec<SimTime>,
     runs: u64,
     budget_left: u64,
@@ -61,8 +61,9 @@ impl Reduction<'_> {
         budget: u64,
     ) -> (Option<Replay>, u64) {
         let periods = decisive_periods(&empty.recording.original.built.config, explanation);
-        let times =
-            explanation.events.iter().map(|(time, _)| *time).chain(periods.into_iter().map(|(from, _)| from)).collect();
+        let mut times = explanation.told.coordinator_crashes.clone();
+        times.extend(explanation.events.iter().map(|(time, _)| *time));
+        times.extend(periods.into_iter().map(|(from, _)| from));
         let mut search = Reduction {
             examiner,
             explanation,

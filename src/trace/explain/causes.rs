@@ -30,7 +30,7 @@ impl StaleReadCause {
         match self {
             StaleReadCause::NoOverlap => "quorums that do not overlap",
             StaleReadCause::StandIn => "a stand-in in a quorum",
-            StaleReadCause::OwnersChanged => "a change of owners",
+            StaleReadCause::OwnersChanged => super::OWNERS_CHANGED,
             StaleReadCause::Unflushed => mechanism_of_loss(LossCause::Unflushed),
             StaleReadCause::LostDisk => mechanism_of_loss(LossCause::DiskLoss),
             StaleReadCause::Discarded => "a discarded copy",

@@ -1,15 +1,13 @@
 //! Words the checker's account of a lost write.
 
 use super::tracker::{ClockSkew, TrackedOp, WriteTracker};
-use super::{Cause, Explanation, TimedClause, join_with_and};
+use super::{Cause, EQUAL_TIMESTAMPS, Explanation, REPEATED_WRITE, TimedClause, join_with_and};
 use crate::check::judge::{Incident, Loss};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::version::{Scheme, Version};
 use dynamo_sim_data::narration::names::parent_op;
-
-pub(super) const REPEATED_WRITE: &str = "a write that takes effect twice";
 
 /// Returns a noun phrase for a cause of loss.
 pub(super) const fn mechanism_of_loss(cause: LossCause) -> &'static str {
@@ -155,9 +153,8 @@ impl WriteTracker<'_> {
             _ => false,
         };
         let came_first = hiding_write.ended_at() <= write.started_at;
-        let created_at = |operation: &TrackedOp| operation.creations.last().map(|(time, ..)| *time);
         // Two updates conflict whatever their order.
-        let is_older = !hiding_write.is_part && created_at(hiding_write) < created_at(write);
+        let is_older = !hiding_write.is_part && hiding_write.coordinated_at() < write.coordinated_at();
         let (mechanism, text) = match self.names.config.node.versioning.scheme {
             Scheme::LastWriteWins if wins_only_when_repeated => {
                 let why = if hiding_write.resends.is_empty() { "" } else { " because it was retried" };
@@ -165,7 +162,7 @@ impl WriteTracker<'_> {
                 (REPEATED_WRITE, text)
             }
             Scheme::LastWriteWins if versions[0].map(Version::stamp) == versions[1].map(Version::stamp) => {
-                ("equal timestamps", format!("both writes have the same timestamp, and {winner} wins the tie"))
+                (EQUAL_TIMESTAMPS, format!("both writes have the same timestamp, and {winner} wins the tie"))
             }
             Scheme::LastWriteWins if came_first || is_older => {
                 let skew = self.skew_suffix(write, hiding_write);
@@ -210,10 +207,16 @@ impl WriteTracker<'_> {
     }
 
     fn skew_suffix(&self, write: &TrackedOp, hiding_write: &TrackedOp) -> String {
-        let behind = write.skews.iter().filter(|skew| !skew.is_ahead);
         let ahead = hiding_write.skews.iter().filter(|skew| skew.is_ahead);
         let describe = |skew: &ClockSkew| self.describe_skew(skew);
-        let active = Vec::from_iter(ahead.clone().chain(behind).filter(|skew| !skew.has_ended).map(describe));
+        let mut active = Vec::new();
+        for (operation, is_ahead) in [(hiding_write, true), (write, false)] {
+            // The skews of one clock add up.
+            let skews = operation.skews.iter().filter(|skew| !skew.has_ended);
+            if skews.clone().any(|skew| skew.is_ahead == is_ahead) {
+                active.extend(skews.map(describe));
+            }
+        }
         match ahead.map(describe).next_back() {
             _ if !active.is_empty() => format!(" ({})", active.join("; ")),
             Some(ended) => {

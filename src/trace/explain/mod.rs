@@ -28,6 +28,9 @@ pub(crate) use tracker::WriteTracker;
 use tracker::{ReplicaEvent, TrackedOp};
 
 pub(crate) const UNKNOWN_MECHANISM: &str = "an unknown cause";
+pub(crate) const EQUAL_TIMESTAMPS: &str = "equal timestamps";
+pub(crate) const OWNERS_CHANGED: &str = "a change of owners";
+pub(crate) const REPEATED_WRITE: &str = "a write that takes effect twice";
 
 /// The number of reads before a read that are searched for a newer value.
 const MAX_EARLIER_READS: usize = 64;
@@ -257,7 +260,7 @@ impl WriteTracker<'_> {
             self.distinct_subject(write, successor),
             self.distinct_subject(successor, write)
         );
-        Some(self.explanation(successor, events, Cause { mechanism: losses::REPEATED_WRITE, text }))
+        Some(self.explanation(successor, events, Cause { mechanism: REPEATED_WRITE, text }))
     }
 
     /// Describes the first read before `last` that returned a repeated write, and so orders it before `other`.

@@ -8,6 +8,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
 use crate::network::DropReason;
+use crate::protocol::config::Deletes;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::Outcome;
 use crate::trace::op_kind_name;
@@ -118,6 +119,10 @@ impl WriteTracker<'_> {
                 name
             }
         };
+        if operation.quorum_replicas.is_empty() {
+            // Only the level `any` counts no particular replica.
+            return "one replica or hint".into();
+        }
         let (stand_ins, owners): (Vec<_>, Vec<_>) =
             operation.quorum_replicas.iter().enumerate().partition(|(position, _)| operation.is_stand_in(*position));
         join_with_and(owners.into_iter().chain(stand_ins).map(name).collect())
@@ -129,7 +134,13 @@ impl WriteTracker<'_> {
 
     /// Describes a read at the time when it was served. `result` says what it returns or misses.
     pub(super) fn read_event(&self, read: &TrackedOp, result: &str) -> TimedClause {
-        (read.served_at(), format!("{}, and {result}{}", self.describe_operation(read), self.suspicion_clause(read)))
+        let retries = Vec::from_iter(read.resends.iter().map(|time| timestamp(*time)));
+        let history = match retries[..] {
+            [] => String::new(),
+            _ => format!("; it was sent at {}, and retried at {}", timestamp(read.started_at), join_with_and(retries)),
+        };
+        let suspicions = self.suspicion_clause(read);
+        (read.served_at(), format!("{}, and {result}{suspicions}{history}", self.describe_operation(read)))
     }
 
     /// Describes how an operation ended, and through which coordinator and replicas.
@@ -140,7 +151,11 @@ impl WriteTracker<'_> {
 
     /// Returns the phrase that names an operation's coordinator, and the phrase that says how the operation ended.
     fn outcome_phrases(&self, operation: &TrackedOp) -> (String, String) {
-        let through = operation.coordinator.map_or(String::new(), |node| format!(" via {}", self.node_name(node)));
+        let through = match operation.coordinator {
+            // A client that coordinates its own requests has an ID after those of the nodes.
+            Some(node) if node.index() < self.names.config.node_names.len() => format!(" via {}", self.node_name(node)),
+            _ => String::new(),
+        };
         let result = match (operation.outcome(), operation.kind) {
             (Some(Outcome::Ok), OpKind::Get) => format!("is served by {}", self.describe_quorum(operation)),
             (Some(Outcome::Ok), _) => format!("is acknowledged by {}", self.describe_quorum(operation)),
@@ -161,7 +176,7 @@ impl WriteTracker<'_> {
         let is_forwarded_again = write.creations.len() > 1 || forwards.clone().count() > 1;
         if write.is_initial() {
             return Vec::new();
-        } else if write.resends.is_empty() && !is_forwarded_again {
+        } else if write.resends.is_empty() && write.holdups.is_empty() && !is_forwarded_again {
             return vec![(write.started_at, format!("{subject} is sent{through} and {result}{suspicions}"))];
         }
         let mut events = vec![(write.started_at, format!("{subject} is sent"))];
@@ -171,6 +186,9 @@ impl WriteTracker<'_> {
         };
         let subject = if self.writes().any(is_namesake) { self.dated_subject(write) } else { subject };
         events.extend(write.resends.iter().map(|time| (*time, format!("{subject} is retried"))));
+        for (time, node) in &write.holdups {
+            events.push((*time, format!("{} is paused when it receives {subject}", self.node_name(*node))));
+        }
         if is_forwarded_again {
             events.extend(forwards.map(|(time, from, to)| {
                 (*time, format!("{} forwards {subject} to {}", self.node_name(*from), self.node_name(*to)))
@@ -213,27 +231,32 @@ impl WriteTracker<'_> {
             && !fate.is_holding()
         {
             let (time, clause) = self.named_absence_event((successor, &self.dated_subject(successor)), node, until);
-            return (time, format!("{clause}; that write had superseded {it} there"));
+            return (time, format!("{clause}; on {name}, it had replaced {it}"));
         }
         let Some((time, fate)) = write.last_event(node, until) else {
             let reason = match write.coordinator {
                 Some(coordinator) if write.suspected.contains(&node) => {
                     format!("{} suspects that it is down", self.node_name(coordinator))
                 }
-                _ if !write.owners.contains(&node) => "it does not own the key at that time".into(),
+                _ if !write.owners.contains(&node) => {
+                    format!("it does not own the key{}", if self.has_ring_changed() { " at that time" } else { "" })
+                }
                 Some(coordinator) if write.quorum_replicas.iter().any(|node| write.former_owners.contains(node)) => {
                     format!("{} still uses an earlier ring", self.node_name(coordinator))
                 }
                 _ => "no message is sent to it".into(),
             };
-            return (write.started_at, format!("{name} does not receive {it} because {reason}"));
+            return (write.coordinated_at(), format!("{name} does not receive {it} because {reason}"));
         };
         let later = write
             .replica_events
             .iter()
             .find(|(time, replica, fate)| *replica == node && *time > until && *fate == ReplicaEvent::Stored);
-        let later =
-            later.map_or(String::new(), |(time, ..)| format!("; {it} is not stored there until {}", timestamp(*time)));
+        let again = if fate.is_message_event() { "" } else { " again" };
+        let later = later.map_or(String::new(), |(time, ..)| {
+            format!("; {it} is not stored there{again} until {}", timestamp(*time))
+        });
+        let keeps_tombstones = self.names.config.node.deletes != Deletes::Remove;
         let clause = match fate {
             ReplicaEvent::Sent => format!("{it} to {name} is still in flight"),
             ReplicaEvent::Dropped(DropReason::Cut) => format!("a network partition blocks {it} to {name}"),
@@ -254,6 +277,9 @@ impl WriteTracker<'_> {
                 format!("{name} loses power before flushing {it}")
             }
             ReplicaEvent::Destroyed(DiskFate::Kept) => format!("{name} crashes while {it} is only in memory"),
+            ReplicaEvent::Discarded if write.is_delete() && !keeps_tombstones => {
+                format!("{name} applies {it}, and keeps no tombstone")
+            }
             ReplicaEvent::Discarded if write.is_delete() => format!("{name} discards the expired tombstone of {it}"),
             ReplicaEvent::Discarded => format!("{name} discards {it}"),
             ReplicaEvent::HintDropped => format!("the hint for {it} expires on {name}"),
@@ -268,13 +294,13 @@ impl WriteTracker<'_> {
         self.operation(winner).map_or("an older version".into(), |winner| self.distinct_subject(winner, write))
     }
 
-    /// Describes the event in which the last replica drops `write` in favour of `winner`.
+    /// Describes the last event in which a replica drops `write` in favour of `winner`.
     pub(super) fn displacement_event(&self, write: &TrackedOp, winner: &TrackedOp) -> Option<TimedClause> {
         let (time, node, _) =
             write.replica_events.iter().rfind(|(.., fate)| *fate == ReplicaEvent::Displaced(winner.id))?;
         let kept = self.distinct_subject(winner, write);
         let dropped = self.distinct_subject(write, winner);
-        Some((*time, format!("{} is the last replica to drop {dropped} in favour of {kept}", self.node_name(*node))))
+        Some((*time, format!("{} drops {dropped} in favour of {kept}", self.node_name(*node))))
     }
 
     /// Describes why a read missed a write.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use super::{Cause, StaleReadCause, TimedClause};
+use super::{Cause, OWNERS_CHANGED, TimedClause};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::network::DropReason;
@@ -23,6 +23,8 @@ pub(crate) struct Told {
     pub requests: Vec<(OpId, SimTime, SimTime)>,
     /// When the coordinators of those requests began to suspect owners.
     pub suspicions: Vec<SimTime>,
+    /// When the coordinators of missed writes next crashed, which may have destroyed their hints.
+    pub coordinator_crashes: Vec<SimTime>,
     pub courses: Vec<Course>,
 }
 
@@ -64,6 +66,7 @@ impl WriteTracker<'_> {
             members: BTreeSet::new(),
             requests: Vec::new(),
             suspicions: Vec::new(),
+            coordinator_crashes: Vec::new(),
             courses: Vec::new(),
         };
         for request in self.told_requests(events) {
@@ -81,13 +84,21 @@ impl WriteTracker<'_> {
                 }
                 mishaps.push((node, discriminant(&event)));
             }
+            told.misses.extend(request.holdups.iter().map(|(time, node)| (*time, *node, None)));
+            if !mishaps.is_empty() {
+                let mut crashes = self.data_losses.iter().filter(|(_, node, _)| Some(*node) == request.coordinator);
+                let next = crashes.find(|(time, ..)| *time > request.started_at);
+                told.coordinator_crashes.extend(next.map(|(time, ..)| *time));
+            }
             mishaps.sort_by_key(|(node, _)| *node);
-            if cause.mechanism == StaleReadCause::OwnersChanged.mechanism() {
+            if cause.mechanism == OWNERS_CHANGED {
                 told.members
                     .extend([&request.owners, &request.pending, &request.quorum_replicas].into_iter().flatten());
             }
-            for peer in
-                request.suspected.iter().filter(|peer| request.has_stand_in() || is_told(request.started_at, **peer))
+            for peer in request
+                .suspected
+                .iter()
+                .filter(|peer| request.has_stand_in() || is_told(request.coordinated_at(), **peer))
             {
                 let onset = self.suspicions.iter().rfind(|(time, node, suspect)| {
                     (Some(*node), suspect) == (request.coordinator, peer) && *time <= request.ended_at()

@@ -98,6 +98,8 @@ pub(super) struct TrackedOp {
     pub resends: Vec<SimTime>,
     /// When the request was forwarded to a coordinator, from which node and to which.
     pub forwards: Vec<(SimTime, NodeId, NodeId)>,
+    /// When the request reached a paused node on its way to a coordinator, and which.
+    pub holdups: Vec<(SimTime, NodeId)>,
     /// The skews of the clock that gave the write its timestamp.
     pub skews: Vec<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
@@ -194,6 +196,10 @@ impl<'a> WriteTracker<'a> {
     pub(super) fn reads(&self) -> impl DoubleEndedIterator<Item = &TrackedOp> {
         self.tracked_operations()
             .filter(|operation| operation.kind == OpKind::Get && operation.outcome() == Some(Outcome::Ok))
+    }
+
+    pub(super) fn has_ring_changed(&self) -> bool {
+        self.former_placement.is_some() || self.changing_placement.is_some()
     }
 
     pub(super) fn disk_lost_at(&self, node: NodeId, before: SimTime) -> Option<SimTime> {
@@ -533,6 +539,16 @@ impl Observer for WriteTracker<'_> {
                 };
                 self.on_write_request(now, header, event);
             }
+            Observation::Arrived { header, end: Reception::ReceiverPaused, .. }
+                if matches!(header.leg, Leg::ClientRequest | Leg::Forward) =>
+            {
+                if let Some((write, node)) = self.operations.get_mut(&header.op).zip(header.to.as_node())
+                    && write.kind != OpKind::Get
+                    && write.creations.is_empty()
+                {
+                    write.holdups.push((now, node));
+                }
+            }
             Observation::Arrived { header, end: reception, .. } => {
                 let fate = match reception {
                     Reception::Taken => ReplicaEvent::Received,
@@ -579,7 +595,7 @@ impl TrackedOp {
         let operation = TrackedOp {
             id, kind, key, is_part, started_at, ended, coordinator, owners, former_owners, suspected,
             quorum_replicas, read, missed, resends, version, skews, creations, replica_events, fallbacks, pending,
-            is_missed: false, repairs: Vec::new(), context: Vec::new(), forwards: Vec::new(),
+            is_missed: false, repairs: Vec::new(), context: Vec::new(), forwards: Vec::new(), holdups: Vec::new(),
         };
         operation
     }
@@ -606,9 +622,14 @@ impl TrackedOp {
             || self.fallbacks.contains(&self.quorum_replicas[position])
     }
 
-    /// Returns R or W. Pending replicas respond in addition to those.
+    /// Returns when this write was last coordinated, or else sent.
+    pub fn coordinated_at(&self) -> SimTime {
+        self.creations.last().map_or(self.started_at, |(time, ..)| *time)
+    }
+
+    /// Returns R or W. Pending replicas respond in addition to those, and the level `any` names no replica.
     pub fn quorum_size(&self) -> usize {
-        self.quorum_replicas.iter().filter(|node| !self.pending.contains(node)).count()
+        self.quorum_replicas.iter().filter(|node| !self.pending.contains(node)).count().max(1)
     }
 
     pub fn has_stand_in(&self) -> bool {

@@ -219,7 +219,6 @@ fn steps_have_the_faults_behind_every_stand_in() {
     assert_has_all(&explanation(&file, 1)["events"].to_string(), &["crash of n2", "crash of n3"]);
 }
 
-/// Ann's get takes two messages of 1 ms, and her put one more.
 #[test]
 fn lost_update_tells_why_its_read_missed_the_write() {
     let update =
@@ -249,11 +248,63 @@ fn write_that_is_forwarded_again_tells_when_it_was_coordinated() {
     assert_has_all(&random_explanation("late-forward", 1)["events"].to_string(), &["At 877.018 ms", "At 981.089 ms"]);
 }
 
-/// Over a hundred cuts precede the violation, and suspicions carry their effects forward.
+/// The trace has 46 cuts before the violation. n1 has suspected n4 since 1.636 s, after the cut at 1.546 s.
 #[test]
 fn steps_stay_short_if_the_search_for_a_script_runs_out() {
     let story = random_explanation("chain-of-cuts", 3);
     assert_eq!(story["has_all_faults"], false);
-    assert_has_all(&story["events"].to_string(), &["At 2.084547 s"]);
+    assert_has_all(&story["events"].to_string(), &["At 1.545969 s", "At 2.084547 s"]);
     assert!(story["events"].as_array().unwrap().len() < 15, "{story}");
+}
+
+/// Returns the steps of a stale read: n1 alone stores Ann's put, and her get goes to n2.
+fn stale_read_steps(store: Json, w: Json, fault: Json) -> String {
+    let put = json!({ "key": "K", "value": "1", "via": "n1", "reaches": ["n1"] });
+    let file = json!({
+        "version": 2, "store": store, "expect": ["read_your_writes"],
+        "network": { "within_region": "1ms", "client": "1ms" },
+        "cluster": { "nodes": 3, "replication": { "r": 1, "w": w, "quorum": "strict" }, "hints": "off" },
+        "script": [
+            fault,
+            { "at": "10ms", "client": "ann", "put": put },
+            { "at": "200ms", "client": "ann", "get": { "key": "K", "via": "n2", "reaches": ["n2"] } },
+        ],
+    });
+    explanation(&file, 1)["events"].to_string()
+}
+
+#[test]
+fn write_at_level_any_is_not_said_to_lack_an_acknowledgement() {
+    let steps = stale_read_steps("cassandra-4.1".into(), "any".into(), Json::Null);
+    assert!(steps.contains("acknowledged") && !steps.contains("no replica"), "{steps}");
+}
+
+#[test]
+fn write_that_waits_at_a_paused_node_tells_the_pause() {
+    let steps = stale_read_steps(Json::Null, 1.into(), json!({ "at": "0s", "for": "100ms", "pause": "n1" }));
+    assert_has_all(&steps, &["pause of n1", "At 11 ms n1", "At 100 ms n1 coordinates"]);
+}
+
+/// The times are those of the get's two attempts in the trace.
+#[test]
+fn retried_read_tells_its_attempts() {
+    assert_has_all(&random_explanation("retried-read", 531)["events"].to_string(), &["3.956303 s", "4.106303 s"]);
+}
+
+/// Bob's clock is 200 ms behind in all.
+#[test]
+fn cause_names_all_skews_of_one_clock() {
+    let skew = |by| json!({ "at": "0s", "for": "1s", "skew": { "nodes": "client:bob", "by": by } });
+    let file = json!({
+        "version": 2, "store": "cassandra-4.1", "cluster": { "nodes": 3 }, "expect": ["no_lost_acknowledged_writes"],
+        "script": [
+            skew("-300ms"), skew("100ms"),
+            { "at": "400ms", "client": "ann", "put": { "key": "K", "value": "1" } },
+            { "at": "500ms", "client": "bob", "put": { "key": "K", "value": "2" } },
+        ],
+    });
+    let story = explanation(&file, 1);
+    for text in [&story["cause"], &story["events"]] {
+        assert_has_all(&text.to_string(), &["300 ms behind", "100 ms ahead"]);
+    }
 }

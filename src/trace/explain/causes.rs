@@ -106,21 +106,31 @@ impl WriteTracker<'_> {
         read: &TrackedOp,
         write: &'t TrackedOp,
     ) -> Option<(&'t TrackedOp, &'t TrackedOp)> {
+        self.find_collision(read, write).or_else(|| Some((write, self.find_hiding_write(read, write)?)))
+    }
+
+    /// Like `find_hiding`, but only for a version clock that hid a write on a replica.
+    pub(super) fn find_collision<'t>(
+        &'t self,
+        read: &TrackedOp,
+        write: &'t TrackedOp,
+    ) -> Option<(&'t TrackedOp, &'t TrackedOp)> {
+        if self.uses_timestamps() {
+            return None;
+        }
         let is_kept = |node: &&NodeId| self.loss_cause(write, **node, read.responded_at(**node)).is_none();
-        let on_replica =
-            read.quorum_replicas.iter().filter(|_| !self.uses_timestamps()).filter(is_kept).find_map(|&node| {
-                let (mut loser, mut since) = (write, SimTime::ZERO);
-                loop {
-                    let event = loser.last_event(node, read.responded_at(node)).filter(|(time, _)| *time > since)?;
-                    let (time, ReplicaEvent::Displaced(winner)) = event else { return None };
-                    let winner = self.operation(winner)?;
-                    if !self.has_seen(winner, loser) {
-                        return Some((loser, winner));
-                    }
-                    (loser, since) = (winner, time);
+        read.quorum_replicas.iter().filter(is_kept).find_map(|&node| {
+            let (mut loser, mut since) = (write, SimTime::ZERO);
+            loop {
+                let event = loser.last_event(node, read.responded_at(node)).filter(|(time, _)| *time > since)?;
+                let (time, ReplicaEvent::Displaced(winner)) = event else { return None };
+                let winner = self.operation(winner)?;
+                if !self.has_seen(winner, loser) {
+                    return Some((loser, winner));
                 }
-            });
-        on_replica.or_else(|| Some((write, self.find_hiding_write(read, write)?)))
+                (loser, since) = (winner, time);
+            }
+        })
     }
 
     /// Returns whether `earlier` is in the causal past of `write`.

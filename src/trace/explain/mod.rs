@@ -106,22 +106,7 @@ impl WriteTracker<'_> {
                     Some(self.reads().filter(is_earlier).rfind(|earlier| earlier.returned(write))?),
                 ))
             }),
-            Linearizable => {
-                // Earlier reads may look odd too, but they fit into an order.
-                let witness = self.operation(site.operation?)?;
-                let is_involved = |read: &&TrackedOp| {
-                    read.started_at <= witness.ended_at()
-                        && (read.id == witness.id
-                            || witness.kind != OpKind::Get
-                            || read.ended_at() >= witness.started_at)
-                };
-                let mut involved = Vec::from_iter(self.reads().filter(is_involved));
-                involved.sort_by_key(|read| (read.id == witness.id, read.started_at));
-                involved.into_iter().rev().find_map(|read| {
-                    let missed = self.explain_stale_read(read).or_else(|| self.explain_inversion(read));
-                    missed.or_else(|| self.explain_reappearance(read))
-                })
-            }
+            Linearizable => self.explain_linearizability(self.operation(site.operation?)?),
             NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => {
                 Some(self.explain_loss(write?, run.first_losses.get(&property)?))
             }
@@ -147,6 +132,31 @@ impl WriteTracker<'_> {
             events,
             cause,
         }
+    }
+
+    /// Explains why `witness` fits into no order, by the reads that it overlaps. Earlier reads may look odd too, but they
+    /// fit into one.
+    fn explain_linearizability(&self, witness: &TrackedOp) -> Option<Explanation> {
+        let is_involved = |read: &&TrackedOp| {
+            read.started_at <= witness.ended_at()
+                && (read.id == witness.id || witness.kind != OpKind::Get || read.ended_at() >= witness.started_at)
+        };
+        let mut involved = Vec::from_iter(self.reads().filter(is_involved));
+        involved.sort_by_key(|read| (read.id == witness.id, read.started_at));
+        involved.into_iter().rev().find_map(|read| {
+            self.explain_stale_read(read)
+                .or_else(|| self.explain_inversion(read))
+                .or_else(|| self.explain_reappearance(read))
+                .or_else(|| self.explain_duplicate(read))
+                .or_else(|| self.explain_collision(read))
+        })
+    }
+
+    /// Explains a read that misses a write which a version clock has hidden. Such a read does not count as stale.
+    fn explain_collision(&self, read: &TrackedOp) -> Option<Explanation> {
+        let mut missing = self.writes().filter(|write| write.succeeded_by(read.started_at) && !read.returned(write));
+        let write = missing.rfind(|write| self.find_collision(read, write).is_some())?;
+        Some(self.explain_miss(read, write, None))
     }
 
     /// Explains divergence by the latest write that some node holds but one of `replicas` lacks.
@@ -256,11 +266,23 @@ impl WriteTracker<'_> {
         events.extend(self.first_read_event(write, successor, read));
         events.push(self.read_event(read, &format!("returns {} again", self.distinct_subject(write, successor))));
         let text = format!(
-            "{} was applied a second time after a timeout, which restored the value that {} had replaced",
+            "{} was applied a second time after a timeout, although {} had replaced it",
             self.distinct_subject(write, successor),
             self.distinct_subject(successor, write)
         );
         Some(self.explanation(successor, events, Cause { mechanism: REPEATED_WRITE, text }))
+    }
+
+    /// Explains a read that returns two versions of one write as siblings.
+    fn explain_duplicate(&self, read: &TrackedOp) -> Option<Explanation> {
+        let count =
+            |write: &TrackedOp| write.creations.iter().filter(|(.., version)| read.read.contains(version)).count();
+        let write = self.writes().find(|write| count(write) > 1)?;
+        let mut events = self.write_events(write);
+        events.push(self.read_event(read, "returns two versions of the write"));
+        let text =
+            format!("{} was applied a second time after a timeout, which created a sibling", self.subject(write));
+        Some(self.explanation(write, events, Cause { mechanism: REPEATED_WRITE, text }))
     }
 
     /// Describes the first read before `last` that returned a repeated write, and so orders it before `other`.

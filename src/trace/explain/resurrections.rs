@@ -67,8 +67,8 @@ impl WriteTracker<'_> {
             events.push((source.since, self.describe_store(old, &value, source)));
             source = earlier;
         }
-        let lacking = replacement.involved_nodes().filter(|node| !replacement.is_held_by(*node, time));
-        events.extend(lacking.map(|node| self.absence_event(replacement, node, time)));
+        let lacking = replacement.involved_nodes().filter(|node| !replacement.is_held_by(*node, seen_at));
+        events.extend(lacking.map(|node| self.absence_event(replacement, node, seen_at)));
 
         let (mut cause, clause) = self.describe_source(&Resurrection { old, replacement, is_deleted, value }, source);
         if source.since > SimTime::ZERO {
@@ -134,7 +134,12 @@ impl WriteTracker<'_> {
         let repair = write.repairs.iter().find(|(time, node, _)| (*time, *node) == (copy.since, copy.node));
         let how = repair.map_or("", |(.., by)| applied_by_labels(*by).1);
         let node = self.node_name(copy.node);
+        let before = write.last_event(copy.node, SimTime(copy.since.0.saturating_sub(1)));
+        let was_stored = matches!(before, Some((_, ReplicaEvent::Stored | ReplicaEvent::Restored)));
         match copy.event {
+            ReplicaEvent::Hinted(owner) if was_stored => {
+                format!("{node} no longer stores {value}, but has it as a hint for {}", self.node_name(owner))
+            }
             ReplicaEvent::Hinted(owner) => format!("{node} keeps {value} as a hint for {}{how}", self.node_name(owner)),
             _ => format!("{node} stores {value}{how}"),
         }

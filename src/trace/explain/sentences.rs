@@ -27,7 +27,8 @@ impl WriteTracker<'_> {
     }
 
     pub(super) fn node_names(&self, nodes: impl IntoIterator<Item = NodeId>) -> String {
-        join_with_and(nodes.into_iter().map(|node| self.node_name(node)).collect())
+        let mut listed = BTreeSet::new();
+        join_with_and(nodes.into_iter().filter(|node| listed.insert(*node)).map(|node| self.node_name(node)).collect())
     }
 
     /// Returns the verb for the crash of `node` at `time`.
@@ -113,6 +114,8 @@ impl WriteTracker<'_> {
                 format!("a stand-in on {name}")
             } else if operation.is_stand_in(position) {
                 format!("the stand-in {name}")
+            } else if operation.quorum_replicas[..position].contains(node) {
+                format!("another vnode on {name}")
             } else if operation.pending.contains(node) {
                 format!("the pending replica {name}")
             } else {
@@ -252,6 +255,7 @@ impl WriteTracker<'_> {
             .replica_events
             .iter()
             .find(|(time, replica, fate)| *replica == node && *time > until && *fate == ReplicaEvent::Stored);
+        let is_never_stored = write.last_event(node, SimTime::MAX) == Some((time, ReplicaEvent::Received));
         let again = if fate.is_message_event() { "" } else { " again" };
         let later = later.map_or(String::new(), |(time, ..)| {
             format!("; {it} is not stored there{again} until {}", timestamp(*time))
@@ -263,6 +267,7 @@ impl WriteTracker<'_> {
             ReplicaEvent::Dropped(_) => format!("{it} to {name} is lost in the network"),
             ReplicaEvent::ReceiverDown => format!("{name} is down and misses {it}"),
             ReplicaEvent::ReceiverPaused => format!("{name} is paused and has not processed {it} yet"),
+            ReplicaEvent::Received if is_never_stored => format!("{name} receives {it}, but never stores it"),
             ReplicaEvent::Received => format!("{name} has received {it} but not stored it"),
             ReplicaEvent::Shed => format!("{name} drops {it} due to overload or an expired deadline"),
             ReplicaEvent::Stored => format!("{name} stores {it}"),
@@ -286,7 +291,8 @@ impl WriteTracker<'_> {
             ReplicaEvent::HandedOff => format!("{name} hands {it} off to an owner and deletes its own copy"),
             ReplicaEvent::CleanedUp => format!("a cleanup on {name} deletes {it}"),
         };
-        let is_pending = matches!(fate, ReplicaEvent::Sent | ReplicaEvent::Received) && until != SimTime::MAX;
+        let is_pending =
+            matches!(fate, ReplicaEvent::Sent | ReplicaEvent::Received) && !is_never_stored && until != SimTime::MAX;
         (if is_pending { until } else { time }, clause + &later)
     }
 
@@ -303,6 +309,21 @@ impl WriteTracker<'_> {
         Some((*time, format!("{} drops {dropped} in favour of {kept}", self.node_name(*node))))
     }
 
+    /// Returns a clause for each way in which replicas that served `read` had lost `write`.
+    fn describe_lost_copies(&self, read: &TrackedOp, write: &TrackedOp) -> Vec<String> {
+        let actions = [
+            (StaleReadCause::Unflushed, "went down before flushing the write"),
+            (StaleReadCause::LostDisk, "lost the write with a disk"),
+            (StaleReadCause::Discarded, "discarded the write"),
+        ];
+        let clauses = actions.into_iter().filter_map(|(loss, action)| {
+            let has_loss = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)) == Some(loss);
+            let nodes = Vec::from_iter(read.quorum_replicas.iter().copied().filter(has_loss));
+            (!nodes.is_empty()).then(|| format!("{} {action}", self.node_names(nodes)))
+        });
+        clauses.collect()
+    }
+
     /// Describes why a read missed a write.
     pub(super) fn describe_miss(&self, read: &TrackedOp, write: &TrackedOp) -> Cause {
         if let Some((loser, winner)) = self.find_hiding(read, write) {
@@ -310,25 +331,22 @@ impl WriteTracker<'_> {
         }
         let cause = self.classify_miss(read, write);
         let (r, w, n) = (read.quorum_size(), write.quorum_size(), write.owners.len());
-        let responders = || read.quorum_replicas.iter().copied();
-        let overlap = Vec::from_iter(responders().filter(|node| write.quorum_replicas.contains(node)));
+        let overlap =
+            Vec::from_iter(read.quorum_replicas.iter().copied().filter(|node| write.quorum_replicas.contains(node)));
         let new_owners = Vec::from_iter(read.owners.iter().copied().filter(|node| !write.owners.contains(node)));
-        let actions = [
-            (StaleReadCause::Unflushed, "went down before flushing the write"),
-            (StaleReadCause::LostDisk, "lost the write with a disk"),
-            (StaleReadCause::Discarded, "discarded the write"),
-        ];
-        let losses = actions.into_iter().filter_map(|(loss, action)| {
-            let has_loss = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)) == Some(loss);
-            let nodes = Vec::from_iter(responders().filter(has_loss));
-            (!nodes.is_empty()).then(|| format!("{} {action}", self.node_names(nodes)))
-        });
+        let losses = self.describe_lost_copies(read, write);
+        let also_lost = match cause {
+            StaleReadCause::StandIn | StaleReadCause::OwnersChanged if !losses.is_empty() => {
+                format!("; also, {}", join_with_and(losses.clone()))
+            }
+            _ => String::new(),
+        };
         let text = match cause {
             StaleReadCause::Unflushed
             | StaleReadCause::LostDisk
             | StaleReadCause::Discarded
             | StaleReadCause::LostOutsideOverlap => {
-                format!("{}, so no replica that served the read had it", join_with_and(losses.collect()))
+                format!("{}, so no replica that served the read had it", join_with_and(losses))
             }
             StaleReadCause::OwnersChanged if new_owners.is_empty() => {
                 "the key's owners are changing, and only one of the two coordinators has seen the latest membership \
@@ -358,6 +376,6 @@ impl WriteTracker<'_> {
             }
             StaleReadCause::StandIn | StaleReadCause::Hidden => cause.description().into(),
         };
-        Cause { mechanism: cause.mechanism(), text }
+        Cause { mechanism: cause.mechanism(), text: text + &also_lost }
     }
 }

@@ -74,6 +74,7 @@ pub(super) struct TrackedOp {
     pub started_at: SimTime,
     pub ended: Option<(SimTime, Outcome)>,
     pub coordinator: Option<NodeId>,
+    /// The key's owners, each listed once for each of its vnodes that is a replica.
     pub owners: Vec<NodeId>,
     /// The nodes that stopped owning the key in the latest membership change, which a coordinator may not know yet.
     pub former_owners: Vec<NodeId>,
@@ -334,7 +335,9 @@ impl<'a> WriteTracker<'a> {
             .hints()
             .iter_key(key)
             .map(|(hint_key, hint)| (operation_of(hint.version.write()), Some(hint_key.owner)));
-        let held: Vec<_> = stored.chain(hints).collect();
+        // A hint matters only while the node does not store its write too.
+        let mut held = Vec::from_iter(stored);
+        held.extend(Vec::from_iter(hints.filter(|(write, _)| !held.contains(&(*write, None)))));
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
         let mut added = held.iter().filter(|version| !before.contains(version));
         let is_data_loss = matches!(removal, ReplicaEvent::Destroyed(_));
@@ -373,7 +376,7 @@ impl<'a> WriteTracker<'a> {
         let operation = self.operations.get_mut(&op)?;
         let ring = &self.placement.as_ref()?.ring;
         if operation.ended.is_none() && operation.coordinator.replace(node) != Some(node) {
-            operation.owners = ring.replicas_of(nodes.keys.segment(operation.key), ring.replicas()).to_vec();
+            operation.owners = ring.votes_of(nodes.keys.segment(operation.key), ring.replicas());
             let segment = nodes.keys.segment(operation.key);
             let former = self.former_placement.iter().map(|placement| &placement.ring);
             let former = former.flat_map(|ring| ring.replicas_of(segment, ring.replicas())).copied();

@@ -60,6 +60,7 @@ fn resurrection_names_the_node_that_restored_the_value() {
 fn join_is_a_step() {
     let (explanation, steps) = story(&fixtures(), "empty-join.json --seeds 1..1");
     assert_eq!(count_steps(&steps, &["n10 joins"]), 1, "{steps:#?}");
+    assert_has_all(explanation["cause"].as_str().unwrap(), &["n10", "n9"]);
     assert_eq!(explanation["fix"]["set"], json!({ "cluster.transfer.joins": "with_data" }));
 }
 

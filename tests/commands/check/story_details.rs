@@ -308,3 +308,44 @@ fn cause_names_all_skews_of_one_clock() {
         assert_has_all(&text.to_string(), &["300 ms behind", "100 ms ahead"]);
     }
 }
+
+/// In the trace, n2 counts its local response twice, and suspects no node.
+#[test]
+fn second_vnode_of_an_owner_is_no_stand_in() {
+    let story = random_explanation("two-vnodes", 1);
+    let write = story["events"][0].as_str().unwrap();
+    assert!(write.contains("At 98.729 ms") && !write.contains("stand-in"), "{write}");
+    assert_eq!(story["cause"].to_string().matches("n2").count(), 1, "{story}");
+}
+
+/// The times are those of the put's two coordinations in the trace.
+#[test]
+fn put_that_a_read_returns_twice_is_explained() {
+    assert_has_all(&random_explanation("duplicate-sibling", 1)["events"].to_string(), &["4.422428 s", "4.572465 s"]);
+}
+
+/// The trace has the write's retransmissions, which arrive after its deadline.
+#[test]
+fn write_that_expires_in_transit_tells_its_arrival() {
+    assert_has_all(&random_explanation("expired-in-transit", 1)["events"].to_string(), &["7.843565 s", "6.258387 s"]);
+}
+
+/// n1 serves the read from its table. It also has the put as a hint for n3.
+#[test]
+fn replica_that_also_has_a_hint_is_the_source_of_a_resurrection() {
+    assert_has_all(random_explanation("stored-and-hinted", 14372)["cause"].as_str().unwrap(), &["n1 missed"]);
+}
+
+/// Bob's delete has not seen Ann's put, but gets a higher counter from the same coordinator.
+#[test]
+fn write_that_a_clock_hides_explains_a_read_that_is_not_stale() {
+    let file = json!({
+        "version": 2, "cluster": { "nodes": 3, "versioning": "vector_clock" }, "expect": ["linearizable"],
+        "script": [
+            { "at": "0s", "client": "ann", "put": { "key": "K", "value": "1", "via": "n1" } },
+            { "at": "100ms", "client": "bob", "delete": { "key": "K", "via": "n1" } },
+            { "at": "200ms", "client": "bob", "get": { "key": "K" } },
+        ],
+    });
+    assert_has_all(&explanation(&file, 1)["cause"].to_string(), &["bob's delete", "ann's put", "vector clock"]);
+}

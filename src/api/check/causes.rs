@@ -42,13 +42,12 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);
     let spec = changed(&Vec::new())?;
     let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_BUDGET);
-    let faults = replay.as_ref().and_then(|replay| replay.fault_events(&examiner, explanation));
     let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed);
     let mechanisms = failures.iter().zip(&examined).map(|(failure, violation)| {
         let explanation = violation.as_ref().and_then(|violation| violation.explanation.as_ref());
         (failure.seed, explanation.map(|explanation| explanation.cause.mechanism))
     });
-    Some(Diagnosis::new((violation, explanation), faults, cure, mechanisms))
+    Some(Diagnosis::new(&examiner, (violation, explanation), replay.as_ref(), cure, mechanisms))
 }
 
 /// Returns the property that the violated property or expectation called `name` stands for.

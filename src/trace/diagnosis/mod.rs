@@ -16,7 +16,7 @@ use crate::campaign::shrink::case::{Candidate, observe, parse_candidate};
 use crate::campaign::shrink::record::Recorder;
 use crate::check::{Finding, Property};
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::{FaultResult, RunEnd};
+use crate::cluster::outcome::{FaultResult, MoveResult, RunEnd};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
@@ -44,15 +44,23 @@ pub(crate) struct Diagnosis {
 }
 
 impl Diagnosis {
-    /// `faults` are those that the violation needs, if they are known. `runs` gives each run's seed and mechanism.
+    /// `replay` is the reduced script, if there is one. `runs` gives each run's seed and mechanism.
     pub fn new(
+        examiner: &Examiner<'_>,
         (violation, explanation): (&FirstViolation, &Explanation),
-        faults: Option<Vec<TimedClause>>,
+        replay: Option<&Replay>,
         cure: Option<Cure>,
         runs: impl Iterator<Item = (u64, Option<&'static str>)>,
     ) -> Diagnosis {
-        let has_all_faults = faults.is_some();
-        let mut events = faults.unwrap_or_else(|| violation.concurrent_faults.clone());
+        let needed = replay.and_then(|replay| replay.fault_events(examiner, explanation));
+        let has_all_faults = needed.is_some();
+        let mut events = needed.unwrap_or_default();
+        if !replay.is_some_and(|replay| replay.has_same_course && has_all_faults) {
+            // The script may end before a fault does, and then gives it another length.
+            let start = |(time, fault): &TimedClause| (*time, fault.split(" (for ").next().map(str::to_owned));
+            events.retain(|event| violation.concurrent_faults.iter().all(|other| start(other) != start(event)));
+            events.extend(violation.concurrent_faults.iter().cloned());
+        }
         for (since, skew) in &explanation.skews {
             if !events.iter().any(|(time, fault)| time == since && fault.contains(skew)) {
                 events.push((*since, format!("{FAULT_BEGINS}: {skew}")));
@@ -83,7 +91,7 @@ pub(crate) struct FirstViolation {
     /// `None` if the violation was found in the final state.
     pub at: Option<SimTime>,
     pub explanation: Option<Explanation>,
-    /// The faults that were active in the decisive periods of the explanation.
+    /// The faults that were active in the periods that the explanation tells, and earlier membership changes.
     concurrent_faults: Vec<TimedClause>,
     coverage: Option<Coverage>,
 }
@@ -168,20 +176,14 @@ impl Examiner<'_> {
     }
 }
 
-/// Returns the periods in which the told requests were in flight, and in which their coordinators came to suspect nodes.
-fn decisive_periods(config: &RunConfig, explanation: &Explanation) -> Vec<(SimTime, SimTime)> {
-    let timeout = config.node.coordination.peer_timeout.unwrap_or_default();
-    let suspicions = explanation.told.suspicions.iter().map(|time| (SimTime(time.0.saturating_sub(timeout.0)), *time));
-    explanation.told.requests.iter().map(|(_, from, to)| (*from, *to)).chain(suspicions).collect()
-}
-
 fn concurrent_faults(config: &RunConfig, end: &RunEnd, explanation: &Explanation) -> Vec<TimedClause> {
-    let periods = decisive_periods(config, explanation);
     let is_concurrent = |fault: &&FaultResult| {
-        periods.iter().any(|(from, to)| fault.from <= *to && fault.to.is_none_or(|end| end >= *from))
+        explanation.told.periods().any(|(from, to)| fault.from <= to && fault.to.is_none_or(|end| end >= from))
     };
     let faults = Vec::from_iter(end.faults.iter().filter(is_concurrent).cloned());
-    replay::describe_faults(config, (&faults, &[]), explanation)
+    let is_earlier = |change: &&MoveResult| explanation.told.periods().any(|(_, to)| change.from <= to);
+    let moves = Vec::from_iter(end.moves.iter().filter(is_earlier).cloned());
+    replay::describe_faults(config, (&faults, &moves), explanation)
 }
 
 fn is_same(violation: Option<&FirstViolation>, original: &Explanation) -> bool {

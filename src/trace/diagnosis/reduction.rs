@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::ops::RangeInclusive;
 
+use super::Examiner;
 use super::replay::{Recording, Replay};
-use super::{Examiner, decisive_periods};
 use crate::campaign::shrink::MAX_SCRIPTED_REQUESTS;
 use crate::campaign::shrink::record::Request;
 use crate::kernel::ids::NodeId;
@@ -60,10 +60,9 @@ impl Reduction<'_> {
         empty: Replay,
         budget: u64,
     ) -> (Option<Replay>, u64) {
-        let periods = decisive_periods(&empty.recording.original.built.config, explanation);
         let mut times = explanation.told.coordinator_crashes.clone();
         times.extend(explanation.events.iter().map(|(time, _)| *time));
-        times.extend(periods.into_iter().map(|(from, _)| from));
+        times.extend(explanation.told.periods().map(|(from, _)| from));
         let mut search = Reduction {
             examiner,
             explanation,
@@ -88,6 +87,7 @@ impl Reduction<'_> {
         let steps = search.untold_steps();
         growing_counts(steps.len()).any(|kept| search.try_script(without_steps(&search.best, &steps[kept..])));
         search.remove_steps(&steps);
+        search.best.has_same_course = search.likeness == Likeness::SameCourse;
         search.best.is_reduced = search.budget_left > 0;
         let operation_count = search.best.operations.len();
         search.remove_operations();
@@ -223,7 +223,10 @@ fn without_steps(replay: &Replay, steps: &[TimedStep]) -> Replay {
 /// Returns whether `explanation` tells an effect of `step`. Other steps could often take its place, but did not.
 fn is_told(explanation: &Explanation, step: &Step, period: &RangeInclusive<SimTime>, names: &[String]) -> bool {
     let mut misses = explanation.told.misses.iter().filter(|(time, ..)| period.contains(time));
+    let suspicions = explanation.told.suspicions.iter();
+    let mut suspicions = suspicions.filter(|(_, from, to)| period.start() <= to && from <= period.end());
     match &step.action {
+        spec::Action::Cut(_) | spec::Action::Link(_) if suspicions.clone().next().is_some() => true,
         spec::Action::Join(change) | spec::Action::Leave(change) => {
             explanation.told.members.iter().any(|node| names[node.index()] == change.node.0)
         }
@@ -235,6 +238,7 @@ fn is_told(explanation: &Explanation, step: &Step, period: &RangeInclusive<SimTi
             let Targets::Nodes(nodes) = action.targets_mut() else { return false };
             let hits = |node: NodeId| nodes.0.contains(&Select::Node(Name(names[node.index()].clone())));
             explanation.told.faults.iter().any(|(time, node)| time == period.start() && hits(*node))
+                || is_outage && suspicions.any(|(node, ..)| hits(*node))
                 || is_outage && misses.any(|(_, node, reason)| reason.is_none() && hits(*node))
         }
     }

@@ -44,6 +44,8 @@ pub(crate) struct Replay {
     pub(super) keeps_retries: bool,
     /// Whether the removal of every step has been tried.
     pub(super) is_reduced: bool,
+    /// Whether the told requests take their original course. Otherwise a fault may stand for another.
+    pub(super) has_same_course: bool,
 }
 
 impl Replay {
@@ -78,6 +80,7 @@ impl Replay {
             operations: Vec::new(),
             keeps_retries: false,
             is_reduced: false,
+            has_same_course: false,
         })
     }
 
@@ -119,7 +122,7 @@ impl Replay {
 
     /// Describes the faults and membership changes of the script that `explanation` does not tell. Returns `None`
     /// if it is not known which of them are needed.
-    pub fn fault_events(&self, examiner: &Examiner<'_>, explanation: &Explanation) -> Option<Vec<TimedClause>> {
+    pub(super) fn fault_events(&self, examiner: &Examiner<'_>, explanation: &Explanation) -> Option<Vec<TimedClause>> {
         if !self.is_reduced {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use super::tracker::{ClockSkew, TrackedOp, WriteTracker};
 use super::{Cause, EQUAL_TIMESTAMPS, Explanation, REPEATED_WRITE, TimedClause, join_with_and};
-use crate::check::judge::{Incident, Loss};
+use crate::check::judge::{Incident, Loss, is_hidden_by_truncation};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
@@ -152,6 +152,8 @@ impl WriteTracker<'_> {
             ([(.., first), _, ..], Some(version)) => !self.prevails(first, version),
             _ => false,
         };
+        let is_truncation =
+            versions[0].zip(versions[1]).is_some_and(|(older, newer)| is_hidden_by_truncation(newer, older));
         let came_first = hiding_write.ended_at() <= write.started_at;
         // Two updates conflict whatever their order.
         let is_older = !hiding_write.is_part && hiding_write.coordinated_at() < write.coordinated_at();
@@ -173,7 +175,7 @@ impl WriteTracker<'_> {
                 mechanism_of_loss(LossCause::LastWriteWins),
                 format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
             ),
-            _ if versions.into_iter().flatten().any(Version::is_truncated) => (
+            Scheme::VectorClock { .. } if is_truncation => (
                 mechanism_of_loss(LossCause::Truncation),
                 format!("a truncated vector clock makes {winner} appear to supersede {loser}"),
             ),

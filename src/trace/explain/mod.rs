@@ -242,7 +242,7 @@ impl WriteTracker<'_> {
             events.extend(self.write_events(winner));
             events.extend(self.first_read_event(winner, loser, read).filter(|_| winner.creations.len() > 1));
         }
-        events.extend(earlier.map(|earlier| self.read_event(earlier, "returns the write")));
+        events.extend(earlier.into_iter().flat_map(|earlier| self.sighting_events(write, earlier)));
         events.extend(self.absences_from_read((write, write.noun()), read));
         events.push(self.read_event(read, "misses the write"));
         self.explanation(write, events, self.describe_miss(read, write))
@@ -339,7 +339,7 @@ impl WriteTracker<'_> {
             None => self.writes().filter(is_earlier_in_session).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
         let mut events = self.write_events(earlier);
-        events.extend(read.map(|read| self.read_event(read, "returns the write")));
+        events.extend(read.into_iter().flat_map(|read| self.sighting_events(earlier, read)));
         if wins(earlier) {
             events.extend(self.write_events(later));
             return Some(self.explanation(later, events, self.describe_hiding(later, earlier)));

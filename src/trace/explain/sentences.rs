@@ -146,6 +146,17 @@ impl WriteTracker<'_> {
         (read.served_at(), format!("{}, and {result}{suspicions}{history}", self.describe_operation(read)))
     }
 
+    /// Describes a read that returns `write`, and the hints from which it does.
+    pub(super) fn sighting_events(&self, write: &TrackedOp, read: &TrackedOp) -> Vec<TimedClause> {
+        let mut events = vec![self.read_event(read, "returns the write")];
+        for node in BTreeSet::from_iter(read.quorum_replicas.iter().copied()) {
+            if let Some((time, ReplicaEvent::Hinted(_))) = write.last_event(node, read.responded_at(node)) {
+                events.push(self.absence_event(write, node, time));
+            }
+        }
+        events
+    }
+
     /// Describes how an operation ended, and through which coordinator and replicas.
     fn describe_outcome(&self, operation: &TrackedOp) -> String {
         let (through, result) = self.outcome_phrases(operation);
@@ -324,6 +335,16 @@ impl WriteTracker<'_> {
         clauses.collect()
     }
 
+    /// Names the coordinators that counted a former owner.
+    fn describe_earlier_rings(&self, requests: [&TrackedOp; 2]) -> String {
+        let clauses = requests.into_iter().filter_map(|request| {
+            let former = request.quorum_replicas.iter().copied().filter(|node| request.former_owners.contains(node));
+            let coordinator = self.node_name(request.coordinator.filter(|_| former.clone().next().is_some())?);
+            Some(format!("{coordinator} still used an earlier ring and counted {}", self.node_names(former)))
+        });
+        format!("the key's owners had changed, but {}", join_with_and(clauses.collect()))
+    }
+
     /// Describes why a read missed a write.
     pub(super) fn describe_miss(&self, read: &TrackedOp, write: &TrackedOp) -> Cause {
         if let Some((loser, winner)) = self.find_hiding(read, write) {
@@ -348,11 +369,7 @@ impl WriteTracker<'_> {
             | StaleReadCause::LostOutsideOverlap => {
                 format!("{}, so no replica that served the read had it", join_with_and(losses))
             }
-            StaleReadCause::OwnersChanged if new_owners.is_empty() => {
-                "the key's owners are changing, and only one of the two coordinators has seen the latest membership \
-                 change"
-                    .into()
-            }
+            StaleReadCause::OwnersChanged if new_owners.is_empty() => self.describe_earlier_rings([write, read]),
             StaleReadCause::OwnersChanged => {
                 format!("{}, to include {}", cause.description(), self.node_names(new_owners))
             }

@@ -21,14 +21,20 @@ pub(crate) struct Told {
     pub members: BTreeSet<NodeId>,
     /// The requests, each with the period in which it was in flight.
     pub requests: Vec<(OpId, SimTime, SimTime)>,
-    /// When the coordinators of those requests began to suspect owners.
-    pub suspicions: Vec<SimTime>,
+    /// The owners that the coordinators of those requests suspected, each with the period in which it did not respond.
+    pub suspicions: Vec<(NodeId, SimTime, SimTime)>,
     /// When the coordinators of missed writes next crashed, which may have destroyed their hints.
     pub coordinator_crashes: Vec<SimTime>,
     pub courses: Vec<Course>,
 }
 
 impl Told {
+    /// Returns the periods of the requests and of the suspicions.
+    pub fn periods(&self) -> impl Iterator<Item = (SimTime, SimTime)> {
+        let requests = self.requests.iter().map(|(_, from, to)| (*from, *to));
+        requests.chain(self.suspicions.iter().map(|(_, from, to)| (*from, *to)))
+    }
+
     pub fn has_request(&self, op: OpId) -> bool {
         self.requests.iter().any(|(told, ..)| *told == op)
     }
@@ -59,6 +65,7 @@ impl WriteTracker<'_> {
             let name = self.node_name(node);
             events.iter().any(|(at, clause)| *at == time && clause.split([' ', ';']).any(|word| word == name))
         };
+        let timeout = self.names.config.node.coordination.peer_timeout.unwrap_or_default();
         let faults = self.data_losses.iter().map(|(time, node, _)| (*time, *node));
         let mut told = Told {
             faults: faults.filter(|(time, node)| is_told(*time, *node)).collect(),
@@ -103,7 +110,8 @@ impl WriteTracker<'_> {
                 let onset = self.suspicions.iter().rfind(|(time, node, suspect)| {
                     (Some(*node), suspect) == (request.coordinator, peer) && *time <= request.ended_at()
                 });
-                told.suspicions.extend(onset.map(|(time, ..)| *time));
+                told.suspicions
+                    .extend(onset.map(|(time, ..)| (*peer, SimTime(time.0.saturating_sub(timeout.0)), *time)));
             }
             let is_decisive = |node: &NodeId| request.kind == OpKind::Get || !request.owners.contains(node);
             told.requests.push((request.id, request.started_at, request.ended_at()));

@@ -676,14 +676,19 @@ impl TrackedOp {
     }
 
     /// Returns the latest event of this write at `node`, up to `until`. Storage events take precedence, because later
-    /// messages add no information.
+    /// messages add no information, unless they carry a new version of a displaced write.
     pub fn last_event(&self, node: NodeId, until: SimTime) -> Option<(SimTime, ReplicaEvent)> {
         let events = self
             .replica_events
             .iter()
             .filter(|(time, replica, _)| *replica == node && *time <= until)
             .map(|(time, _, event)| (*time, *event));
-        events.clone().rfind(|(_, event)| !event.is_message_event()).or_else(|| events.clone().next_back())
+        let is_outdated = |(time, event): &(SimTime, ReplicaEvent)| {
+            matches!(event, ReplicaEvent::Displaced(_))
+                && self.creations.iter().any(|(created_at, ..)| time < created_at && *created_at <= until)
+        };
+        let stored = events.clone().rfind(|(_, event)| !event.is_message_event());
+        stored.filter(|event| !is_outdated(event)).or_else(|| events.clone().next_back())
     }
 
     pub fn is_held_by(&self, node: NodeId, time: SimTime) -> bool {

@@ -349,3 +349,33 @@ fn write_that_a_clock_hides_explains_a_read_that_is_not_stale() {
     });
     assert_has_all(&explanation(&file, 1)["cause"].to_string(), &["bob's delete", "ann's put", "vector clock"]);
 }
+
+/// In the trace, both updates go through n1, and the write is lost with unlimited clocks too.
+#[test]
+fn collision_of_truncated_clocks_is_not_blamed_on_truncation() {
+    let story = random_explanation("truncated-collision", 67);
+    assert!(!story["cause"].to_string().contains("truncat"), "{story}");
+}
+
+/// In the trace, two leaves are complete on n4 at 4.18 s, and on n5 only at 5.03 s.
+#[test]
+fn cause_names_the_coordinator_with_the_earlier_ring() {
+    assert_has_all(random_explanation("earlier-ring", 21)["cause"].as_str().unwrap(), &["n5 still"]);
+}
+
+/// In a script with few requests, earlier cuts leave the same suspicions. The times are those of the cut and the hint
+/// in the trace.
+#[test]
+fn steps_have_the_fault_that_began_a_suspicion() {
+    assert_has_all(
+        &random_explanation("stale-suspicion", 413)["events"].to_string(),
+        &["At 709.733 ms", "At 865.384 ms"],
+    );
+}
+
+/// n2 has replaced the put's first version. A cut keeps the second from it, and only R = 1 hides that.
+#[test]
+fn fate_of_first_version_does_not_explain_a_missed_retry() {
+    let story = random_explanation("missed-retry", 14742);
+    assert_has_all(story["cause"].as_str().unwrap(), &["R = 1"]);
+}

@@ -54,18 +54,21 @@ impl Fate<'_> {
 /// Classifies why `newer` supersedes a version that it had not seen.
 fn classify_hiding(newer: &Version, older: &Version, scheme: Scheme) -> LossCause {
     if matches!(scheme, Scheme::LastWriteWins) {
-        return LossCause::LastWriteWins;
-    }
-    let dot = older.dot();
-    let is_evicted = newer.evicted().iter().any(|entry| entry.actor == dot.actor && entry.counter >= dot.counter);
-    if newer.is_tombstone() {
+        LossCause::LastWriteWins
+    } else if newer.is_tombstone() {
         LossCause::Tombstone
-    } else if !(is_evicted || newer.dot() == dot || newer.has_seen(dot)) {
-        // `newer` dominates without containing the write's dot, so the older clock must have lost an entry.
+    } else if is_hidden_by_truncation(newer, older) {
         LossCause::Truncation
     } else {
         LossCause::ClockCollision
     }
+}
+
+/// Returns whether `newer`, whose vector clock dominates that of `older`, does so only because `older` lost an entry.
+pub fn is_hidden_by_truncation(newer: &Version, older: &Version) -> bool {
+    let dot = older.dot();
+    let is_evicted = newer.evicted().iter().any(|entry| entry.actor == dot.actor && entry.counter >= dot.counter);
+    !(is_evicted || newer.dot() == dot || newer.has_seen(dot))
 }
 
 /// An event that removed a copy of a write, or of a later write that stood for it.

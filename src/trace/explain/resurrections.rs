@@ -88,7 +88,11 @@ impl WriteTracker<'_> {
         let is_later = |write: &&TrackedOp| write.started_at >= old.started_at && write.id != old.id;
         let later = self.writes().filter(|write| write.succeeded_by(time) && (write.is_delete() || !is_deleted));
         let later = Vec::from_iter(later.filter(is_later));
-        later.iter().find(|write| self.replaces(write, old)).or(later.first()).copied()
+        let mut replacements = later.iter().filter(|write| self.replaces(write, old));
+        // A value counts as resurrected only once some delete has no tombstone left.
+        let is_gone =
+            |write: &&&TrackedOp| is_deleted && write.involved_nodes().all(|node| !write.is_held_by(node, time));
+        replacements.clone().find(is_gone).or(replacements.next()).or(later.first()).copied()
     }
 
     /// Returns whether `write` prevails over the first version of `old`.

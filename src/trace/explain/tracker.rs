@@ -13,7 +13,7 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Leg, MessageFate};
 use crate::node::message::Message;
-use crate::protocol::config::{Quorum, StampClock};
+use crate::protocol::config::{Deletes, Quorum, StampClock};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::protocol::operation::{Outcome, operation_of};
@@ -477,15 +477,17 @@ impl<'a> WriteTracker<'a> {
         self.poll_key((now, node), key, ReplicaEvent::Discarded, nodes);
         let held = self.held.get(&(key, node)).map_or(&[][..], Vec::as_slice);
         if held.iter().all(|(write, _)| *write != op) {
-            self.record_event(
-                op,
-                (
-                    now,
-                    node,
-                    held.first().map_or(ReplicaEvent::Discarded, |(winner, _)| ReplicaEvent::Displaced(*winner)),
-                ),
-            );
+            let leaves_no_version = self.names.config.node.deletes == Deletes::Remove
+                && self.operation(op).is_some_and(TrackedOp::is_delete);
+            let winner = held.first().filter(|(winner, _)| !leaves_no_version || self.has_prevailed(*winner, op));
+            let event = winner.map_or(ReplicaEvent::Discarded, |(winner, _)| ReplicaEvent::Displaced(*winner));
+            self.record_event(op, (now, node, event));
         }
+    }
+
+    fn has_prevailed(&self, write: OpId, other: OpId) -> bool {
+        let version = |op| self.operation(op)?.version.as_ref();
+        version(write).zip(version(other)).is_some_and(|(version, other)| self.prevails(version, other))
     }
 
     fn on_data_lost(&mut self, site: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {

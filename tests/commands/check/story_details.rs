@@ -379,3 +379,22 @@ fn fate_of_first_version_does_not_explain_a_missed_retry() {
     let story = random_explanation("missed-retry", 14742);
     assert_has_all(story["cause"].as_str().unwrap(), &["R = 1"]);
 }
+
+/// lock/3's put is coordinated again too, but comes first both times. In the trace, lock/2's put is the next.
+#[test]
+fn repeated_write_names_the_write_that_had_replaced_it() {
+    assert_has_all(random_explanation("two-repeated-writes", 199)["cause"].as_str().unwrap(), &["lock/1", "lock/2"]);
+}
+
+/// The replicas apply the delete beside a concurrent put.
+#[test]
+fn delete_without_a_tombstone_is_not_called_superseded() {
+    let events = random_explanation("removed-beside-sibling", 860)["events"].to_string();
+    assert!(events.contains("At 3.853417 s") && !events.contains("superseded"), "{events}");
+}
+
+/// n4 still has the tombstone of files/3's delete, but no node has those of files/1's.
+#[test]
+fn resurrection_tells_the_delete_whose_tombstones_are_gone() {
+    assert_has_all(&random_explanation("two-deletes", 735)["events"].to_string(), &["files/1's delete"]);
+}

@@ -173,3 +173,9 @@ fn operation_may_need_more_replicas_than_a_leave_leaves() {
 fn paused_node_may_report_a_change_late_if_n_was_set_meanwhile() {
     assert_guarantees_hold(&["replicate-while-paused"]);
 }
+
+/// The put follows a delete without a tombstone, and so gets the clock of the initial value.
+#[test]
+fn crash_may_restore_another_value_with_the_same_clock() {
+    assert_guarantees_hold(&["restored-equal-clock"]);
+}

@@ -309,7 +309,8 @@ impl ShadowTable {
                 "has the wrong versions of {} after a crash or wipe",
                 ctx.names().key(key)
             );
-            if !entry.current.same(remaining) {
+            // A restored version may have the same clock as the lost one.
+            if entry.current[..] != *remaining {
                 has_lost |= !entry.current.is_empty();
                 entry.current = remaining.into();
                 entry.lost_at = Some(ctx.now);

@@ -179,3 +179,11 @@ fn paused_node_may_report_a_change_late_if_n_was_set_meanwhile() {
 fn crash_may_restore_another_value_with_the_same_clock() {
     assert_guarantees_hold(&["restored-equal-clock"]);
 }
+
+/// The delete of K times out, and its only tombstone expires. n3 then misses the put, and keeps the initial value.
+#[test]
+fn failed_delete_does_not_make_a_stale_copy_a_resurrection() {
+    let dir = copy_fixtures(&["alarms"]);
+    dir.run_ok("run failed-delete.json -o out");
+    assert_eq!(dir.json("out/summary.json")["metrics"]["resurrected.lasting"], 0);
+}

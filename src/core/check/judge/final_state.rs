@@ -297,7 +297,7 @@ impl Judge<'_> {
                     self.metrics.resurrected += 1;
                     self.metrics.resurrected_lasting += 1;
                 }
-                let (property, replaced_by) = if truth.is_deleted(event) {
+                let (property, replaced_by) = if truth.is_deleted_with_ack(event) {
                     (Property::NoResurrectedDeletes, "delete")
                 } else {
                     (Property::NoResurrectedSiblings, "write")
@@ -323,7 +323,7 @@ impl Judge<'_> {
             self.replicas.all_versions(key, |_| true).any(|version| truth.includes(version, delete.put))
         };
         let values = stored.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
-        values.filter(|write| truth.is_deleted(write.event)).any(|write| {
+        values.filter(|write| truth.is_deleted_with_ack(write.event)).any(|write| {
             let mut deletes = truth.deletes().iter().filter(|delete| delete.past.contains(write.event));
             deletes.all(|delete| !delete.resurrected && !is_stored(delete))
         })

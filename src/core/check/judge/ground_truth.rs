@@ -155,6 +155,13 @@ impl KeyGroundTruth {
         self.deletes.as_ref().is_some_and(|deletes| deletes.all.contains(event))
     }
 
+    /// Like [`is_deleted`](Self::is_deleted), but excludes unacknowledged deletes as far as the deletes are remembered.
+    pub fn is_deleted_with_ack(&self, event: EventIndex) -> bool {
+        let deletes = self.deletes();
+        self.is_deleted(event)
+            && (deletes.len() == MAX_RECENT_DELETES || deletes.iter().any(|delete| delete.past.contains(event)))
+    }
+
     /// Returns whether a replica has dropped a tombstone covering `put`.
     pub fn was_purged(&self, put: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.discarded.contains(put))

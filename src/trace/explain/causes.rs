@@ -164,7 +164,8 @@ impl WriteTracker<'_> {
             return StaleReadCause::OwnersChanged;
         }
         let quorums_too_small = overlap.is_empty() && read.quorum_size() + write.quorum_size() <= write.owners.len();
-        if !quorums_too_small && (read.has_stand_in() || write.has_stand_in()) {
+        let has_no_owner = (0..read.quorum_replicas.len()).all(|position| read.is_stand_in(position));
+        if has_no_owner || !quorums_too_small && (read.has_stand_in() || write.has_stand_in()) {
             return StaleReadCause::StandIn;
         }
 

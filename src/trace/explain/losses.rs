@@ -152,8 +152,6 @@ impl WriteTracker<'_> {
             ([(.., first), _, ..], Some(version)) => !self.prevails(first, version),
             _ => false,
         };
-        let is_truncation =
-            versions[0].zip(versions[1]).is_some_and(|(older, newer)| is_hidden_by_truncation(newer, older));
         let came_first = hiding_write.ended_at() <= write.started_at;
         // Two updates conflict whatever their order.
         let is_older = !hiding_write.is_part && hiding_write.coordinated_at() < write.coordinated_at();
@@ -175,7 +173,7 @@ impl WriteTracker<'_> {
                 mechanism_of_loss(LossCause::LastWriteWins),
                 format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
             ),
-            Scheme::VectorClock { .. } if is_truncation => (
+            Scheme::VectorClock { .. } if self.is_truncation(write, hiding_write) => (
                 mechanism_of_loss(LossCause::Truncation),
                 format!("a truncated vector clock makes {winner} appear to supersede {loser}"),
             ),
@@ -202,6 +200,13 @@ impl WriteTracker<'_> {
             ),
         };
         Cause { mechanism, text }
+    }
+
+    /// Returns whether truncation is why the first version of `winner` that dominates one of `write` does so.
+    fn is_truncation(&self, write: &TrackedOp, winner: &TrackedOp) -> bool {
+        let mut pairs = winner.versions().flat_map(|newer| write.versions().map(move |older| (newer, older)));
+        let pair = pairs.find(|(newer, older)| self.prevails(newer, older));
+        pair.is_some_and(|(newer, older)| is_hidden_by_truncation(newer, older))
     }
 
     pub(super) fn describe_skew(&self, skew: &ClockSkew) -> String {

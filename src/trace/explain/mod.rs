@@ -253,7 +253,7 @@ impl WriteTracker<'_> {
         let mut repeated = self.writes().filter(|write| write.creations.len() > 1 && read.returned(write));
         let (write, successor) = repeated.find_map(|write| {
             let replaces_first_version = |successor: &&TrackedOp| {
-                let version = successor.creations.first().map(|(.., version)| version);
+                let version = successor.versions().next();
                 successor.id != write.id && version.is_some_and(|version| self.prevails(version, &write.creations[0].2))
             };
             let mut successors = self.writes().filter(replaces_first_version);

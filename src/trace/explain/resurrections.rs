@@ -4,6 +4,7 @@ use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Explanation};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
+use crate::protocol::node_event::AppliedBy;
 use crate::trace::node_events::applied_by_labels;
 
 /// A node's copy of a write, and the event with which the node got it.
@@ -19,6 +20,14 @@ fn oldest_copy(write: &TrackedOp, nodes: impl Iterator<Item = NodeId>, time: Sim
     let copies =
         nodes.filter_map(|node| write.last_event(node, time).map(|(since, event)| HeldCopy { node, since, event }));
     copies.filter(|copy| copy.event.is_holding()).min_by_key(|copy| copy.since)
+}
+
+/// Returns the copy of `write` from which a node got `copy`: a hint for that node, or else the oldest copy.
+fn origin(write: &TrackedOp, copy: HeldCopy) -> Option<HeldCopy> {
+    let has_hint = |node: &NodeId| matches!(write.last_event(*node, copy.since), Some((_, ReplicaEvent::Hinted(owner))) if owner == copy.node);
+    let is_handed_off = write.repairs.contains(&(copy.since, copy.node, AppliedBy::Hint));
+    let hint = oldest_copy(write, write.involved_nodes().filter(has_hint), copy.since).filter(|_| is_handed_off);
+    hint.or_else(|| oldest_copy(write, write.involved_nodes(), copy.since))
 }
 
 /// A value that has come back, although a write or a delete had replaced it.
@@ -61,7 +70,7 @@ impl WriteTracker<'_> {
         let mut source = seen.or_else(|| oldest_copy(old, old.involved_nodes(), time))?;
         while source.event != ReplicaEvent::Restored
             && source.since > replacement.ended_at()
-            && let Some(earlier) = oldest_copy(old, old.involved_nodes(), source.since)
+            && let Some(earlier) = origin(old, source)
             && earlier.since < source.since
         {
             events.push((source.since, self.describe_store(old, &value, source)));
@@ -97,8 +106,7 @@ impl WriteTracker<'_> {
 
     /// Returns whether `write` prevails over the first version of `old`.
     fn replaces(&self, write: &TrackedOp, old: &TrackedOp) -> bool {
-        let first = old.creations.first().map(|(.., version)| version).or(old.version.as_ref());
-        write.version.as_ref().zip(first).is_some_and(|(version, old)| self.prevails(version, old))
+        write.version.as_ref().zip(old.versions().next()).is_some_and(|(version, old)| self.prevails(version, old))
     }
 
     /// Describes why the copy `source` outlived its replacement, and how its node got it.

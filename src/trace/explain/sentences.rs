@@ -258,7 +258,7 @@ impl WriteTracker<'_> {
                 Some(coordinator) if write.quorum_replicas.iter().any(|node| write.former_owners.contains(node)) => {
                     format!("{} still uses an earlier ring", self.node_name(coordinator))
                 }
-                _ => "no message is sent to it".into(),
+                _ => "the coordinator sends it no message of its own".into(),
             };
             return (write.coordinated_at(), format!("{name} does not receive {it} because {reason}"));
         };

@@ -627,6 +627,12 @@ impl TrackedOp {
             || self.fallbacks.contains(&self.quorum_replicas[position])
     }
 
+    /// Returns the versions of this write, oldest first.
+    pub fn versions(&self) -> impl Iterator<Item = &Version> {
+        let initial = self.version.iter().filter(|_| self.creations.is_empty());
+        self.creations.iter().map(|(.., version)| version).chain(initial)
+    }
+
     /// Returns when this write was last coordinated, or else sent.
     pub fn coordinated_at(&self) -> SimTime {
         self.creations.last().map_or(self.started_at, |(time, ..)| *time)

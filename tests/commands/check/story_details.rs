@@ -398,3 +398,22 @@ fn delete_without_a_tombstone_is_not_called_superseded() {
 fn resurrection_tells_the_delete_whose_tombstones_are_gone() {
     assert_has_all(&random_explanation("two-deletes", 735)["events"].to_string(), &["files/1's delete"]);
 }
+
+/// The checker's cause is `clock_collision`. A retry later gives one of the writes another clock.
+#[test]
+fn collision_is_judged_by_the_versions_that_collided() {
+    let story = random_explanation("collision-then-retry", 40);
+    assert!(!story["cause"].to_string().contains("truncat"), "{story}");
+}
+
+/// In the trace, n2 delivers the hint for n5. n1 has an older one, for n4.
+#[test]
+fn resurrection_names_the_holder_of_the_delivered_hint() {
+    assert_has_all(random_explanation("two-old-hints", 240)["cause"].as_str().unwrap(), &["n2", "hint"]);
+}
+
+/// All owners have the write, so no R or W is to blame.
+#[test]
+fn read_from_stand_ins_alone_is_blamed_on_them() {
+    assert_has_all(random_explanation("only-a-stand-in", 7001)["cause"].as_str().unwrap(), &["stand-in"]);
+}

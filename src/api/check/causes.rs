@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::api::{Host, Progress, Scenario};
-use crate::campaign::check::{Check, CheckHarm, CheckHarmKind, Overrides, Seeds, Simulator};
+use crate::campaign::check::{Check, CheckHarm, CheckHarmKind, Depth, Overrides, Seeds, Simulator};
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::result::Checks;
 use crate::check::Property;
@@ -63,15 +63,16 @@ fn violated_property(check: &Check<'_>, name: &str) -> Option<Property> {
     Property::from_name(name).or(metric_property)
 }
 
-/// Adds causes and fixes to `harms`. Also returns the number of runs of the experiments.
+/// Adds the results of experiments to `harms`. Also returns their number of runs.
 pub(super) fn explain_harms(
     host: &dyn Host,
     (check, seeds): (&Check<'_>, &Seeds),
     mut harms: Vec<CheckHarm>,
+    depth: Depth,
     simulate: &Simulator<'_>,
 ) -> (Vec<CheckHarm>, u64) {
     explain_stale_reads(host, check, &mut harms);
-    let runs = check.explain(seeds, &mut harms, &|trials, done, budget| {
+    let runs = check.explain(seeds, &mut harms, depth, &|trials, done, budget| {
         host.progress(Progress::Experiments { done, budget });
         host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, simulate)).ok().flatten())
     });

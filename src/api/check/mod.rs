@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
-use crate::campaign::check::{self, CheckHarm, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
+use crate::campaign::check::{self, CheckHarm, Depth, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
 use crate::campaign::runs::result::Checks;
 use crate::campaign::verdicts::sampled::is_sampled;
 use crate::check::Expectation;
@@ -162,13 +162,15 @@ impl Scenario {
             ))
         };
         let harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
-        let explained = LazyCell::new(|| causes::explain_harms(host, (&check, &seeds), harms.clone(), &simulate));
+        let explain = |depth| causes::explain_harms(host, (&check, &seeds), harms.clone(), depth, &simulate);
+        let explained = LazyCell::new(|| explain(Depth::CauseAndFix));
         let diagnose = || causes::diagnose_first_violation(self, &check, &seeds, &|| &explained.0);
         let diagnosis = if is_built_in { None } else { host.catch_unless_stopped(diagnose).ok().flatten() };
         let is_diagnosis_enough = options.is_summary_only
             && diagnosis.is_some()
             && !Report::summarizes_causes_beside_diagnosis(&seeds, check.user_expectation_count());
-        let (harms, experiment_runs) = if is_diagnosis_enough { (harms.clone(), 0) } else { explained.clone() };
+        let (harms, experiment_runs) =
+            if is_diagnosis_enough { explain(Depth::NeedForFaults) } else { explained.clone() };
         if host.is_stopped() {
             return Err(self.report_interrupted_check(&seeds, last, additions));
         }

@@ -53,6 +53,14 @@ pub(crate) struct Trial {
 /// Simulates trials in parallel. The second argument is the number of trials already run, and the third is the budget.
 pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<HarmAmounts>> + 'a;
 
+/// How much the experiments find out about each harm.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Depth {
+    /// Only whether it occurs without faults.
+    NeedForFaults,
+    CauseAndFix,
+}
+
 /// The error for an experiment that would exceed the budget.
 struct OverBudget;
 
@@ -106,12 +114,15 @@ impl Check<'_> {
     }
 
     /// Searches for the causes of each kind of harm in its worst setting. Returns the number of runs used.
-    pub(crate) fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], run: &RunTrials<'_>) -> u64 {
+    pub(crate) fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], depth: Depth, run: &RunTrials<'_>) -> u64 {
         let mut experiments = Experiments { run, results: BTreeMap::new(), budget: MIN_BUDGET.max(seeds.runs) };
         let mut cases = self.harms_under_test(seeds, harms);
         // Each step is taken for all harms before the next, so that one harm does not use up the budget.
         for case in &mut cases {
             let _ = experiments.try_without_faults(case);
+        }
+        if depth == Depth::NeedForFaults {
+            return experiments.results.len() as u64;
         }
         for case in cases.iter_mut().filter(|case| case.needs_faults()) {
             // A recorded cause that involves timestamps does not show whether clock skew reordered them.

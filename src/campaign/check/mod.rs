@@ -36,6 +36,7 @@ use crate::scenario::spec::Spec;
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::syntax::json::Node;
 pub(crate) use candidates::Overrides;
+pub(crate) use experiments::Depth;
 pub(crate) use faults::UntriedFault;
 pub use harms::CheckHarm;
 pub(crate) use harms::Fix;

@@ -16,14 +16,13 @@ pub(super) struct IsolatedViolation {
     /// `None` if no script has the violation.
     pub spec: Option<Spec>,
     pub runs: u64,
-    /// The violated property, if its cause is kept.
-    property: Option<Property>,
+    property: Property,
     /// The overrides that remove the original violation.
     pub cure: Option<Overrides>,
 }
 
 impl Scenario {
-    /// Isolates the first violation of `start` within a budget of runs, and makes `case` keep its cause. Returns `None`
+    /// Isolates the first violation of `start` within a budget of small scripts, and makes `case` keep its cause. Returns `None`
     /// if the violation has no explanation.
     pub(super) fn isolate_violation<'a>(
         &'a self,
@@ -45,23 +44,19 @@ impl Scenario {
         let (replay, runs) = examiner.isolate(start, &violation, budget);
         let spec = replay.as_ref().and_then(|replay| Some(Spec { expect: start.expect.clone(), ..replay.spec()? }));
         let spec = spec.filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
-        // A bound on a metric may take many violations, or another than the first.
-        if spec.is_none() && case.target == Target::Metric {
-            return Some(IsolatedViolation { spec, runs, property: None, cure: None });
-        }
         let mechanism = explanation.cause.mechanism;
         case.has_same_cause = Some(Box::new(move |config, end| {
             let examiner = Examiner { files: self.sharing_source(), property, is_stopped: &|| self.host.is_stopped() };
             examiner.has_mechanism(config, end, mechanism)
         }));
         let cure = examiner.find_cure((start, &violation), replay.as_ref(), &|| &[], changed);
-        Some(IsolatedViolation { spec, runs, property: Some(property), cure: cure.map(|cure| cure.overrides) })
+        Some(IsolatedViolation { spec, runs, property, cure: cure.map(|cure| cure.overrides) })
     }
 
     /// Returns why `shrunk` may have another cause than the original violation. A script has no client groups to
     /// change, so only a fix to the cluster is tested.
     pub(super) fn doubt_about_cause(&self, original: &IsolatedViolation, shrunk: &Spec) -> Option<String> {
-        let property = original.property?;
+        let property = original.property;
         if original.spec.is_none() {
             return Some("the mechanism is the same, but the original violation could not be isolated".into());
         }

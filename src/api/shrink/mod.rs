@@ -53,7 +53,7 @@ impl Default for ShrinkOptions {
 const MAX_DIAGRAM_OPERATIONS: usize = 1_000;
 
 /// At most one run in this many goes into isolating the violation.
-const ISOLATION_SHARE: u64 = 10;
+const ISOLATION_SHARE: u64 = 4;
 
 /// A small scenario that still fails, and that expects this failure.
 ///

@@ -55,7 +55,7 @@ impl Diagnosis {
         let needed = replay.and_then(|replay| replay.fault_events(examiner, explanation));
         let has_all_faults = needed.is_some();
         let mut events = needed.unwrap_or_default();
-        if !replay.is_some_and(|replay| replay.has_same_course && has_all_faults) {
+        if !replay.is_some_and(|replay| replay.has_same_events && has_all_faults) {
             // The script may end before a fault does, and then gives it another length.
             let start = |(time, fault): &TimedClause| (*time, fault.split(" (for ").next().map(str::to_owned));
             events.retain(|event| violation.concurrent_faults.iter().all(|other| start(other) != start(event)));

@@ -28,7 +28,7 @@ enum Likeness {
     None,
     SameViolation,
     /// The requests take the same course too, so no fault that the events depend on has been replaced by another.
-    SameCourse,
+    SameEvents,
 }
 
 /// A step of the script, and its distance from the events.
@@ -73,7 +73,7 @@ impl Reduction<'_> {
             budget_left: budget,
         };
         for replay in search.starting_points() {
-            if search.likeness < Likeness::SameCourse
+            if search.likeness < Likeness::SameEvents
                 && let likeness = search.compare(&replay)
                 && likeness > search.likeness
             {
@@ -87,7 +87,7 @@ impl Reduction<'_> {
         let steps = search.untold_steps();
         growing_counts(steps.len()).any(|kept| search.try_script(without_steps(&search.best, &steps[kept..])));
         search.remove_steps(&steps);
-        search.best.has_same_course = search.likeness == Likeness::SameCourse;
+        search.best.has_same_events = search.likeness == Likeness::SameEvents;
         search.best.is_reduced = search.budget_left > 0;
         let operation_count = search.best.operations.len();
         search.remove_operations();
@@ -107,7 +107,7 @@ impl Reduction<'_> {
         self.runs += 1;
         let found = self.examiner.examine_script(&config).and_then(|violation| violation.explanation);
         match found.filter(|found| self.explanation.is_same_violation(found)) {
-            Some(found) if found.told.courses == self.explanation.told.courses => Likeness::SameCourse,
+            Some(found) if found.told.summaries == self.explanation.told.summaries => Likeness::SameEvents,
             Some(_) => Likeness::SameViolation,
             None => Likeness::None,
         }

@@ -45,7 +45,7 @@ pub(crate) struct Replay {
     /// Whether the removal of every step has been tried.
     pub(super) is_reduced: bool,
     /// Whether the told requests take their original course. Otherwise a fault may stand for another.
-    pub(super) has_same_course: bool,
+    pub(super) has_same_events: bool,
 }
 
 impl Replay {
@@ -80,7 +80,7 @@ impl Replay {
             operations: Vec::new(),
             keeps_retries: false,
             is_reduced: false,
-            has_same_course: false,
+            has_same_events: false,
         })
     }
 

@@ -25,7 +25,7 @@ pub(crate) struct Told {
     pub suspicions: Vec<(NodeId, SimTime, SimTime)>,
     /// When the coordinators of missed writes next crashed, which may have destroyed their hints.
     pub coordinator_crashes: Vec<SimTime>,
-    pub courses: Vec<Course>,
+    pub summaries: Vec<RequestSummary>,
 }
 
 impl Told {
@@ -40,15 +40,15 @@ impl Told {
     }
 }
 
-/// The course of a request. It has no times or IDs, because those differ between a run and its script.
+/// What happened to a request. It has no times or IDs, because those differ between a run and its script.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Course {
+pub(crate) struct RequestSummary {
     /// The replicas that served a read, or the non-owners that acknowledged a write.
     replicas: BTreeSet<NodeId>,
     /// The owners that stand-ins replaced.
     suspected: Vec<NodeId>,
     /// The events that kept a write from a node, or took it away.
-    mishaps: Vec<(NodeId, Discriminant<ReplicaEvent>)>,
+    failures: Vec<(NodeId, Discriminant<ReplicaEvent>)>,
 }
 
 impl WriteTracker<'_> {
@@ -74,10 +74,10 @@ impl WriteTracker<'_> {
             requests: Vec::new(),
             suspicions: Vec::new(),
             coordinator_crashes: Vec::new(),
-            courses: Vec::new(),
+            summaries: Vec::new(),
         };
         for request in self.told_requests(events) {
-            let mut mishaps = Vec::new();
+            let mut failures = Vec::new();
             for &(time, node, event) in request.replica_events.iter().filter(|(time, node, _)| is_told(*time, *node)) {
                 match event {
                     ReplicaEvent::Dropped(reason) => told.misses.push((time, node, Some(reason))),
@@ -89,15 +89,15 @@ impl WriteTracker<'_> {
                     | ReplicaEvent::CleanedUp => {}
                     _ => continue,
                 }
-                mishaps.push((node, discriminant(&event)));
+                failures.push((node, discriminant(&event)));
             }
             told.misses.extend(request.holdups.iter().map(|(time, node)| (*time, *node, None)));
-            if !mishaps.is_empty() {
+            if !failures.is_empty() {
                 let mut crashes = self.data_losses.iter().filter(|(_, node, _)| Some(*node) == request.coordinator);
                 let next = crashes.find(|(time, ..)| *time > request.started_at);
                 told.coordinator_crashes.extend(next.map(|(time, ..)| *time));
             }
-            mishaps.sort_by_key(|(node, _)| *node);
+            failures.sort_by_key(|(node, _)| *node);
             if cause.mechanism == OWNERS_CHANGED {
                 told.members
                     .extend([&request.owners, &request.pending, &request.quorum_replicas].into_iter().flatten());
@@ -115,10 +115,10 @@ impl WriteTracker<'_> {
             }
             let is_decisive = |node: &NodeId| request.kind == OpKind::Get || !request.owners.contains(node);
             told.requests.push((request.id, request.started_at, request.ended_at()));
-            told.courses.push(Course {
+            told.summaries.push(RequestSummary {
                 replicas: request.quorum_replicas.iter().copied().filter(is_decisive).collect(),
                 suspected: if request.has_stand_in() { request.suspected.clone() } else { Vec::new() },
-                mishaps,
+                failures,
             });
         }
         told

@@ -217,7 +217,7 @@ fn empty_join_makes_single_replica_read_stale() {
 #[ignore = "slow"]
 fn join_propagation_makes_strict_quorum_read_stale() {
     let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
-    assert_single_join_violates("regular", &cluster, &["only one", "coordinators"]);
+    assert_single_join_violates("regular", &cluster, &["earlier", "counted"]);
 }
 
 /// With N = 2 and W = 1, a write depends on hints alone only if both owners are down.

@@ -6,7 +6,7 @@ use super::regression_tests::apply_changes;
 use crate::api::Scenario;
 use crate::scenario::Setting;
 use crate::scenario::decode::Decode;
-use crate::scenario::spec::Spec;
+use crate::scenario::spec::{Routing, Spec};
 
 impl Scenario {
     /// Returns the file of `shrunk`, a reduced run of `setting`. Returns `None` if the user's file names no store.
@@ -32,6 +32,17 @@ impl Scenario {
                 ("retries", group.retries.into()),
             ] {
                 fields.entry(field).or_insert(value);
+            }
+            // So would an omitted part of a field.
+            if let Routing::RingAware(polling) = &group.routing {
+                let (poll, among, order) = (polling.poll.encode(), polling.among.encode(), polling.order.encode());
+                fields["routing"] =
+                    serde_json::json!({ "ring_aware": { "poll": poll, "among": among, "order": order } });
+            }
+            if let Some(retries) = fields["retries"].as_object_mut() {
+                retries.entry("times").or_insert(group.retries.into());
+                retries.entry("on").or_insert(group.retry_rule.on.encode());
+                retries.entry("to").or_insert(group.retry_rule.to.encode());
             }
             sections.push(format!("/clients/{index}"));
         }

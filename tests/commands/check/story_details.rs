@@ -69,7 +69,6 @@ fn steps_end_with_the_read_that_cannot_be_linearized() {
 
 #[test]
 #[ignore = "slow"]
-#[should_panic(expected = "scylladb-6")] // Known bug: this shrunk file spells out the store's settings.
 fn shrunk_client_groups_keep_the_store() {
     let dir = folder(&[("a.json", &retried_puts().to_string())]);
     dir.run_ok("shrink a.json --chaos --seed 1 -o small.json");

@@ -187,3 +187,11 @@ fn failed_delete_does_not_make_a_stale_copy_a_resurrection() {
     dir.run_ok("run failed-delete.json -o out");
     assert_eq!(dir.json("out/summary.json")["metrics"]["resurrected.lasting"], 0);
 }
+
+/// Three members cannot give the four responses that `all` needs, as in Cassandra.
+#[test]
+fn level_refers_to_an_n_that_exceeds_the_members() {
+    let dir = copy_fixtures(&["alarms"]);
+    dir.run_ok("run n-above-members.json -o out");
+    assert_eq!(dir.json("out/summary.json")["metrics"]["ops.success"], 0);
+}

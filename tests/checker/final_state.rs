@@ -1,6 +1,6 @@
 //! Tests the verdicts on the final state of the replicas: convergence and resurrected deletes.
 
-use crate::common::gate_scenarios;
+use crate::common::{folder, gate_scenarios};
 
 const CONVERGENCE: &str = r#"--set expect=["convergence"]"#;
 
@@ -44,4 +44,19 @@ fn check_waits_for_slow_riak_anti_entropy() {
 fn deleted_value_is_resurrected_once_tombstones_expire() {
     gate_scenarios().assert_exit("run grace-scripted.json", 1, &["which an acknowledged delete had replaced"]);
     gate_scenarios().run_ok("run grace-scripted.json --set cluster.deletes.tombstone.keep=10d --set cluster.hints=off");
+}
+
+/// Each put occupies the CPU or the disk for 10 s, so the second is stored long after its client has timed out.
+#[test]
+fn work_on_a_cpu_or_disk_delays_the_end_of_the_cool_down() {
+    let dir = folder(&[(
+        "a.json",
+        r#"{ "version": 2, "duration": "1s", "settle": "1h", "measure": { "until_settled": true },
+      "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "workers": 1 } },
+      "script": [ { "at": "0s", "client": "ann", "put": { "key": "K", "value": "1" } },
+        { "at": "10ms", "client": "bob", "put": { "key": "K", "value": "2" } } ] }"#,
+    )]);
+    for field in ["cpu", "storage.write"] {
+        assert!(dir.run_ok(&format!("trace a.json --set cluster.{field}=10s")).contains("stores K = 2"), "{field}");
+    }
 }

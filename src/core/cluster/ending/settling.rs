@@ -46,7 +46,7 @@ pub(crate) fn is_settled(env: &mut Environment<'_>, initial_values: &Rc<InitialV
         && env.loss_recovery.held_messages().next().is_none()
         && env.views.all_agree()
         && (0..env.node_count as u32).map(NodeId).all(is_idle)
-        && env.event_queue.earliest(blocks_settling).is_none()
+        && !has_pending_work(env)
         && (!has_periodic_repair
             || initial_values
                 .possibly_divergent_keys(tables, ring, &env.shared.keys)
@@ -61,16 +61,24 @@ pub(crate) fn owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bo
         .all(|pair| env.nodes[pair[0].index()].table().hash(key) == env.nodes[pair[1].index()].table().hash(key))
 }
 
-/// Returns whether a scheduled event must happen before the cluster counts as settled. Periodic traffic never ends, so
-/// it is ignored.
-pub(crate) fn blocks_settling(due: Due<&Event, &RequestTimeout>) -> bool {
+/// Returns whether work is in flight, waits for a CPU or is on a disk. Periodic traffic never ends, so it is ignored.
+pub(crate) fn has_pending_work(env: &Environment<'_>) -> bool {
+    let running = env.nodes.iter().filter(|node| env.processes.is_up(node.id()));
+    env.event_queue.earliest(blocks_settling).is_some()
+        || env.cpu_queues.iter().flatten().any(|(_, delivery)| !is_periodic(delivery))
+        || running.flat_map(|node| node.operations_in_storage()).any(|(op, _)| !op.is_background())
+}
+
+fn blocks_settling(due: Due<&Event, &RequestTimeout>) -> bool {
     match due {
-        Due::Event(Event::Deliver(delivery)) => {
-            !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
-        }
+        Due::Event(Event::Deliver(delivery)) => !is_periodic(delivery),
         Due::Event(Event::ResumeStep { .. }) => true,
         _ => false,
     }
+}
+
+fn is_periodic(delivery: &Delivery) -> bool {
+    matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
 }
 
 /// The time for which even an idle cluster may have a write in progress or a message in flight.

@@ -12,7 +12,7 @@ use crate::protocol::stats::Stats;
 use crate::ring::Ring;
 
 use super::SkippedRound;
-use crate::cluster::ending::settling::{blocks_settling, owners_agree};
+use crate::cluster::ending::settling::{has_pending_work, owners_agree};
 use crate::cluster::environment::Environment;
 
 /// The number of keys that can be compared in about the time of one simulated round.
@@ -75,7 +75,7 @@ impl Environment<'_> {
         self.transport.network.has_no_cuts()
             && self.stalled_connections.is_empty()
             && (0..self.nodes.len() as u32).map(NodeId).all(is_idle)
-            && self.event_queue.earliest(blocks_settling).is_none()
+            && !has_pending_work(self)
             && (!compares_keys || (0..self.shared.keys.len()).all(|key| owners_agree(self, ring, KeyId(key))))
     }
 

@@ -1,12 +1,12 @@
 //! Writes a shrunk scenario in terms of the user's `store`, instead of spelling out the store's settings.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::regression_tests::apply_changes;
 use crate::api::Scenario;
 use crate::scenario::Setting;
 use crate::scenario::decode::Decode;
-use crate::scenario::spec::{Routing, Spec};
+use crate::scenario::spec::{FailuresKnown, Routing, Spec};
 
 impl Scenario {
     /// Returns the file of `shrunk`, a reduced run of `setting`. Returns `None` if the user's file names no store.
@@ -36,8 +36,11 @@ impl Scenario {
             // So would an omitted part of a field.
             if let Routing::RingAware(polling) = &group.routing {
                 let (poll, among, order) = (polling.poll.encode(), polling.among.encode(), polling.order.encode());
-                fields["routing"] =
-                    serde_json::json!({ "ring_aware": { "poll": poll, "among": among, "order": order } });
+                fields["routing"] = json!({ "ring_aware": { "poll": poll, "among": among, "order": order } });
+            }
+            if let FailuresKnown::ByEffects(rules) = &group.failures_known {
+                let (reconnect, driver) = (rules.reconnect.encode(), rules.driver.encode());
+                fields["failures_known"] = json!({ "by_effects": { "reconnect": reconnect, "driver": driver } });
             }
             if let Some(retries) = fields["retries"].as_object_mut() {
                 retries.entry("times").or_insert(group.retries.into());

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use super::json_output;
 use crate::common::{assert_has_all, copy_fixtures, folder};
 
-fn explanation(file: &Json, seed: u64) -> Json {
+pub(super) fn explanation(file: &Json, seed: u64) -> Json {
     let dir = folder(&[("a.json", &file.to_string())]);
     json_output(&dir, &format!("check a.json --as-is --seeds {seed}..{seed}"))["explanation"].take()
 }
@@ -74,6 +74,16 @@ fn shrunk_client_groups_keep_the_store() {
     dir.run_ok("shrink a.json --chaos --seed 1 -o small.json");
     assert_eq!(dir.json("small.json")["store"], "scylladb-6");
     dir.run_ok("run small.json");
+}
+
+#[test]
+#[ignore = "slow"]
+fn shrunk_client_group_with_another_driver_keeps_the_store() {
+    let mut file = retried_puts();
+    file["clients"][0]["failures_known"] = json!({ "by_effects": { "driver": "ideal" } });
+    let dir = folder(&[("a.json", &file.to_string())]);
+    dir.run_ok("shrink a.json --chaos --seed 1 --budget 1 -o small.json");
+    assert_eq!(dir.json("small.json")["store"], "scylladb-6");
 }
 
 /// Ann's put reaches n2 and n3 after Bob's, and a power failure takes both puts from all nodes.

@@ -35,7 +35,7 @@ const FAULT_BEGINS: &str = "a fault begins";
 pub(crate) struct Diagnosis {
     /// One sentence per event, in chronological order.
     pub steps: Vec<String>,
-    /// Whether a script with only the faults of `steps` has the violation.
+    /// Whether the run has no faults, or a script with only the faults of `steps` has the violation.
     pub has_all_faults: bool,
     pub cause: Cause,
     pub cure: Option<Cure>,
@@ -53,7 +53,7 @@ impl Diagnosis {
         runs: impl Iterator<Item = (u64, Option<&'static str>)>,
     ) -> Diagnosis {
         let needed = replay.and_then(|replay| replay.fault_events(examiner, explanation));
-        let has_all_faults = needed.is_some();
+        let has_all_faults = needed.is_some() || !violation.has_faults;
         let mut events = needed.unwrap_or_default();
         if !replay.is_some_and(|replay| replay.has_same_events && has_all_faults) {
             // The script may end before a fault does, and then gives it another length.
@@ -93,6 +93,8 @@ pub(crate) struct FirstViolation {
     pub explanation: Option<Explanation>,
     /// The faults that were active in the periods that the explanation tells, and earlier membership changes.
     concurrent_faults: Vec<TimedClause>,
+    /// Whether the run has any fault or membership change.
+    has_faults: bool,
     coverage: Option<Coverage>,
 }
 
@@ -132,6 +134,7 @@ impl Examiner<'_> {
             at: site.at,
             explanation,
             concurrent_faults,
+            has_faults: !run.end.faults.is_empty() || !run.end.moves.is_empty(),
             coverage: run.coverage,
         })
     }

@@ -80,6 +80,10 @@ impl WriteTracker<'_> {
         self.operation(operation_of(version.write())).filter(|_| !version.is_initial())
     }
 
+    fn returned_writes<'t>(&'t self, read: &TrackedOp) -> impl Iterator<Item = &'t TrackedOp> {
+        read.read.iter().filter_map(|version| self.source_write(version))
+    }
+
     /// Returns the write that hides `write` from a read. `write` reached a replica that answered the read, but lost to
     /// this other write, either on that replica or when the responses were merged.
     fn find_hiding_write(&self, read: &TrackedOp, write: &TrackedOp) -> Option<&TrackedOp> {
@@ -93,7 +97,7 @@ impl WriteTracker<'_> {
                 self.operation(winner).filter(|winner| read.returned(winner) || was_there_first(winner) && is_kept())
             }
             (_, ReplicaEvent::Stored | ReplicaEvent::Restored) if !read.has_stand_in() => {
-                read.read.iter().find_map(|version| self.source_write(version))
+                self.returned_writes(read).find(|winner| self.has_prevailed(winner.id, write.id))
             }
             _ => None,
         })
@@ -109,12 +113,19 @@ impl WriteTracker<'_> {
         self.find_collision(read, write).or_else(|| Some((write, self.find_hiding_write(read, write)?)))
     }
 
+    /// Returns whether a version clock hid `write` from a read, on a replica or when the responses were merged.
+    pub(super) fn is_hidden_by_clock(&self, read: &TrackedOp, write: &TrackedOp) -> bool {
+        let is_hidden_in_merge = || {
+            let is_held = |node: &NodeId| write.is_held_by(*node, read.responded_at(*node));
+            read.quorum_replicas.iter().any(is_held)
+                && self.find_hiding_write(read, write).is_some()
+                && !self.returned_writes(read).any(|returned| self.has_seen(returned, write))
+        };
+        self.find_collision(read, write).is_some() || !self.uses_timestamps() && is_hidden_in_merge()
+    }
+
     /// Like `find_hiding`, but only for a version clock that hid a write on a replica.
-    pub(super) fn find_collision<'t>(
-        &'t self,
-        read: &TrackedOp,
-        write: &'t TrackedOp,
-    ) -> Option<(&'t TrackedOp, &'t TrackedOp)> {
+    fn find_collision<'t>(&'t self, read: &TrackedOp, write: &'t TrackedOp) -> Option<(&'t TrackedOp, &'t TrackedOp)> {
         if self.uses_timestamps() {
             return None;
         }

@@ -173,6 +173,7 @@ impl WriteTracker<'_> {
                 mechanism_of_loss(LossCause::LastWriteWins),
                 format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
             ),
+            _ if !self.has_prevailed(hiding_write.id, write.id) => (super::UNKNOWN_MECHANISM, "unknown".into()),
             Scheme::VectorClock { .. } if self.is_truncation(write, hiding_write) => (
                 mechanism_of_loss(LossCause::Truncation),
                 format!("a truncated vector clock makes {winner} appear to supersede {loser}"),

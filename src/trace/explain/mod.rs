@@ -149,14 +149,22 @@ impl WriteTracker<'_> {
                 .or_else(|| self.explain_reappearance(read))
                 .or_else(|| self.explain_duplicate(read))
                 .or_else(|| self.explain_collision(read))
+                .or_else(|| self.explain_disagreement(read))
         })
     }
 
     /// Explains a read that misses a write which a version clock has hidden. Such a read does not count as stale.
     fn explain_collision(&self, read: &TrackedOp) -> Option<Explanation> {
-        let mut missing = self.writes().filter(|write| write.succeeded_by(read.started_at) && !read.returned(write));
-        let write = missing.rfind(|write| self.find_collision(read, write).is_some())?;
-        Some(self.explain_miss(read, write, None))
+        let mut hidden =
+            self.writes().rev().filter(|write| !read.returned(write) && self.is_hidden_by_clock(read, write));
+        hidden.find_map(|write| {
+            if write.succeeded_by(read.started_at) {
+                return Some(self.explain_miss(read, write, None));
+            }
+            let earlier =
+                self.reads().rfind(|earlier| earlier.succeeded_by(read.started_at) && earlier.returned(write))?;
+            Some(self.explain_miss(read, write, Some(earlier)))
+        })
     }
 
     /// Explains divergence by the latest write that some node holds but one of `replicas` lacks.
@@ -215,18 +223,41 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// Explains a read that returns something older than what an earlier read had returned.
-    fn explain_inversion(&self, read: &TrackedOp) -> Option<Explanation> {
+    /// Returns a write that `other` returned, although `read` returned neither it nor anything that supersedes it.
+    fn find_unseen_write(&self, read: &TrackedOp, other: &TrackedOp) -> Option<&TrackedOp> {
         let is_missed = |version: &&Version| match &read.read[..] {
             [] => !version.is_tombstone() && !self.writes().any(|write| write.is_delete()),
             returned => !returned.iter().any(|newer| self.prevails(newer, version)),
         };
+        self.source_write(other.read.iter().find(is_missed)?)
+    }
+
+    /// Explains a read that returns something older than what an earlier read had returned.
+    fn explain_inversion(&self, read: &TrackedOp) -> Option<Explanation> {
         let mut earlier_reads =
             self.reads().rev().filter(|earlier| earlier.succeeded_by(read.started_at)).take(MAX_EARLIER_READS);
-        earlier_reads.find_map(|earlier| {
-            let write = self.source_write(earlier.read.iter().find(is_missed)?)?;
-            Some(self.explain_miss(read, write, Some(earlier)))
-        })
+        earlier_reads
+            .find_map(|earlier| Some(self.explain_miss(read, self.find_unseen_write(read, earlier)?, Some(earlier))))
+    }
+
+    /// Explains two overlapping reads of which each returns a sibling that the other lacks, so that neither can be first.
+    fn explain_disagreement(&self, read: &TrackedOp) -> Option<Explanation> {
+        let overlaps = |other: &&TrackedOp| other.started_at <= read.ended_at() && read.started_at <= other.ended_at();
+        let (other, missed, seen) = self.reads().filter(overlaps).find_map(|other| {
+            Some((other, self.find_unseen_write(read, other)?, self.find_unseen_write(other, read)?))
+        })?;
+        let names = [self.distinct_subject(missed, seen), self.distinct_subject(seen, missed)];
+        let mut events = Vec::new();
+        for (read, write, [lacks, returns]) in [(read, missed, [0, 1]), (other, seen, [1, 0])] {
+            events.extend(self.write_events(write));
+            events.extend(self.absences_from_read((write, &names[lacks]), read));
+            events.push(self.read_event(read, &format!("returns {}, but not {}", names[returns], names[lacks])));
+        }
+        // A read may miss a write that is still in flight, so the other miss matters more.
+        let (read, write) = if seen.succeeded_by(other.started_at) { (other, seen) } else { (read, missed) };
+        let mut cause = self.describe_miss(read, write);
+        cause.text += "; each of two reads returned a write that the other lacked, so neither can come first";
+        Some(self.explanation(write, events, cause))
     }
 
     /// Explains why `read` missed `write`, which the read `earlier` had returned.
@@ -252,11 +283,12 @@ impl WriteTracker<'_> {
     fn explain_reappearance(&self, read: &TrackedOp) -> Option<Explanation> {
         let mut repeated = self.writes().filter(|write| write.creations.len() > 1 && read.returned(write));
         let (write, successor) = repeated.find_map(|write| {
-            let replaces_first_version = |successor: &&TrackedOp| {
+            let replaces_a_version = |successor: &&TrackedOp| {
                 let version = successor.versions().next();
-                successor.id != write.id && version.is_some_and(|version| self.prevails(version, &write.creations[0].2))
+                successor.id != write.id
+                    && version.is_some_and(|new| write.versions().any(|old| self.prevails(new, old)))
             };
-            let mut successors = self.writes().filter(replaces_first_version);
+            let mut successors = self.writes().filter(replaces_a_version);
             let successor =
                 successors.find(|successor| successor.succeeded_by(read.started_at) || read.returned(successor))?;
             Some((write, successor))
@@ -303,11 +335,15 @@ impl WriteTracker<'_> {
         let has_lost_disk = |node: &NodeId| self.disk_lost_at(*node, read.ended_at()).is_some();
         let members = &self.names.config.ring.initial_members;
         let mut clauses = Vec::new();
-        let (wiped, others): (Vec<_>, Vec<_>) = responders.into_iter().partition(has_lost_disk);
+        let (stand_ins, owners): (Vec<_>, Vec<_>) = responders.into_iter().partition(|node| read.only_stands_in(*node));
+        let (wiped, others): (Vec<_>, Vec<_>) = owners.into_iter().partition(has_lost_disk);
         let (old, joined): (Vec<_>, Vec<_>) = others.into_iter().partition(|node| members.contains(node));
-        for (nodes, action) in
-            [(wiped, "lost it with a disk"), (joined, "joined without receiving it"), (old, "did not store it")]
-        {
+        for (nodes, action) in [
+            (wiped, "lost it with a disk"),
+            (joined, "joined without receiving it"),
+            (old, "did not store it"),
+            (stand_ins, "only stood in for an owner"),
+        ] {
             clauses.extend((!nodes.is_empty()).then(|| format!("{} {action}", self.node_names(nodes))));
         }
         let text = format!("the read needed the key's initial value, but {}", join_with_and(clauses));

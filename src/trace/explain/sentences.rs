@@ -248,6 +248,16 @@ impl WriteTracker<'_> {
             return (time, format!("{clause}; on {name}, it had replaced {it}"));
         }
         let Some((time, fate)) = write.last_event(node, until) else {
+            if write.coordinator == Some(node) && write.owners.contains(&node) && write.coordinated_at() <= until {
+                let time = if until == SimTime::MAX { write.coordinated_at() } else { until };
+                return (time, format!("{name} has coordinated {it} but not stored it"));
+            }
+            let first = write.replica_events.iter().find(|(_, replica, _)| *replica == node);
+            if let Some((time, ..)) =
+                first.filter(|(.., event)| event.is_message_event() || write.coordinated_at() > until)
+            {
+                return (until, format!("{it} is not sent to {name} until {}", timestamp(*time)));
+            }
             let reason = match write.coordinator {
                 Some(coordinator) if write.suspected.contains(&node) => {
                     format!("{} suspects that it is down", self.node_name(coordinator))

@@ -339,16 +339,13 @@ impl<'a> WriteTracker<'a> {
         let mut held = Vec::from_iter(stored);
         held.extend(Vec::from_iter(hints.filter(|(write, _)| !held.contains(&(*write, None)))));
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
-        let mut added = held.iter().filter(|version| !before.contains(version));
+        let added = held.iter().filter(|version| !before.contains(version));
         let is_data_loss = matches!(removal, ReplicaEvent::Destroyed(_));
-        let winner = if is_data_loss { None } else { added.clone().next() };
         for (write, _) in before.iter().filter(|(write, _)| held.iter().all(|(other, _)| other != write)) {
-            self.record_event(
-                *write,
-                (now, node, winner.map_or(removal, |(winner, _)| ReplicaEvent::Displaced(*winner))),
-            );
+            let winner = self.find_winner(added.clone().map(|(added, _)| *added), *write).filter(|_| !is_data_loss);
+            self.record_event(*write, (now, node, winner.map_or(removal, ReplicaEvent::Displaced)));
         }
-        for (write, owner) in added.by_ref() {
+        for (write, owner) in added {
             let stored = if is_data_loss { ReplicaEvent::Restored } else { ReplicaEvent::Stored };
             self.record_event(*write, (now, node, owner.map_or(stored, ReplicaEvent::Hinted)));
         }
@@ -479,15 +476,21 @@ impl<'a> WriteTracker<'a> {
         if held.iter().all(|(write, _)| *write != op) {
             let leaves_no_version = self.names.config.node.deletes == Deletes::Remove
                 && self.operation(op).is_some_and(TrackedOp::is_delete);
-            let winner = held.first().filter(|(winner, _)| !leaves_no_version || self.has_prevailed(*winner, op));
-            let event = winner.map_or(ReplicaEvent::Discarded, |(winner, _)| ReplicaEvent::Displaced(*winner));
-            self.record_event(op, (now, node, event));
+            let winner = self.find_winner(held.iter().map(|(write, _)| *write), op);
+            let winner = winner.filter(|winner| !leaves_no_version || self.has_prevailed(*winner, op));
+            self.record_event(op, (now, node, winner.map_or(ReplicaEvent::Discarded, ReplicaEvent::Displaced)));
         }
     }
 
-    fn has_prevailed(&self, write: OpId, other: OpId) -> bool {
-        let version = |op| self.operation(op)?.version.as_ref();
-        version(write).zip(version(other)).is_some_and(|(version, other)| self.prevails(version, other))
+    /// Returns the one of `siblings` that is kept instead of `loser`. If no clock says which, that is the first.
+    fn find_winner(&self, mut siblings: impl Iterator<Item = OpId> + Clone, loser: OpId) -> Option<OpId> {
+        siblings.clone().find(|sibling| self.has_prevailed(*sibling, loser)).or(siblings.next())
+    }
+
+    /// Returns whether some version of `write` prevails over some version of `other`.
+    pub(super) fn has_prevailed(&self, write: OpId, other: OpId) -> bool {
+        let versions = |op| self.operation(op).into_iter().flat_map(TrackedOp::versions);
+        versions(write).any(|version| versions(other).any(|other| self.prevails(version, other)))
     }
 
     fn on_data_lost(&mut self, site: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {
@@ -645,6 +648,12 @@ impl TrackedOp {
 
     pub fn has_stand_in(&self) -> bool {
         (0..self.quorum_replicas.len()).any(|position| self.is_stand_in(position))
+    }
+
+    /// Returns whether every counted response of `node` came from a stand-in.
+    pub fn only_stands_in(&self, node: NodeId) -> bool {
+        let mut responses = self.quorum_replicas.iter().enumerate();
+        responses.all(|(position, other)| *other != node || self.is_stand_in(position))
     }
 
     pub fn is_delete(&self) -> bool {

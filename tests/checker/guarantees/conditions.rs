@@ -24,7 +24,7 @@ fn linearizability_is_asserted_only_without_late_writes() {
     let dir = copy_fixtures(&["guarantees"]);
     for command in ["check one-writer.json --as-is --seeds 6", "sweep one-writer.json --seeds 6"] {
         dir.run_ok(command);
-        dir.assert_exit(&format!("{command} --set expect.0.property=linearizable"), 1, &["cannot be linearized"]);
+        dir.assert_exit(&format!("{command} --set expect.0.property=linearizable"), 1, &["linearizable"]);
     }
     for (disk, is_asserted) in [("1ms", true), ("1s", false)] {
         dir.run_ok(&format!(

@@ -16,6 +16,7 @@ mod passes;
 pub mod random_scenarios;
 mod stories;
 mod story_details;
+mod story_reads;
 mod story_relations;
 mod summary;
 mod weaknesses;

@@ -166,7 +166,7 @@ fn two_copies_of_one_write_may_have_different_deadlines() {
 
 #[test]
 fn operation_may_need_more_replicas_than_a_leave_leaves() {
-    assert_guarantees_hold(&["short-ring"]);
+    assert_guarantees_hold(&["short-ring", "short-ring-timeout", "former-owner-as-extra-replica"]);
 }
 
 #[test]
@@ -193,5 +193,5 @@ fn failed_delete_does_not_make_a_stale_copy_a_resurrection() {
 fn level_refers_to_an_n_that_exceeds_the_members() {
     let dir = copy_fixtures(&["alarms"]);
     dir.run_ok("run n-above-members.json -o out");
-    assert_eq!(dir.json("out/summary.json")["metrics"]["ops.success"], 0);
+    assert_eq!(dir.json("out/summary.json")["metrics"]["ops.success"], 0.0);
 }

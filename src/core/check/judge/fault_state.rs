@@ -10,7 +10,7 @@ use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
-use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::key_map::KeyMap;
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -49,8 +49,8 @@ pub(super) struct FaultState {
     forks: RingForkDetector,
     /// When the last ring fork ended.
     last_fork: Option<SimTime>,
-    /// Whether a ring has ever had fewer members than the N of an operation that exceeds the cluster's N.
-    has_short_ring: bool,
+    /// Whether a join or leave has taken effect on any node.
+    has_ring_changed: bool,
     /// Whether only a fault can make an operation time out.
     timeouts_require_fault: bool,
     /// Whether admission control has ever delayed or rejected a request.
@@ -111,7 +111,7 @@ impl FaultState {
     /// Returns whether only a fault can explain `outcome`. Load can also cause timeouts.
     pub fn requires_fault(&self, outcome: Outcome) -> bool {
         match outcome {
-            Outcome::TooFewReplicas => !self.has_short_ring,
+            Outcome::TooFewReplicas => true,
             Outcome::NoCoordinator => !self.has_saturated_coordinator,
             Outcome::Timeout => self.timeouts_require_fault && !self.has_saturated_coordinator,
             Outcome::Ok | Outcome::Refused => false,
@@ -199,11 +199,24 @@ impl Judge<'_> {
         self.fault_state.last_fault = Some(self.now);
     }
 
-    /// Notes whether a ring that a node has adopted is forked or too short.
+    /// Returns whether a membership change may have taken a replica from an operation whose own N exceeds the cluster's.
+    /// Changes provide only for the cluster's N, so the ring may be too short, and a former owner refuses to serve.
+    pub(super) fn may_lack_extra_replica(&self, op: OpId, group: GroupId) -> bool {
+        let RunConfig { node, groups, steps, .. } = self.config;
+        let is_larger = |profile: QuorumSettingsId| node.profiles[usize::from(profile.0)].n > node.n;
+        let has_larger_n = if op.is_scripted() {
+            steps.iter().any(|step| {
+                matches!(&step.action, Action::Operation(own) if own.session == op.session() && is_larger(own.profile))
+            })
+        } else {
+            is_larger(groups[group.index()].profile)
+        };
+        has_larger_n && self.fault_state.has_ring_changed
+    }
+
+    /// Notes whether a ring that a node has adopted has changed or is forked.
     pub(super) fn check_ring_health(&mut self, placement: &Placement, nodes: Inspector<'_>) {
-        let config = &self.config.node;
-        let limit = placement.ring.members().len().max(config.n.into());
-        self.fault_state.has_short_ring |= config.profiles.iter().any(|profile| usize::from(profile.n) > limit);
+        self.fault_state.has_ring_changed |= !placement.in_force.is_empty();
         let FaultState { forks, down_since, last_fork, .. } = &mut self.fault_state;
         forks.on_placement_changed(placement);
         if forks.try_resolve(placement, nodes, |node| down_since[node.index()].is_none()) {

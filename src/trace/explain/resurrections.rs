@@ -1,5 +1,6 @@
 //! Explains how a deleted or replaced value came back.
 
+use super::StaleReadCause::{LostDisk, Unflushed};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Explanation};
 use crate::kernel::ids::NodeId;
@@ -88,6 +89,13 @@ impl WriteTracker<'_> {
         let mut deletes = self.writes().filter(|write| write.is_delete() && self.replaces(write, old));
         if is_deleted && deletes.all(|delete| delete.involved_nodes().all(|node| !delete.is_held_by(node, time))) {
             cause.text += ", and no tombstone was left to remove it";
+            for (loss, how) in [(Unflushed, "went down before flushing it"), (LostDisk, "lost it with a disk")] {
+                let has_loss = |node: &NodeId| self.loss_cause(replacement, *node, seen_at) == Some(loss);
+                let nodes = Vec::from_iter(replacement.involved_nodes().filter(has_loss));
+                if !nodes.is_empty() && source.event != ReplicaEvent::Restored {
+                    cause.text += &format!("; {} had stored the delete, but {how}", self.node_names(nodes));
+                }
+            }
         }
         Some(self.explanation(replacement, events, cause))
     }

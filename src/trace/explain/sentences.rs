@@ -258,6 +258,10 @@ impl WriteTracker<'_> {
             {
                 return (until, format!("{it} is not sent to {name} until {}", timestamp(*time)));
             }
+            let forward = write.forwards.iter().find(|(_, from, _)| *from == node && !write.owners.contains(from));
+            if let Some((time, ..)) = forward {
+                return (*time, format!("{name} only forwards {it}, because it does not own the key"));
+            }
             let reason = match write.coordinator {
                 Some(coordinator) if write.suspected.contains(&node) => {
                     format!("{} suspects that it is down", self.node_name(coordinator))
@@ -321,13 +325,18 @@ impl WriteTracker<'_> {
         self.operation(winner).map_or("an older version".into(), |winner| self.distinct_subject(winner, write))
     }
 
-    /// Describes the last event in which a replica drops `write` in favour of `winner`.
+    /// Describes how the last replica that held `write` drops it, or else how the last one ignores it for `winner`.
     pub(super) fn displacement_event(&self, write: &TrackedOp, winner: &TrackedOp) -> Option<TimedClause> {
-        let (time, node, _) =
-            write.replica_events.iter().rfind(|(.., fate)| *fate == ReplicaEvent::Displaced(winner.id))?;
-        let kept = self.distinct_subject(winner, write);
+        let mut displacements = write.replica_events.iter().filter_map(|(time, node, fate)| match fate {
+            ReplicaEvent::Displaced(other) => Some((*time, *node, self.operation(*other)?)),
+            _ => None,
+        });
+        let was_held = |time: SimTime, node| write.is_held_by(node, SimTime(time.0.saturating_sub(1)));
+        let (time, node, kept) = (displacements.clone().rfind(|(time, node, _)| was_held(*time, *node)))
+            .or_else(|| displacements.rfind(|(.., other)| other.id == winner.id))?;
+        let kept = if kept.id == winner.id { self.distinct_subject(winner, write) } else { self.dated_subject(kept) };
         let dropped = self.distinct_subject(write, winner);
-        Some((*time, format!("{} drops {dropped} in favour of {kept}", self.node_name(*node))))
+        Some((time, format!("{} drops {dropped} in favour of {kept}", self.node_name(node))))
     }
 
     /// Returns a clause for each way in which replicas that served `read` had lost `write`.

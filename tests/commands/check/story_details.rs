@@ -427,3 +427,22 @@ fn resurrection_names_the_holder_of_the_delivered_hint() {
 fn read_from_stand_ins_alone_is_blamed_on_them() {
     assert_has_all(random_explanation("only-a-stand-in", 7001)["cause"].as_str().unwrap(), &["stand-in"]);
 }
+
+/// In the trace, n2 overwrites the only copy at 2.450309 s. n1 never stores the write, and ignores it at 5.450415 s.
+#[test]
+fn loss_is_told_where_the_last_copy_is_dropped() {
+    let events = random_explanation("late-retransmission", 1)["events"].to_string();
+    assert!(events.contains("At 2.450309 s n2") && !events.contains("At 5.450415 s"), "{events}");
+}
+
+/// In the trace, n2 and n3 lose power at 428.048 ms, before they flush the tombstone.
+#[test]
+fn resurrection_says_why_no_tombstone_was_left() {
+    assert_has_all(random_explanation("unflushed-tombstones", 1)["cause"].as_str().unwrap(), &["n2", "n3", "flushing"]);
+}
+
+/// In the trace, the client sends the put to n1, which forwards it to n4.
+#[test]
+fn node_that_forwarded_a_write_is_not_said_to_miss_it() {
+    assert_has_all(&random_explanation("forwarding-stand-in", 1)["events"].to_string(), &["n1 only forwards"]);
+}

@@ -27,7 +27,7 @@ const FULL_SCRIPT_COST: usize = 6;
 enum Likeness {
     None,
     SameViolation,
-    /// The same happens to the requests too, so no fault that the events depend on has been replaced by another.
+    /// The requests fare alike too, so no fault that the events depend on has been replaced by another.
     SameEvents,
 }
 

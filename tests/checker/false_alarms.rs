@@ -195,3 +195,9 @@ fn level_refers_to_an_n_that_exceeds_the_members() {
     dir.run_ok("run n-above-members.json -o out");
     assert_eq!(dir.json("out/summary.json")["metrics"]["ops.success"], 0.0);
 }
+
+/// One message makes n4 send a hint, and then completes a join, which lowers its share of the throttle.
+#[test]
+fn hint_may_be_charged_at_the_rate_before_a_join() {
+    assert_guarantees_hold(&["throttle-share-at-join"]);
+}

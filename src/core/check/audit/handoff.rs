@@ -166,6 +166,8 @@ pub(super) struct HandoffAudit {
     batches: BTreeMap<u32, Batch>,
     /// Keyed by receiver if the throttle is shared, otherwise by this node's ID.
     throttles: Map<NodeId, ThrottleAudit>,
+    /// The number of members after the previous step, if the throttle is shared.
+    member_count: Option<usize>,
     /// The last scan at which each owner could receive its hints.
     scanned_at: Map<NodeId, SimTime>,
     /// The last such scan with no delivery in flight, which certainly closed the owner's hint file.
@@ -185,6 +187,9 @@ impl HandoffAudit {
             || !self.requesters.is_empty()
         {
             self.on_busy_step(step, hints, detector, *config);
+        }
+        if config.throttle_is_shared {
+            self.member_count = Some(step.placement.ring.members().len());
         }
     }
 
@@ -487,9 +492,12 @@ impl HandoffAudit {
     fn charge_throttle(&mut self, step: &AuditedStep<'_>, msg: PeerMessage<'_>, config: Hints) {
         if let (Message::Hints { hints, .. }, Some(rate), true) = (msg.message, config.throttle, msg.peer != step.actor)
         {
-            let peer_count = if config.throttle_is_shared { step.placement.ring.members().len().max(2) - 1 } else { 1 };
+            // A step may send hints before or after it changes the ring.
+            let after = step.placement.ring.members().len();
+            let rates = [self.member_count.unwrap_or(after), after]
+                .map(|members| if config.throttle_is_shared { rate / (members.max(2) - 1) as f64 } else { rate });
             let bytes = hints.iter().map(|(key, version)| version.wire_bytes() * step.node.hints().weight(*key)).sum();
-            self.throttle(step, msg.peer_node(), config).charge(step.now, bytes, rate / peer_count as f64);
+            self.throttle(step, msg.peer_node(), config).charge_at_either(step.now, bytes, rates);
         }
     }
 

@@ -10,8 +10,9 @@ const ROUNDING_TOLERANCE: Span = Span::from_us(1);
 /// Tracks one sender's throttle usage.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ThrottleAudit {
-    /// When the throttle will have released all bytes charged so far.
+    /// The earliest and the latest time at which the throttle will have released all bytes charged so far.
     free_at: SimTime,
+    busy_until: SimTime,
     /// How long the largest batch takes to send at the throttled rate.
     max_batch_time: Span,
 }
@@ -19,7 +20,7 @@ pub(super) struct ThrottleAudit {
 impl ThrottleAudit {
     /// Returns whether a batch may have to wait for earlier ones.
     pub fn is_busy(&self, now: SimTime) -> bool {
-        self.max_batch_time > Span::ZERO && now <= self.free_at + ROUNDING_TOLERANCE
+        self.max_batch_time > Span::ZERO && now <= self.busy_until + ROUNDING_TOLERANCE
     }
 
     /// Checks that the throttle has released all earlier batches, except `concurrent` batches read in parallel.
@@ -36,8 +37,14 @@ impl ThrottleAudit {
     }
 
     pub fn charge(&mut self, now: SimTime, bytes: u64, rate: f64) {
-        let send_time = Span((bytes as f64 * 1e9 / rate) as u64);
-        self.free_at = self.free_at.max(now) + send_time;
-        self.max_batch_time = self.max_batch_time.max(send_time);
+        self.charge_at_either(now, bytes, [rate; 2]);
+    }
+
+    /// Charges a batch to which either of two rates may have applied.
+    pub fn charge_at_either(&mut self, now: SimTime, bytes: u64, rates: [f64; 2]) {
+        let [first, second] = rates.map(|rate| Span((bytes as f64 * 1e9 / rate) as u64));
+        self.free_at = self.free_at.max(now) + first.min(second);
+        self.busy_until = self.busy_until.max(now) + first.max(second);
+        self.max_batch_time = self.max_batch_time.max(first.max(second));
     }
 }

@@ -201,3 +201,9 @@ fn level_refers_to_an_n_that_exceeds_the_members() {
 fn hint_may_be_charged_at_the_rate_before_a_join() {
     assert_guarantees_hold(&["throttle-share-at-join"]);
 }
+
+/// n1 suspects the pending replica n5, and asks it only when its own copy turns out to be that of a former owner.
+#[test]
+fn redirect_to_a_skipped_pending_replica_does_not_make_the_former_owner_count() {
+    assert_guarantees_hold(&["redirect-to-skipped-pending"]);
+}

@@ -51,6 +51,8 @@ pub(super) struct Targets {
     gaining: SmallVec<[(NodeId, bool); 2]>,
     /// Whether responses from `gaining` count.
     awaits_pending: bool,
+    /// Whether the first targets left out every pending owner, because it was suspected.
+    has_skipped_pending: bool,
     pub quotas: SmallVec<[Quota; 2]>,
     list: SmallVec<[Target; 4]>,
     /// The preference list index at which the next stand-in search starts.
@@ -101,11 +103,14 @@ impl Targets {
             votes: step.placement.ring.votes_of(segment, profile.n.into()),
             gaining: gaining.map(|&node| (node, false)).collect(),
             awaits_pending: config.pending == PendingReplicaPolicy::Add,
+            has_skipped_pending: false,
             quotas: profile.level(is_write).quotas(config.copies(profile), step.geography.region_of(step.node_id, op)),
             list: SmallVec::new(),
             next_stand_in_index: owners.len(),
             durable_remaining: 0,
         };
+        let has_skipped_pending = targets.pending_owners().all(|node| targets.has_skipped(step, node));
+        targets.has_skipped_pending = has_skipped_pending;
         if targets.is_basic_quorum {
             let is_contacted = |owner: &&NodeId| {
                 step.trusts(**owner) || profile.quorum == Quorum::Strict && is_detector_fallible(step)
@@ -222,9 +227,10 @@ impl Targets {
     }
 
     /// Returns whether a pending owner has been contacted. This step counts, since a coordinator that writes locally
-    /// first contacts the others only when that write completes. Later redirects from a former owner do not count.
+    /// first contacts the others only when that write completes. Redirects from a former owner do not count.
     pub fn has_contacted_pending_owner(&self, step: &AuditedStep<'_>, responder: NodeId) -> bool {
         self.count(TargetState::Replaced) == 0
+            && !self.has_skipped_pending
             && self
                 .pending_owners()
                 .any(|node| self.contains(node) || responder == step.node_id && has_sent_write(step, node))

@@ -207,3 +207,11 @@ fn hint_may_be_charged_at_the_rate_before_a_join() {
 fn redirect_to_a_skipped_pending_replica_does_not_make_the_former_owner_count() {
     assert_guarantees_hold(&["redirect-to-skipped-pending"]);
 }
+
+/// A delete replaces the put's only hint, and times out. The owner gets the delete, and has nothing to remove.
+#[test]
+fn write_that_a_delivered_delete_had_seen_is_not_lost() {
+    let dir = copy_fixtures(&["alarms"]);
+    dir.run_ok("run delete-of-a-hint.json -o out");
+    assert_eq!(dir.json("out/summary.json")["metrics"]["lost.writes"], 0);
+}

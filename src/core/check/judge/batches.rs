@@ -107,6 +107,10 @@ impl Judge<'_> {
                     && readdressed.any(|copy| self.truth.may_have_replaced(key, copy, version, self.scheme))
                 || nodes.iter().any(|node| node.answers_for(segment) && has_version(node.id()))
         };
+        if !owner_has_version && version.is_tombstone() && self.deletes_are_forgotten {
+            // An owner that has nothing to remove discards an expired tombstone on arrival, without an event.
+            self.truth.key_mut(key).on_tombstone_dropped(version, &self.memo);
+        }
         // A hint redirected to several owners was sent in several batches.
         let was_in_batch = redirected || self.batches.take_sent_hint(node, owner, hint_id(key, version));
         if owner_has_version && was_in_batch {

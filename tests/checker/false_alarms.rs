@@ -215,3 +215,11 @@ fn write_that_a_delivered_delete_had_seen_is_not_lost() {
     dir.run_ok("run delete-of-a-hint.json -o out");
     assert_eq!(dir.json("out/summary.json")["metrics"]["lost.writes"], 0);
 }
+
+/// The delete gets the clock {n1: 1} of a put's hint, so the stand-in ignores it. That hint then expires.
+#[test]
+fn write_with_the_clock_of_a_hint_is_lost_to_a_collision() {
+    let dir = copy_fixtures(&["alarms"]);
+    dir.run_ok("run equal-clock-in-hint.json -o out");
+    assert_eq!(dir.json("out/summary.json")["metrics"]["lost.clock_collision"], 1);
+}

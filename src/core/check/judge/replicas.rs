@@ -390,10 +390,8 @@ impl Judge<'_> {
 
     /// Records that a write lost to a stored hint. No replica may ever see both.
     pub(super) fn on_hint_not_needed(&mut self, key: KeyId, version: &Version, stand_in: Inspected<'_>) {
-        let supersedes = |newer: &&Version| !newer.same(version) && covers(newer, version, Scheme::LastWriteWins);
-        if self.scheme == Scheme::LastWriteWins
-            && let Some(newer) = stand_in.hints().of_key(key).find(supersedes)
-        {
+        let supersedes = |newer: &&Version| !newer.same(version) && covers(newer, version, self.scheme);
+        if let Some(newer) = stand_in.hints().of_key(key).find(supersedes) {
             self.record_fate(key, version, Fate::Superseded(newer));
         }
     }

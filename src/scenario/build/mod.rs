@@ -347,7 +347,6 @@ impl<'a> Builder<'a> {
             if incarnations + identities == 0 {
                 continue;
             }
-            let path = if index < script_steps { format!("script.{index}") } else { "chaos".into() };
             for node in fault.nodes() {
                 let (crashes, losses) = &mut counts[node.index()];
                 *crashes += incarnations;
@@ -369,6 +368,7 @@ impl<'a> Builder<'a> {
                 } else {
                     continue;
                 };
+                let path = if index < script_steps { format!("script.{index}") } else { "chaos".into() };
                 return self.record_error(&path, reason);
             }
         }

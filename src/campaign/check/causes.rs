@@ -29,9 +29,7 @@ impl Cause {
             Cause::Loss(LossCause::HintExpired) => "the hints for these writes were discarded",
             Cause::Loss(LossCause::DiskLoss) => "the disks that stored these writes were lost",
             Cause::Loss(LossCause::Unflushed) => "the nodes that held these writes went down before flushing them",
-            Cause::Loss(LossCause::Tombstone) => {
-                "these writes were replaced by the tombstone of a delete that had not seen them"
-            }
+            Cause::Loss(LossCause::Tombstone) => "a delete's vector clock wrongly superseded these writes",
             Cause::Loss(LossCause::Cleanup) => "a cleanup of keys that a node no longer owns deleted the last copy",
             Cause::Loss(LossCause::Banned) => {
                 "the only node that stores these writes was replaced and is banned from the cluster"

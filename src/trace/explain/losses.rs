@@ -180,10 +180,7 @@ impl WriteTracker<'_> {
             ),
             Scheme::VectorClock { .. } if came_first => (
                 mechanism_of_loss(LossCause::ClockCollision),
-                format!(
-                    "{loser} came after {winner} but gets an equal or lower vector clock, so replicas ignore it as \
-                     outdated"
-                ),
+                format!("{loser} came after {winner} but gets an equal or lower vector clock, so it looks outdated"),
             ),
             Scheme::VectorClock { .. } => (
                 mechanism_of_loss(LossCause::ClockCollision),

@@ -223,3 +223,9 @@ fn write_with_the_clock_of_a_hint_is_lost_to_a_collision() {
     dir.run_ok("run equal-clock-in-hint.json -o out");
     assert_eq!(dir.json("out/summary.json")["metrics"]["lost.clock_collision"], 1);
 }
+
+/// The owners confirm n4's extra copy. A delete without a tombstone reaches them before n4 drops it.
+#[test]
+fn owners_may_delete_a_version_after_confirming_its_handover() {
+    assert_guarantees_hold(&["deleted-after-handover"]);
+}

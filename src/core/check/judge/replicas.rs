@@ -340,7 +340,12 @@ impl Judge<'_> {
     /// Checks that another node stores every version deleted after a transfer. Stopped nodes count, since their data is
     /// not lost. The number of holders may fall, since the receiver may already have a copy.
     fn check_other_copy_remains(&mut self, node: NodeId, key: KeyId, before: &[Version]) {
-        let missed = before.iter().find(|version| {
+        // After the owners have confirmed a version, a delete may remove it from them and leave no tombstone.
+        let is_purged = |version: &&Version| {
+            let Some(truth) = self.truth.key(key).filter(|_| self.deletes_are_forgotten) else { return false };
+            truth.find(version).is_some_and(|write| truth.was_purged(write.put) || truth.is_hidden(write.put))
+        };
+        let missed = before.iter().filter(|version| !is_purged(version)).find(|version| {
             let mut others = self.replicas.all_versions(key, |other| other != node);
             !others.any(|stored| self.truth.may_have_replaced(key, stored, version, self.scheme))
         });

@@ -229,3 +229,9 @@ fn write_with_the_clock_of_a_hint_is_lost_to_a_collision() {
 fn owners_may_delete_a_version_after_confirming_its_handover() {
     assert_guarantees_hold(&["deleted-after-handover"]);
 }
+
+/// n8's join completes, and a former owner drops a range. n7's earlier join then prevails, and that node is a source.
+#[test]
+fn node_gets_back_a_dropped_range_before_it_offers_it() {
+    assert_guarantees_hold(&["dropped-range-owned-again", "only-copy-owned-again"]);
+}

@@ -10,13 +10,14 @@
 //! node derives the remaining work from its membership view.
 //!
 //! This file tracks the membership change in progress and its storage tasks. The two ends of a transfer are in `source`
-//! and `receiver`, and `leftovers` handles data that a node holds but no longer owns.
+//! and `receiver`, and `leftovers` handles data that a node holds but no longer owns. `reclaim` gets such data back.
 
 mod leftovers;
 mod mandatory_sources;
 mod message;
 mod ranges;
 mod receiver;
+mod reclaim;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -37,6 +38,7 @@ use crate::version::Siblings;
 
 pub use message::{LeftoverMessage, TransferMessage};
 pub(crate) use ranges::{RangeOwnership, ReadyRing};
+pub(crate) use reclaim::DroppedSegments;
 
 use message::reply;
 use receiver::{Batch, Receiver};
@@ -308,6 +310,9 @@ impl Transfers {
             LeftoverMessage::Want { segment, round, keys } if keys.is_empty() => {
                 self.source.on_owner_confirmed(cx, from, segment, round);
             }
+            // A node that has dropped the keys too cannot give them back.
+            LeftoverMessage::Want { segment, round: reclaim::ROUND, .. }
+                if cx.disk.dropped_segments.contains_key(&segment) => {}
             LeftoverMessage::Want { segment, round, keys } => {
                 if !is_busy_with(segment, round) {
                     self.source.requested_leftovers.insert((segment, from), (round, keys));
@@ -381,6 +386,10 @@ impl Transfers {
             }
             Task::StoreLeftovers { from, op, segment, round, keys } => {
                 receiver::store_keys(cx, &keys);
+                if round == reclaim::ROUND {
+                    cx.disk.dropped_segments.remove(&segment);
+                    return;
+                }
                 let keys = Vec::new();
                 reply(cx, from, op, TransferMessage::Leftover(LeftoverMessage::Want { segment, round, keys }));
             }
@@ -394,6 +403,7 @@ impl Transfers {
     /// because some may have been lost, and to show receivers that a slow stream is still alive.
     pub fn on_timer(&mut self, cx: &mut Context) {
         self.source.review_leftovers(cx);
+        reclaim::request_keys(cx);
         let step = self.step.clone();
         if let Some(step) = step.as_ref()
             && cx.shared.config.transfer.confirm

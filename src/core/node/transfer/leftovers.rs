@@ -16,6 +16,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::transfer::message::{LeftoverMessage, TransferMessage, send};
+use crate::node::transfer::reclaim::drop_key;
 use crate::node::transfer::source::Source;
 use crate::protocol::config;
 use crate::protocol::coverage::CoveragePoint;
@@ -109,7 +110,7 @@ impl Source {
         if may_gain(cx, placement, segment) {
             return;
         }
-        let remaining = self.drop_handed_over(cx, segment);
+        let remaining = self.drop_handed_over(cx, placement, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
         let leftover = leftovers.get_mut(&segment).expect("the segment is a leftover");
         if remaining.is_empty() {
@@ -140,20 +141,20 @@ impl Source {
 
     /// Drops the keys of `segment` that have not changed since a receiver acknowledged them. Returns the remaining keys
     /// with their hashes.
-    fn drop_handed_over(&mut self, cx: &mut Context, segment: SegmentId) -> Vec<(KeyId, u64)> {
+    fn drop_handed_over(&mut self, cx: &mut Context, placement: &Placement, segment: SegmentId) -> Vec<(KeyId, u64)> {
         let mut remaining = Vec::new();
         if cx.disk.roots(cx.shared).root(segment) == 0 {
             return remaining;
         }
         let handed_over = self.handed_over.get(&segment);
-        for &key in cx.shared.keys.keys_of(segment) {
+        for key in cx.shared.keys.keys_of(segment).to_vec() {
             let hash = cx.disk.table.hash(key);
             if hash == 0 {
                 continue;
             }
             let handed_over = handed_over.and_then(|keys| keys.get(&key));
             if handed_over == Some(&hash) || (mutant::is(Mutant::DROPS_CHANGED_LEFTOVER) && handed_over.is_some()) {
-                cx.disk.retain_versions(cx.shared, key, Siblings::new());
+                drop_key(cx, placement, key);
                 cx.out.record_change(|| NodeEvent::Removed { key });
             } else {
                 remaining.push((key, hash));
@@ -180,7 +181,7 @@ impl Source {
         // A key that has changed since its hash was sent is kept, and goes into the next round.
         for (key, hash) in std::mem::take(&mut leftover.listed_keys) {
             if cx.disk.table.hash(key) == hash {
-                cx.disk.retain_versions(cx.shared, key, Siblings::new());
+                drop_key(cx, &placement, key);
                 cx.out.record_change(|| NodeEvent::Removed { key });
             }
         }
@@ -206,7 +207,7 @@ impl Context<'_> {
             let is_foreign = !placement.ring.holds(self.id, segment)
                 || mutant::is(Mutant::CLEANUP_KEEPS_PRIMARY_ONLY) && placement.ring.primary(segment) != self.id;
             if is_foreign && !may_gain(self, &placement, segment) {
-                self.disk.retain_versions(self.shared, key, Siblings::new());
+                drop_key(self, &placement, key);
                 self.disk.unflushed.remove(&key);
                 self.disk.buffered.remove(&key);
                 self.out.record_change(|| NodeEvent::CleanedUp { key });

@@ -125,8 +125,10 @@ impl Context<'_> {
     /// announces that it is ready.
     pub fn persist_ready(&mut self, step: &RingTransition) {
         let placement = self.placement();
-        let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&self.id));
-        self.disk.former_segments.extend(gained.map(|moved| moved.segment));
+        for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&self.id)) {
+            self.disk.former_segments.insert(moved.segment);
+            self.disk.dropped_segments.remove(&moved.segment);
+        }
         self.disk.ready_rings.retain(|earlier| earlier.may_come_into_force(&placement));
         let mut changes = [&placement.in_force[..], &step.changes].concat();
         changes.sort_unstable();

@@ -14,6 +14,7 @@ use crate::node::outputs::BackgroundTimer;
 use crate::node::shared::Shared;
 use crate::node::transfer::Task;
 use crate::node::transfer::message::{TransferMessage, send, send_with_id};
+use crate::node::transfer::reclaim;
 use crate::protocol::coverage::CoveragePoint;
 use crate::ring::{RingKind, RingTransition};
 use crate::store::Table;
@@ -157,7 +158,7 @@ pub(super) struct Source {
 
 /// Lists the segments that this node can stream for `step`, by pending replica. Replicas that are already ready are
 /// left out. Each segment's flag is whether this node loses ownership of it.
-pub(super) fn offers(cx: &Context, step: &RingTransition) -> BTreeMap<NodeId, Vec<(SegmentId, bool)>> {
+pub(super) fn offers(cx: &mut Context, step: &RingTransition) -> BTreeMap<NodeId, Vec<(SegmentId, bool)>> {
     let mut offers: BTreeMap<NodeId, Vec<(SegmentId, bool)>> = BTreeMap::new();
     let Some(before) = step.before.as_ref().filter(|before| before.is_member(cx.id)) else { return offers };
     let is_ready = |node: NodeId| cx.shared.changes.is_ready(&cx.disk.view, step.to, node);
@@ -166,8 +167,12 @@ pub(super) fn offers(cx: &Context, step: &RingTransition) -> BTreeMap<NodeId, Ve
     if waiting.is_empty() {
         return offers;
     }
+    let placement = cx.placement();
     for moved in &step.moves {
-        if before.holds(cx.id, moved.segment) && !cx.shared.keys.keys_of(moved.segment).is_empty() {
+        if before.holds(cx.id, moved.segment)
+            && !cx.shared.keys.keys_of(moved.segment).is_empty()
+            && !reclaim::lacks_keys(cx, &placement, moved.segment)
+        {
             for &receiver in moved.gainers.iter().filter(|replica| waiting.binary_search(replica).is_ok()) {
                 offers.entry(receiver).or_default().push((moved.segment, moved.losers.contains(&cx.id)));
             }

@@ -235,3 +235,9 @@ fn owners_may_delete_a_version_after_confirming_its_handover() {
 fn node_gets_back_a_dropped_range_before_it_offers_it() {
     assert_guarantees_hold(&["dropped-range-owned-again", "only-copy-owned-again"]);
 }
+
+/// Two joins lead to one ring in either order. A write is on all former owners of only one of the two last steps.
+#[test]
+fn ready_node_is_judged_by_the_step_that_it_took() {
+    assert_guarantees_hold(&["ready-by-rival-step"]);
+}

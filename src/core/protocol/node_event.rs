@@ -147,6 +147,8 @@ pub enum NodeEvent {
     CommandAnnounced { command: Admin },
     /// A node announces that it has received all its new ranges.
     Ready {
+        /// Identifies the set of membership changes in force before the step for which the node has received data.
+        from: u128,
         /// Identifies the set of membership changes that will be in force once all pending replicas are ready.
         to: u128,
     },

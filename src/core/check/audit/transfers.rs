@@ -171,7 +171,7 @@ impl TransferAudit {
         }
         for node_event in &step.node_events {
             match **node_event {
-                NodeEvent::Ready { to } => self.on_ready(step, to),
+                NodeEvent::Ready { to, .. } => self.on_ready(step, to),
                 NodeEvent::ViewChanged => fault_log.membership_progress_at = step.now,
                 NodeEvent::ChangeInPlace { change } => check_data_transferred(step, change),
                 _ => {}

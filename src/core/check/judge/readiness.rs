@@ -28,10 +28,13 @@ struct RequiredWrite {
     all_owners_leaving: bool,
 }
 
-/// The writes that receivers must have, per membership change.
+/// A step's `from` and `to`. Two concurrent changes lead to one ring by rival steps, whose former owners differ.
+type StepId = (u128, u128);
+
+/// The writes that receivers must have, per step.
 #[derive(Default)]
 pub(super) struct ReadinessTracker {
-    changes: VecDeque<(u128, Vec<RequiredWrite>)>,
+    changes: VecDeque<(StepId, Vec<RequiredWrite>)>,
 }
 
 impl Judge<'_> {
@@ -39,7 +42,7 @@ impl Judge<'_> {
     pub(super) fn on_range_move_started(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let Some(step) = &placement.step else { return };
         let Some(before) = &step.before else { return };
-        if self.readiness.changes.iter().any(|(to, _)| *to == step.to) {
+        if self.readiness.changes.iter().any(|(id, _)| *id == (step.from, step.to)) {
             return;
         }
         let mut required = Vec::new();
@@ -66,13 +69,13 @@ impl Judge<'_> {
         if self.readiness.changes.len() == MAX_CHANGES {
             self.readiness.changes.pop_front();
         }
-        self.readiness.changes.push_back((step.to, required));
+        self.readiness.changes.push_back(((step.from, step.to), required));
     }
 
     /// Checks that a node announcing readiness has all required writes.
-    pub(super) fn on_ready(&mut self, node: NodeId, to: u128, nodes: Inspector<'_>) {
+    pub(super) fn on_ready(&mut self, node: NodeId, step: StepId, nodes: Inspector<'_>) {
         let Some(receiver) = nodes.get(node) else { return };
-        let Some((_, required)) = self.readiness.changes.iter().find(|(change, _)| *change == to) else { return };
+        let Some((_, required)) = self.readiness.changes.iter().find(|(id, _)| *id == step) else { return };
         let is_missing = |entry: &&RequiredWrite| {
             let Some(truth) = self.truth.key(entry.key) else { return false };
             let stored = receiver.versions(entry.key);

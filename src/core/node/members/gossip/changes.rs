@@ -51,7 +51,7 @@ impl Gossip {
                 }
             }
             None => {
-                cx.out.report(|| NodeEvent::Ready { to: step.to });
+                cx.out.report(|| NodeEvent::Ready { from: step.from, to: step.to });
                 cx.shared.changes.record_joint_step(step.from, &step.changes);
                 self.announce(cx, ChangeKind::Ready { change: step.change, by: cx.id, to: step.to });
             }

@@ -241,3 +241,9 @@ fn node_gets_back_a_dropped_range_before_it_offers_it() {
 fn ready_node_is_judged_by_the_step_that_it_took() {
     assert_guarantees_hold(&["ready-by-rival-step"]);
 }
+
+/// x0 has missed a write, and offers the range as an owner in a ring that x1 does not use.
+#[test]
+fn receiver_ignores_a_source_of_a_rival_step() {
+    assert_guarantees_hold(&["source-of-rival-step"]);
+}

@@ -148,6 +148,18 @@ impl Receiver {
         self.incoming.get_mut(&segment).filter(|incoming| !incoming.has_arrived)
     }
 
+    /// Returns the missing `segment` if `source` owns it before `step`. A rival step that leads to the same ring has
+    /// other owners, which may lack writes.
+    fn pending_segment_of(
+        &mut self,
+        step: &RingTransition,
+        source: NodeId,
+        segment: SegmentId,
+    ) -> Option<&mut IncomingSegment> {
+        let is_owner = step.before.as_ref().is_some_and(|before| before.holds(source, segment));
+        self.pending_segment(segment).filter(|_| is_owner)
+    }
+
     pub fn on_offer(&mut self, cx: &mut Context, step: &RingTransition, from: NodeId, segments: &[(SegmentId, bool)]) {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
@@ -155,7 +167,7 @@ impl Receiver {
             let wanted = self.wanted_sources(cx, step, segment);
             let nearest = self.nearest_source(cx, step, segment);
             let is_mandatory = cx.shared.mandatory_sources(step, segment, cx.id).contains(&from);
-            let Some(incoming) = self.pending_segment(segment) else { continue };
+            let Some(incoming) = self.pending_segment_of(step, from, segment) else { continue };
             if incoming.source == Some(from) {
                 // The source has missed the confirmation, or has restarted since, so the confirmation is repeated.
                 unconfirmed.entry(incoming.request).or_default().push(segment);
@@ -180,7 +192,7 @@ impl Receiver {
     ) {
         self.heard_at.insert(from, cx.now);
         for &segment in segments {
-            let Some(incoming) = self.pending_segment(segment) else { continue };
+            let Some(incoming) = self.pending_segment_of(step, from, segment) else { continue };
             match incoming.source {
                 Some(source) if source == from => incoming.last_progress_at = cx.now,
                 Some(_) => {}
@@ -245,7 +257,7 @@ impl Receiver {
         for &segment in &batch.completed_segments {
             let wanted = self.wanted_sources(cx, step, segment);
             // Another source may have completed the segment first.
-            let Some(incoming) = self.pending_segment(segment) else { continue };
+            let Some(incoming) = self.pending_segment_of(step, batch.from, segment) else { continue };
             incoming.sent_by.push(batch.from);
             if wanted.iter().any(|node| !incoming.sent_by.contains(node)) {
                 incoming.source.take_if(|source| *source == batch.from);

@@ -56,8 +56,8 @@ impl Digest {
     pub fn record(&mut self, words: [u64; 4]) {
         let used = self.used();
         let slot = &mut self.buffer[used..used + RECORD_BYTES];
-        for (bytes, word) in slot.chunks_exact_mut(8).zip(words) {
-            bytes.copy_from_slice(&word.to_le_bytes());
+        for (bytes, word) in slot.as_chunks_mut().0.iter_mut().zip(words) {
+            *bytes = word.to_le_bytes();
         }
         self.records += 1;
         if self.used() == CHAIN_BYTES {

@@ -54,8 +54,8 @@ fn murmur3(data: &[u8]) -> (u64, u64) {
     const C2: u64 = 0x4cf5_ad43_2745_937f;
     let mut h1 = 0u64;
     let mut h2 = 0u64;
-    let mut blocks = data.chunks_exact(16);
-    for block in &mut blocks {
+    let (blocks, tail) = data.as_chunks::<16>();
+    for block in blocks {
         let (low, high) = block.split_at(8);
         let k1 = u64::from_le_bytes(low.try_into().expect("half a block is 8 bytes"));
         let k2 = u64::from_le_bytes(high.try_into().expect("half a block is 8 bytes"));
@@ -66,7 +66,7 @@ fn murmur3(data: &[u8]) -> (u64, u64) {
     }
     let mut k1 = 0u64;
     let mut k2 = 0u64;
-    for (i, &byte) in blocks.remainder().iter().enumerate() {
+    for (i, &byte) in tail.iter().enumerate() {
         let extended = i64::from(byte as i8) as u64;
         if i < 8 {
             k1 ^= extended << (8 * i);

@@ -102,7 +102,7 @@ impl MerkleTree {
 pub fn differing_children(mine: &MerkleTree, theirs: &[u64], level: u32, indexes: &[u32]) -> Vec<u32> {
     assert!(theirs.len() == 2 * indexes.len(), "every differing node has two children");
     let mut differing = Vec::new();
-    for (&index, theirs) in indexes.iter().zip(theirs.chunks_exact(2)) {
+    for (&index, theirs) in indexes.iter().zip(theirs.as_chunks::<2>().0) {
         let mine = mine.child_hashes(level, index);
         for side in 0..2 {
             if mine[side] != theirs[side] {

@@ -181,7 +181,7 @@ pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<
 fn map_entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
     let mut entries = Vec::new();
     let mut own_entries = Vec::new();
-    for pair in nodes.chunks_exact(2) {
+    for pair in nodes.as_chunks::<2>().0 {
         match pair[0].as_text().unwrap_or("") {
             "<<" => {
                 for map in pair[1].items().iter().rev().chain([&pair[1]]) {

@@ -77,8 +77,8 @@ pub(in crate::results) fn build_sweep_table(
         table = build_whole_run_table(aggregate)?;
     } else {
         // The histograms of all settings may not fit in memory at once.
-        for setting in 0..pooled.len() {
-            options.allows_approximation = advice.has_stable_queues[setting];
+        for (setting, &has_stable_queues) in advice.has_stable_queues.iter().enumerate() {
+            options.allows_approximation = has_stable_queues;
             table.extend(build_table(options, |visit| {
                 for run in aggregate.setting_runs(setting as u32) {
                     visit(setting, &*aggregate.whole_row(run)?, &*aggregate.latencies(run)?);

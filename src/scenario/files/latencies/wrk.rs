@@ -46,7 +46,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 error_responses = parse_count(responses)?;
             }
             (["Socket", "errors:", errors @ ..], _) => {
-                for pair in errors.chunks_exact(2) {
+                for pair in errors.as_chunks::<2>().0 {
                     let number = parse_count(pair[1].trim_end_matches(','))?;
                     match pair[0] {
                         "timeout" if is_wrk2 => {

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # Runs cargo for another machine: with the target's standard library where rustup has installed it (`rustup target add TARGET`),
-# else with a toolchain in target/rust-TARGET (.ci/run puts one there), else with the library that Debian's packages rustc-web,
+# else with the library that Debian's packages rustc-web,
 # cargo-web and rust-web-src build, if they are new enough. Usage: scripts/cross.sh TARGET ARGUMENT…
 # Exit status 4: there is no way to build for it.
 set -euo pipefail
 target=$1
 shift
 root=$(cd "$(dirname "$0")/.." && pwd)
-if [ -d "$root/target/rust-$target/lib/rustlib/$target" ]; then PATH=$root/target/rust-$target/bin:$PATH; fi
 needed=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$root/Cargo.toml")
 case $target in
   wasm32-*) std=std,panic_abort linker=$(find "$(rustc --print sysroot)" -name rust-lld | head -1) ;;

@@ -7,14 +7,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 profile=${PAGE_PROFILE:-page}
 if ! command -v npm >/dev/null || ! command -v cargo >/dev/null; then
-  echo "SKIPPED: the playground needs Rust (cargo) and Node.js 20 or newer (npm); install them and run this again" >&2
+  echo "SKIPPED: the playground needs Rust (cargo) and Node.js 26 or newer (npm); install them and run this again" >&2
   exit 4
 fi
-# Where rustup has not installed the target, conda-forge has a toolchain with it.
 wasm=wasm32-unknown-unknown
-if [ ! -d "$(rustc --print target-libdir --target $wasm)" ] && [ ! -d target/rust-$wasm ] && command -v micromamba >/dev/null; then
-  micromamba create --quiet --yes --prefix "$PWD/target/rust-$wasm" --channel conda-forge rust=1.96.0 rust-std-$wasm=1.96.0 || true
-fi
 scripts/cross.sh $wasm build --quiet --profile "$profile" --package dynamo-sim-wasm
 # Tests have packages of their own.
 [ "${1:-}" = --check ] && more= || more=--omit=dev

@@ -14,7 +14,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       # Pinned, because each release of Clippy adds lints.
-      - run: rustup default 1.95.0 && rustup component add clippy rustfmt
+      - run: rustup default 1.100.1 && rustup component add clippy rustfmt
       - run: scripts/check.sh
 
   oldest-rust:

@@ -1,5 +1,5 @@
 # From the root of the repository: docker build -f examples/kubernetes/Dockerfile -t IMAGE . && docker push IMAGE
-FROM rust:1.90-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --profile fast --locked

@@ -145,8 +145,8 @@ fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
     const WINDOW_BITS: u8 = 15;
     let mut compressor = Deflate::new(LEVEL, true, WINDOW_BITS);
 
-    // Each row begins with its filter type. Flat colours compress best unfiltered.
-    let mut row = vec![png::FilterType::NoFilter as u8; 1 + 3 * bitmap.width];
+    // Each row begins with its filter type, which is 0 for none. Flat colours compress best unfiltered.
+    let mut row = vec![0; 1 + 3 * bitmap.width];
     let mut deflated = vec![0; zlib_rs::compress_bound(row.len() * bitmap.height)];
     for y in 0..bitmap.height {
         bitmap.read_row(y, row[1..].as_chunks_mut().0);

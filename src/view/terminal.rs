@@ -126,7 +126,7 @@ pub(super) fn write_paragraph(out: &mut String, prefix: &str, indent: usize, tex
 
 pub(super) fn new_table(header: &[String]) -> Table {
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING).set_header(header);
+    table.load_style(presets::NOTHING).set_header(header);
     table
 }
 

@@ -4,6 +4,7 @@
 //! runs. For data files only line endings are ignored, so that checkouts on Windows and Linux have the same hash.
 
 use jsonc_parser::ast::Value;
+use jsonc_parser::common::Ranged;
 use jsonc_parser::parse_to_ast;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
@@ -124,8 +125,8 @@ fn without_show(text: &str) -> String {
     let Some(Value::Object(object)) = parsed.flatten().and_then(|parsed| parsed.value) else { return text.into() };
     let fields = &object.properties;
     let removed = match fields.iter().position(|field| field.name.as_str() == "show") {
-        Some(index @ 1..) => fields[index - 1].range.end..fields[index].range.end,
-        Some(0) if fields.len() > 1 => fields[0].range.start..fields[1].range.start,
+        Some(index @ 1..) => fields[index - 1].range().end..fields[index].range().end,
+        Some(0) if fields.len() > 1 => fields[0].range().start..fields[1].range().start,
         _ => 0..0,
     };
     [&text[..text.len() - body.len() + removed.start], &body[removed.end..]].concat()

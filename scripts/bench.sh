@@ -9,7 +9,7 @@ if [ "${1:-}" = --peers ]; then
   cargo build --release --quiet
   cargo build --release --quiet --locked --manifest-path benches/peers/Cargo.toml --target-dir target/peers
   python3 -m venv target/peers/python
-  target/peers/python/bin/pip install --quiet simpy==4.1.1
+  target/peers/python/bin/pip install --quiet simpy==4.1.2
   exec target/peers/python/bin/python benches/peers/compare.py
 fi
 printed=${1:-/dev/null}

@@ -5,7 +5,7 @@
 # playground that are built already, the latter with its live-cluster.js beside it. REPOSITORY_URL adds a link to the source.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-command -v python3 >/dev/null || { echo "the site needs Python 3.10 or newer (python3); install it and run this again" >&2; exit 4; }
+command -v python3 >/dev/null || { echo "the site needs Python 3.14 or newer (python3); install it and run this again" >&2; exit 4; }
 # First, since it is the most likely to name something that is missing.
 [ -n "${PLAYGROUND:-}" ] || scripts/playground.sh
 playground=${PLAYGROUND:-target/playground.html}

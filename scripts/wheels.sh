@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds wheels of the Python package for every Python from 3.10 on: one for this machine, and one for Linux on ARM if its
+# Builds wheels of the Python package for every Python from 3.14 on: one for this machine, and one for Linux on ARM if its
 # Rust target is installed (`rustup target add aarch64-unknown-linux-gnu`). Usage: scripts/wheels.sh [FOLDER]
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -9,7 +9,7 @@ python3 -m venv "$tools"
 bin=$tools/bin
 [ -d "$bin" ] || bin=$tools/Scripts
 # Zig links for other machines, and for older C libraries than that of this one.
-"$bin/pip" install --quiet --disable-pip-version-check 'maturin>=1.9.4,<2' ziglang
+"$bin/pip" install --quiet --disable-pip-version-check 'maturin>=1.17,<2' ziglang
 # As the program that is given away, if that was built before.
 if [ -f target/dist/profile ]; then export CARGO_ENCODED_RUSTFLAGS="-Cprofile-use=$PWD/target/dist/profile"; fi
 for target in "$(rustc -vV | sed -n 's/^host: //p')" aarch64-unknown-linux-gnu; do

@@ -26,8 +26,8 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.12"
-      - run: rustup default 1.95.0 && rustup component add llvm-tools
+          python-version-file: .python-version
+      - run: rustup default 1.100.1 && rustup component add llvm-tools
       - if: runner.os == 'Linux'
         run: rustup target add aarch64-unknown-linux-gnu && scripts/dist.sh && scripts/pack.sh target/dist/dynamo-sim
       - if: runner.os != 'Linux'

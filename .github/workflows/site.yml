@@ -15,7 +15,10 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
-      - run: rustup default 1.95.0 && rustup target add wasm32-unknown-unknown
+      - run: rustup default 1.100.1 && rustup target add wasm32-unknown-unknown
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - run: scripts/site.sh
         env:
           REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}

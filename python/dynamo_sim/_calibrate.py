@@ -6,14 +6,14 @@ import json
 import os
 import warnings
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from . import _native
 from ._figures import Figure
 from ._play import Source, _jobs, _of, _stoppable, _value, _what
 from ._table import Table
 
-File: TypeAlias = str | os.PathLike[str]
+type File = str | os.PathLike[str]
 
 
 class Finding(NamedTuple):

@@ -38,7 +38,7 @@ def distributed_check(what: _native.What, as_is: bool, jobs: int, client: Any) -
         return total.result()
 
 
-def _records(plan: _native.CheckPlan, runner: Runner) -> Generator[bytes, None, None]:
+def _records(plan: _native.CheckPlan, runner: Runner) -> Generator[bytes]:
     """The record of each seed. Raises `PolicyError` if a seed gives another one when it is repeated."""
     seeds, policies = plan.seeds, policies_in(plan)
 

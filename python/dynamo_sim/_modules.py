@@ -19,10 +19,10 @@ from importlib.machinery import EXTENSION_SUFFIXES, PathFinder
 from importlib.util import decode_source, resolve_name
 from pathlib import Path
 from types import CodeType, ModuleType
-from typing import Any, TypeAlias
+from typing import Any
 
 # The path within the directory and the text of each file. The first is the file of policies.
-Sources: TypeAlias = Sequence[tuple[str, str]]
+type Sources = Sequence[tuple[str, str]]
 
 _MAIN = "dynamo_sim_policies"
 

@@ -10,13 +10,13 @@ import traceback
 from importlib.util import decode_source
 from pathlib import Path
 from types import ModuleType, TracebackType
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from ._errors import ScenarioError
 from ._modules import Sources, collect, executed
 from ._threads import policy_lock
 
-Policies: TypeAlias = str | os.PathLike[str] | None
+type Policies = str | os.PathLike[str] | None
 
 # The optional methods of each kind of policy, by its required one.
 _HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"], "place": [], "receive": [], "peers": []}

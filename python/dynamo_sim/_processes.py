@@ -35,7 +35,7 @@ class Processes:
         self._work, self._data = work, data
         self._workers: list[_Worker] = []
 
-    def results(self, jobs: list[Job], count: int) -> Generator[Any, None, None]:
+    def results(self, jobs: list[Job], count: int) -> Generator[Any]:
         """Runs `count` jobs at a time, and yields their results as they come."""
         count = min(count, len(jobs))
         while len(self._workers) < count:

@@ -24,7 +24,7 @@ class Runner:
         self._work, self._plan, self._count, self._client = work, plan, count, client
         self._processes = Processes(work, plan.data)
 
-    def results(self, jobs: list[Job]) -> Generator[Any, None, None]:
+    def results(self, jobs: list[Job]) -> Generator[Any]:
         """Yields the results as they come. Closing the generator and then the runner stops the jobs."""
         if self._client is not None:
             return played_by(self._client, self._work, self._plan, jobs)
@@ -39,7 +39,7 @@ class Runner:
         if len(set(self._processes.results([job] * 3, 2))) > 1:
             raise PolicyError(message)
 
-    def repeated(self, jobs: list[Job]) -> Generator[Any, None, None]:
+    def repeated(self, jobs: list[Job]) -> Generator[Any]:
         """Runs jobs again: on the cluster, or else in new processes, where no earlier run has left anything behind."""
         self._processes.close()
         if jobs:
@@ -55,7 +55,7 @@ class Runner:
         self._processes.close()
 
 
-def _in_threads(plan: _native.Plan, jobs: list[Job], count: int) -> Generator[str, None, None]:
+def _in_threads(plan: _native.Plan, jobs: list[Job], count: int) -> Generator[str]:
     stop = _native.Stop()
     waiting = iter(jobs)
     with ThreadPoolExecutor(count) as pool:

@@ -8,11 +8,8 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
 from contextlib import contextmanager
-from typing import TypeVar
 
 from . import _native
-
-T = TypeVar("T")
 
 # Seconds until a thread that does not stop is left behind. Its policy may be blocked in a system call.
 _PATIENCE = 2.0
@@ -26,7 +23,7 @@ def policy_lock() -> threading.RLock:
 
 
 @contextmanager
-def started(act: Callable[[_native.Stop], T | None]) -> Iterator[Future[T]]:
+def started[T](act: Callable[[_native.Stop], T | None]) -> Iterator[Future[T]]:
     """Runs `act` beside the block, and stops it when the block is left. `act` returns None only if it was stopped."""
     global _policy_lock
     stop = _native.Stop()
@@ -59,7 +56,7 @@ def started(act: Callable[[_native.Stop], T | None]) -> Iterator[Future[T]]:
                 _policy_lock = threading.RLock()
 
 
-def stoppable(act: Callable[[_native.Stop], T | None]) -> T:
+def stoppable[T](act: Callable[[_native.Stop], T | None]) -> T:
     """The result of `act`, which Ctrl-C stops."""
     with started(act) as future:
         return future.result()

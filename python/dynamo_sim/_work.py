@@ -6,15 +6,14 @@ import pickle
 import random
 import sys
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import PolicyError
 
-T = TypeVar("T")
 # Setting and seed. A job of a check covers all settings of its seed, and has the setting 0.
-Job: TypeAlias = tuple[int, int]
-Plan: TypeAlias = _native.Plan | _native.CheckPlan
+type Job = tuple[int, int]
+type Plan = _native.Plan | _native.CheckPlan
 
 
 class Work(NamedTuple):
@@ -51,7 +50,7 @@ def not_deterministic(policies: Iterable[str], evidence: str) -> str:
     )
 
 
-def reproducible(policies: list[str], act: Callable[[], T]) -> T:
+def reproducible[T](policies: list[str], act: Callable[[], T]) -> T:
     """The result of `act`. Raises `PolicyError` if it depends on the global generator of `random` or NumPy."""
     if not policies:
         return act()

@@ -226,13 +226,13 @@ fn each_lost_write_is_attributed_to_its_cause() {
     assert_metrics(&tombstone, &[], &[("lost.writes", 0.0)]);
 }
 
-/// A counts the three blind writes 1, 2 and 3. The second put replaces the first on A, and the delete outdates both.
+/// A gives three blind writes rising counters. The second put replaces the first on A, and the delete outdates both.
 #[test]
 fn write_that_a_put_and_a_delete_outdate_is_lost_to_the_tombstone() {
     let scenario = scenario_with_steps(
         r#"{ "at": "0ms", "client": "c1", "put": { "key": "K", "value": "v1", "via": "A" } },
            { "at": "10ms", "client": "c2", "put": { "key": "K", "value": "v2", "via": "A", "w": 1, "reaches": ["A"] } },
-           { "at": "20ms", "client": "c3", "delete": { "key": "K", "via": "A", "w": 1, "reaches": ["A"] } }"#,
+           { "at": "20ms", "client": "c3", "delete": { "key": "K", "via": "A" } }"#,
     );
     let expected = [("lost.writes", 2.0), ("lost.tombstone", 2.0), ("lost.clock_collision", 0.0)];
     assert_metrics(&scenario, &[("cluster.versioning", r#""vector_clock""#)], &expected);

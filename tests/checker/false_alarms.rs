@@ -247,3 +247,9 @@ fn ready_node_is_judged_by_the_step_that_it_took() {
 fn receiver_ignores_a_source_of_a_rival_step() {
     assert_guarantees_hold(&["source-of-rival-step"]);
 }
+
+/// n5 names the new owners n7 and n8, and n7 is asked. n4 then names only n7, but W = 3 needs n8 too.
+#[test]
+fn redirect_falls_back_to_an_owner_that_an_earlier_one_named() {
+    assert_guarantees_hold(&["redirects-with-two-views"]);
+}

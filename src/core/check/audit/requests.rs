@@ -66,6 +66,8 @@ struct InFlightRequest {
     partial: PartialReadAudit,
     /// Replicas for which the coordinator had to store a hint.
     hinted: SmallVec<[NodeId; 2]>,
+    /// The owners that redirects have named, the latest redirect first.
+    named_owners: Vec<NodeId>,
     repairs: ReadRepairAudit,
     reply: Option<(Outcome, SimTime)>,
 }
@@ -217,6 +219,7 @@ impl RequestAudit {
             responses_in_reply: None,
             partial: PartialReadAudit::default(),
             hinted: SmallVec::new(),
+            named_owners: Vec::new(),
             repairs: ReadRepairAudit::default(),
             reply: None,
         });
@@ -438,7 +441,10 @@ impl InFlightRequest {
         let owners = placement.ring.replicas_of(step.segment(self.key), n.into());
         if self.is_write() && (owners.contains(&from.0) || self.targets.has_contacted_pending_owner(step, from.0)) {
             self.targets.record_response(from, TargetState::Responded);
-        } else if !(self.needs_replicas() && self.targets.expect_redirect(step, from, owners)) {
+            return;
+        }
+        self.named_owners.splice(..0, owners.iter().copied());
+        if !(self.needs_replicas() && self.targets.expect_redirect(step, from, &self.named_owners)) {
             self.on_failure(step, from);
         }
     }

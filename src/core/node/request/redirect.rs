@@ -13,7 +13,7 @@ use crate::ring::View;
 
 impl Requests {
     /// Handles a replica's answer that it does not own the key in its membership `view`, by asking an owner of that
-    /// view instead. If no such owner is left, the answer counts as a failure.
+    /// view instead, or else one that an earlier redirect has named. If none is left, the answer counts as a failure.
     pub(in crate::node) fn on_not_owner(
         &mut self,
         cx: &mut Context,
@@ -40,7 +40,9 @@ impl Requests {
 
         let is_needed = access == Access::Write || !request.replied;
         let rules = target_rules(cx, owners, profile, access);
-        let new_owner = owners.iter().find(|&&node| {
+        // An earlier redirect with a newer view may have taken this node's successor, and left that of its sender.
+        request.named_owners.splice(..0, owners.iter().copied());
+        let new_owner = request.named_owners.iter().find(|&&node| {
             let may_answer = cx.trusts(node) || !cx.shared.certain;
             let counts = access == Access::Write || quorum::make_target(rules, node, None).counts_toward_quorum;
             let satisfies_level = request.level_state.as_ref().is_none_or(|level| level.quotas.can_replace(node, from));

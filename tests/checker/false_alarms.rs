@@ -253,3 +253,9 @@ fn receiver_ignores_a_source_of_a_rival_step() {
 fn redirect_falls_back_to_an_owner_that_an_earlier_one_named() {
     assert_guarantees_hold(&["redirects-with-two-views"]);
 }
+
+/// n3 waits for the crashed n1, whose leave is announced later, and starts with empty ranges after 30 s.
+#[test]
+fn receiver_may_give_up_on_an_owner_whose_leave_follows_the_join() {
+    assert_guarantees_hold(&["leave-after-join-began"]);
+}

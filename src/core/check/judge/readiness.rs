@@ -24,8 +24,9 @@ struct RequiredWrite {
     key: KeyId,
     version: Version,
     pending_replicas: SmallVec<[NodeId; 2]>,
-    /// Whether all former owners are being removed. If so, receivers stop waiting when a fault silences them.
-    all_owners_leaving: bool,
+    /// The former owners that are not being removed. If there are none, receivers stop waiting when a fault silences
+    /// the others.
+    staying_owners: SmallVec<[NodeId; 3]>,
 }
 
 /// A step's `from` and `to`. Two concurrent changes lead to one ring by rival steps, whose former owners differ.
@@ -42,14 +43,17 @@ impl Judge<'_> {
     pub(super) fn on_range_move_started(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let Some(step) = &placement.step else { return };
         let Some(before) = &step.before else { return };
-        if self.readiness.changes.iter().any(|(id, _)| *id == (step.from, step.to)) {
+        let is_staying = |owner: &NodeId| !placement.leaving.contains(owner);
+        if let Some((_, required)) = self.readiness.changes.iter_mut().find(|(id, _)| *id == (step.from, step.to)) {
+            // A removal may be announced while the step is in progress.
+            if !placement.leaving.is_empty() {
+                required.iter_mut().for_each(|entry| entry.staying_owners.retain(|owner| is_staying(owner)));
+            }
             return;
         }
         let mut required = Vec::new();
         for moved in step.moves.iter().filter(|moved| !moved.gainers.is_empty()) {
             let owners = before.replicas_of(moved.segment, before.replicas());
-            let is_leaving = |owner: &NodeId| placement.leaving.contains(owner);
-            let all_owners_leaving = owners.iter().all(is_leaving);
             for &key in nodes.keys.keys_of(moved.segment) {
                 if self.replicas.stored_versions(key).next().is_none() {
                     continue;
@@ -62,7 +66,7 @@ impl Judge<'_> {
                     key,
                     version: version.clone(),
                     pending_replicas: moved.gainers.iter().copied().collect(),
-                    all_owners_leaving,
+                    staying_owners: owners.iter().copied().filter(is_staying).collect(),
                 }));
             }
         }
@@ -82,7 +86,7 @@ impl Judge<'_> {
             let is_present = truth.find(&entry.version).is_none_or(|write| truth.replaced.contains(write.event))
                 || truth.any_includes(stored, &entry.version)
                 || is_covered(stored, &entry.version, self.scheme, self.deletes_are_forgotten);
-            !(is_present || entry.all_owners_leaving && self.fault_state.has_had_faults())
+            !(is_present || entry.staying_owners.is_empty() && self.fault_state.has_had_faults())
         };
         let missing_keys: Vec<KeyId> = required
             .iter()

@@ -259,3 +259,9 @@ fn redirect_falls_back_to_an_owner_that_an_earlier_one_named() {
 fn receiver_may_give_up_on_an_owner_whose_leave_follows_the_join() {
     assert_guarantees_hold(&["leave-after-join-began"]);
 }
+
+/// n1 loses an unflushed delete, and gives its dot to a put. Replicas cannot tell the two apart, and stay different.
+#[test]
+fn convergence_is_not_guaranteed_if_an_id_outlives_unflushed_writes() {
+    assert_guarantees_hold(&["id-reused-after-power-failure"]);
+}

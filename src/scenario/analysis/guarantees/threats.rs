@@ -93,7 +93,7 @@ impl KeySetFacts<'_> {
             ClocksNeverTruncated => self.max_clock_entries().is_none(),
             ClocksMerged => has_next(NextCounter::Merged),
             ClocksFromContext => has_next(NextCounter::Context),
-            OldIdentity => self.may_lose_data() && self.keeps_old_identity(),
+            OldIdentity => (self.may_lose_data() || self.loses_unflushed_writes()) && self.keeps_old_identity(),
             NoTombstones => cluster.deletes == Deletes::Remove,
             TombstonesExpire => self.may_forget_deletes(),
             TombstonesExpireWhileMoving => self.may_forget_deletes() && self.changes_membership(),

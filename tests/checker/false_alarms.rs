@@ -265,3 +265,9 @@ fn receiver_may_give_up_on_an_owner_whose_leave_follows_the_join() {
 fn convergence_is_not_guaranteed_if_an_id_outlives_unflushed_writes() {
     assert_guarantees_hold(&["id-reused-after-power-failure"]);
 }
+
+/// At the source, v60 replaces v54 and loses to v88. The coordinator of v88 lacked v60, and kept v54 as a sibling.
+#[test]
+fn merged_clock_may_replace_the_successor_of_a_write_that_it_keeps() {
+    assert_guarantees_hold(&["merged-clock-at-source"]);
+}

@@ -30,7 +30,9 @@ use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::operation_of;
 use crate::store::InitialValues;
-use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, equals_or_supersedes, order};
+use crate::version::{
+    Dot, NextCounter, Order, Scheme, Siblings, Value, Version, WeakVersion, equals_or_supersedes, order,
+};
 pub(super) use compaction::SweptRecords;
 use log::{WriteLog, record_index};
 use loss_causes::LossCauses;
@@ -494,12 +496,15 @@ impl GroundTruth {
             || self.key(key).is_some_and(|truth| truth.any_includes(slice::from_ref(stored), version))
     }
 
-    /// Like [`subsumes`](Self::subsumes), but also accepts any version that a write has seen if clocks are truncated.
-    /// That write may have replaced it, and then lost to `stored`, whose clock shows neither step.
+    /// Like [`subsumes`](Self::subsumes), but also accepts any version that a write has seen if clocks are truncated
+    /// or merged. That write may have replaced it, and then lost to `stored`, whose clock shows neither step.
     pub fn may_have_replaced(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
         self.subsumes(key, stored, version, scheme)
-            || matches!(scheme, Scheme::VectorClock { max_entries: Some(_), .. })
-                && self.key(key).and_then(|truth| truth.find(version)).is_some_and(|write| write.seen)
+            || matches!(
+                scheme,
+                Scheme::VectorClock { max_entries: Some(_), .. }
+                    | Scheme::VectorClock { next: NextCounter::Merged, .. }
+            ) && self.key(key).and_then(|truth| truth.find(version)).is_some_and(|write| write.seen)
     }
 
     /// Returns the keys that the run has touched, with their histories.

@@ -84,7 +84,7 @@ impl Judge<'_> {
             let Some(truth) = self.truth.key(entry.key) else { return false };
             let stored = receiver.versions(entry.key);
             let is_present = truth.find(&entry.version).is_none_or(|write| truth.replaced.contains(write.event))
-                || truth.any_includes(stored, &entry.version)
+                || stored.iter().any(|copy| self.truth.may_have_replaced(entry.key, copy, &entry.version, self.scheme))
                 || is_covered(stored, &entry.version, self.scheme, self.deletes_are_forgotten);
             !(is_present || entry.staying_owners.is_empty() && self.fault_state.has_had_faults())
         };

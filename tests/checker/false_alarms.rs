@@ -271,3 +271,9 @@ fn convergence_is_not_guaranteed_if_an_id_outlives_unflushed_writes() {
 fn merged_clock_may_replace_the_successor_of_a_write_that_it_keeps() {
     assert_guarantees_hold(&["merged-clock-at-source"]);
 }
+
+/// Three leaves form one step, which would leave one member for N = 2. The join precedes only the last of them.
+#[test]
+fn joint_step_includes_a_needed_join_that_precedes_any_of_its_leaves() {
+    assert_guarantees_hold(&["join-between-joint-leaves"]);
+}

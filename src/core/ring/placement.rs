@@ -335,7 +335,8 @@ impl PlacementCache {
             numbers.push(removal);
             after.add(changes, removal);
             // A removal must not take effect before earlier joins that are needed to keep N replicas.
-            for join in others().take_while(|&other| other < removal) {
+            let latest = step.changes.iter().copied().fold(removal, u32::max);
+            for join in others().take_while(|&other| other < latest) {
                 let kind = changes.get(join).kind;
                 if after.holders < inputs.layout.latest().config().replicas.min(in_force.holders)
                     && matches!(kind, ChangeKind::Join(_))

@@ -4,7 +4,7 @@
 Usage: scripts/api/guard.py COMMIT > tests/released/api.rs
 
 It covers the documented API, and the hidden paths that tests/compat/old_paths.rs lists.
-Rustdoc's JSON is not stable; this reads that of Rust 1.95.
+Rustdoc's JSON is not stable; this reads that of Rust 1.100.
 """
 
 import os

@@ -15,6 +15,9 @@ jobs:
       - uses: actions/checkout@v7
       # Pinned, because each release of Clippy adds lints.
       - run: rustup default 1.100.1 && rustup component add clippy rustfmt
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - run: scripts/check.sh
 
   oldest-rust:

@@ -277,3 +277,9 @@ fn merged_clock_may_replace_the_successor_of_a_write_that_it_keeps() {
 fn joint_step_includes_a_needed_join_that_precedes_any_of_its_leaves() {
     assert_guarantees_hold(&["join-between-joint-leaves"]);
 }
+
+/// A clock hides n2's extra copy at the owner, which is then wiped. No delete explains that n2 drops the last copy.
+#[test]
+fn only_a_delete_exempts_a_version_from_ownership_kept() {
+    copy_fixtures(&["alarms"]).run_expecting("run hidden-write-dropped.json", 1);
+}

@@ -60,6 +60,8 @@ struct Deletes {
     last: Vec<AckedDelete>,
     /// Tombstones that a replica has dropped, and everything they had seen.
     erased: EventSet,
+    /// Other puts that those tombstones may have replaced, by their clocks or timestamps.
+    erased_unseen: EventSet,
     /// Puts covered by discarded tombstones, acknowledged or not. Last-write-wins only.
     discarded: CoveredPuts,
 }
@@ -167,6 +169,11 @@ impl KeyGroundTruth {
     /// Returns whether a replica has dropped a tombstone covering `put`.
     pub fn was_purged(&self, put: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.discarded.contains(put))
+    }
+
+    /// Returns whether a replica has dropped a tombstone that may have replaced a version of `put`.
+    pub fn may_be_erased(&self, put: EventIndex) -> bool {
+        self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.erased_unseen.contains(put))
     }
 
     /// Returns whether `version` was created by `put` or had seen it.
@@ -505,6 +512,21 @@ impl GroundTruth {
                 Scheme::VectorClock { max_entries: Some(_), .. }
                     | Scheme::VectorClock { next: NextCounter::Merged, .. }
             ) && self.key(key).and_then(|truth| truth.find(version)).is_some_and(|write| write.seen)
+    }
+
+    /// Records the puts that a dropped tombstone may have replaced without having seen them.
+    pub fn record_unseen_erasures(&mut self, key: KeyId, tombstone: &Version, scheme: Scheme) {
+        let Some(truth) = self.key(key) else { return };
+        let mut puts: SmallVec<[EventIndex; 4]> = SmallVec::new();
+        for write in truth.log.writes.iter().filter(|write| !truth.may_be_erased(write.put)) {
+            let version = write.version.as_ref().and_then(WeakVersion::get);
+            if version.is_some_and(|version| self.may_have_replaced(key, tombstone, &version, scheme)) {
+                puts.push(write.put);
+            }
+        }
+        for put in puts {
+            self.key_mut(key).deletes.get_or_insert_default().erased_unseen.insert(put);
+        }
     }
 
     /// Returns the keys that the run has touched, with their histories.

@@ -333,6 +333,7 @@ impl Judge<'_> {
             // Otherwise a newer version replaced it in the same step.
             if !is_covered(self.replicas.versions_at(key, node), tombstone, self.scheme, false) {
                 truth.on_tombstone_discarded(tombstone, &self.memo);
+                self.truth.record_unseen_erasures(key, tombstone, self.scheme);
             }
         }
     }
@@ -341,11 +342,11 @@ impl Judge<'_> {
     /// not lost. The number of holders may fall, since the receiver may already have a copy.
     fn check_other_copy_remains(&mut self, node: NodeId, key: KeyId, before: &[Version]) {
         // After the owners have confirmed a version, a delete may remove it from them and leave no tombstone.
-        let is_purged = |version: &&Version| {
+        let is_erased = |version: &Version| {
             let Some(truth) = self.truth.key(key).filter(|_| self.deletes_are_forgotten) else { return false };
-            truth.find(version).is_some_and(|write| truth.was_purged(write.put) || truth.is_hidden(write.put))
+            truth.find(version).is_some_and(|write| truth.may_be_erased(write.put))
         };
-        let missed = before.iter().filter(|version| !is_purged(version)).find(|version| {
+        let missed = before.iter().filter(|version| !is_erased(version)).find(|version| {
             let mut others = self.replicas.all_versions(key, |other| other != node);
             !others.any(|stored| self.truth.may_have_replaced(key, stored, version, self.scheme))
         });

@@ -159,6 +159,7 @@ impl KeyGroundTruth {
         if let Some(deletes) = &mut self.deletes {
             visit(&mut deletes.all);
             visit(&mut deletes.erased);
+            visit(&mut deletes.erased_unseen);
             visit(&mut deletes.discarded.seen);
             for delete in &mut deletes.last {
                 visit(&mut delete.past);

@@ -84,6 +84,10 @@ impl<'a> Inspected<'a> {
         self.0.hints()
     }
 
+    pub(crate) fn hint_departure(self, batch: u32) -> Option<SimTime> {
+        self.0.hint_departure(batch)
+    }
+
     /// Returns the incrementally updated roots of the node's Merkle trees; `None` if the node has not needed them
     /// recently.
     pub fn roots(self) -> Option<&'a MerkleRoots> {

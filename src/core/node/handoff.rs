@@ -77,9 +77,11 @@ struct Batch {
     /// The bytes of the real hints that the batch represents.
     bytes: u64,
     sent_at: SimTime,
+    /// When the batch has passed the bandwidth limits. It cannot time out earlier, or its copies would fill a slow link.
+    departs_at: SimTime,
     /// The last hint of this batch. The route's next batch starts after that hint.
     last: HintKey,
-    /// When the batch was sent, or when its receiver last reported progress. The timeout counts from this time.
+    /// When the batch was sent, or when its receiver last reported progress.
     last_heard_at: SimTime,
     /// Whether the batch has timed out, so that its hints may be sent again. The batch is still remembered, because on
     /// a slow link the acknowledgement can arrive after the timeout.
@@ -214,7 +216,16 @@ impl Handoff {
         if self.batches.values().all(|other| other.route != route || other.is_late) {
             self.batches.retain(|_, other| other.route != route);
         }
-        let batch = Batch { route, hints: sent, bytes, sent_at: cx.now, last, last_heard_at: cx.now, is_late: false };
+        let batch = Batch {
+            route,
+            hints: sent,
+            bytes,
+            sent_at: cx.now,
+            departs_at: cx.now,
+            last,
+            last_heard_at: cx.now,
+            is_late: false,
+        };
         self.batches.insert(batch_number, batch);
         cx.out.set_background_timer(ACK_TIMEOUT, BackgroundTimer::HintRetry(batch_number));
         if to == owner {
@@ -309,12 +320,23 @@ impl Handoff {
         }
     }
 
+    pub fn set_departure(&mut self, batch_number: u32, departs_at: SimTime) {
+        // The step that sent the batch may also have superseded it.
+        if let Some(batch) = self.batches.get_mut(&batch_number) {
+            batch.departs_at = departs_at;
+        }
+    }
+
+    pub fn departure(&self, batch_number: u32) -> Option<SimTime> {
+        self.batches.get(&batch_number).map(|batch| batch.departs_at)
+    }
+
     /// Checks a batch for a timeout. The hints of a timed-out batch wait for the next scan, and the failure detector is
     /// notified.
     pub fn on_retry_timer(&mut self, cx: &mut Context, batch_number: u32) {
         // An acknowledgement does not cancel the timer of its batch.
         let Some(batch) = self.batches.get_mut(&batch_number) else { return };
-        let due = batch.last_heard_at + ACK_TIMEOUT;
+        let due = batch.last_heard_at.max(batch.departs_at) + ACK_TIMEOUT;
         if cx.now < due {
             cx.out.set_background_timer(due - cx.now, BackgroundTimer::HintRetry(batch_number));
         } else if !batch.is_late {

@@ -144,7 +144,7 @@ fn write_routed_by_outdated_ring_reaches_current_owners() {
     assert_eq!(simulated.values(1), ["v1"]);
 }
 
-/// A hint batch that is in transit for longer than its sender's timeout is acknowledged late, but still counts.
+/// Each batch needs over a second, and several stand-ins send at once.
 #[test]
 fn hints_arrive_over_a_low_bandwidth_link() {
     let scenario = r#"{ "version": 1, "duration": "120s",
@@ -157,6 +157,17 @@ fn hints_arrive_over_a_low_bandwidth_link() {
     let simulated = simulate(scenario, &[]);
     assert!(simulated.sum_over_nodes(|stats| stats.hints_created) > 100.0);
     assert_eq!(simulated.end.hints_pending, 0);
+}
+
+/// B's only hint has 100 kB, so it takes 10 s at 10 kB/s and 5 s at 20 kB/s. The first scan comes within 2 s.
+#[test]
+fn hint_that_waits_for_bandwidth_is_not_sent_again() {
+    let limit_of_node = ["network.links=[]", "network.bandwidth=20kB/s"];
+    for (set, transit_ms) in [(&[][..], 10_000.0), (&limit_of_node[..], 5_000.0)] {
+        let run = run_file("hints/slow-link", set);
+        let drain_ms = run.assert_status(0).metric("hints.drain_time");
+        assert!((transit_ms..transit_ms + 2_100.0).contains(&drain_ms), "{set:?}: {drain_ms} ms");
+    }
 }
 
 #[test]

@@ -155,7 +155,7 @@ struct Batch {
     to: NodeId,
     hints: Vec<(KeyId, Version)>,
     sent_at: SimTime,
-    /// When the batch was sent, or its receiver last reported progress.
+    /// When the batch left the node, or its receiver last reported progress.
     last_activity_at: SimTime,
     has_timed_out: bool,
 }
@@ -205,6 +205,11 @@ impl HandoffAudit {
         let mut due: SmallVec<[(NodeId, KeyId); 2]> = SmallVec::new();
         if let Some(msg) = step.received {
             self.on_message(step, msg, hints, &mut due);
+        }
+        for (&batch_id, batch) in &mut self.batches {
+            if let Some(departs_at) = step.node.hint_departure(batch_id) {
+                batch.last_activity_at = batch.last_activity_at.max(departs_at);
+            }
         }
         if let Input::Start = step.input {
             // A restart closes all hint files.

@@ -51,9 +51,24 @@ impl Environment<'_> {
         if self.spans_racks {
             self.count_crossing_bytes(from, to, message.bytes());
         }
-        match self.transport.send(self.now, self.shared.draw_key(op), header, message) {
+        let fate = self.transport.send(self.now, self.shared.draw_key(op), header, message);
+        if header.leg == Leg::Hint {
+            self.report_hint_departure(&header, message);
+        }
+        match fate {
             MessageFate::Deliver(at) if !self.interest.messages => self.deliver_at(at, header, message),
             fate => self.apply_fate(header, message, fate),
+        }
+    }
+
+    /// Tells the sender of a batch of hints when it will have left, as a blocking write to a socket does.
+    #[inline(never)]
+    fn report_hint_departure(&mut self, header: &Header, message: &Message) {
+        if let Message::Hints { batch, .. } | Message::HintsOffer { batch, .. } = *message
+            && let Some(departs_at) = self.transport.departure(header)
+            && let Some(sender) = self.transport.logical_sender(header.from, message).as_node()
+        {
+            self.nodes[sender.index()].set_hint_departure(batch, departs_at);
         }
     }
 

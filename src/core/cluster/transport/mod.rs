@@ -183,6 +183,11 @@ impl Transport {
         self.network.mean_round_trip((from, to, self.group_between(from, to)), leg)
     }
 
+    /// Returns when a message that has just been sent will have left its sender; `None` if no bandwidth limit applies.
+    pub fn departure(&self, &Header { from, to, .. }: &Header) -> Option<SimTime> {
+        self.network.last_departure((from, to, self.group_between(from, to)))
+    }
+
     /// Returns whether a partition has stopped a message that would arrive now.
     pub fn is_blocked_by_cut(&mut self, now: SimTime, sent_at: SimTime, header: &Header) -> bool {
         let &Header { from, to, .. } = header;

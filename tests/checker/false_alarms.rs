@@ -283,3 +283,9 @@ fn joint_step_includes_a_needed_join_that_precedes_any_of_its_leaves() {
 fn only_a_delete_exempts_a_version_from_ownership_kept() {
     copy_fixtures(&["alarms"]).run_expecting("run hidden-write-dropped.json", 1);
 }
+
+/// The leave counts on a join that n2 lacks, and leaves two members for W = 3.
+#[test]
+fn operation_may_fail_while_a_ring_is_shorter_than_its_quorum() {
+    assert_guarantees_hold(&["leave-after-lost-join", "leave-before-join-is-known"]);
+}

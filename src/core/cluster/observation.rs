@@ -141,6 +141,7 @@ pub enum Observation<'a> {
     /// A node has learnt of a membership change that results in this replica placement. The initial placement is also
     /// reported, at the start of the run.
     Placed {
+        node: NodeId,
         placement: &'a Rc<Placement>,
         nodes: Inspector<'a>,
     },

@@ -82,7 +82,7 @@ impl Environment<'_> {
     /// Notifies the observers of the replica placement that follows from a node's membership view.
     pub fn notify_placement(&mut self, node: NodeId) {
         let placement = self.node_placement(node);
-        self.observe_nodes(|nodes| Observation::Placed { placement: &placement, nodes });
+        self.observe_nodes(|nodes| Observation::Placed { node, placement: &placement, nodes });
     }
 
     /// Notifies the observers of the final state, if any of them is interested in data changes.

@@ -620,7 +620,7 @@ impl Observer for Recorder<'_> {
             }
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note: event, nodes } => self.on_node_event((now, node), event, nodes),
-            Observation::Placed { placement, nodes } => self.on_placed(now, placement, nodes),
+            Observation::Placed { placement, nodes, .. } => self.on_placed(now, placement, nodes),
             Observation::Sent { header, message, fate, cause } => self.on_sent(now, header, message, fate, cause),
             Observation::Arrived { header, end: reception, .. } => self.on_arrived(now, header, reception),
             Observation::StepBegins { step } => {

@@ -174,7 +174,7 @@ impl Observer for MechanismRecorder<'_> {
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
-            Observation::Placed { placement, nodes } => {
+            Observation::Placed { placement, nodes, .. } => {
                 self.record_ring(now, &placement.ring, nodes.keys);
                 for node in nodes.iter() {
                     self.stored(now, node, nodes.keys);

@@ -453,7 +453,7 @@ impl Observer for Auditor<'_> {
             | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. } => {}
-            Observation::Placed { placement, nodes } => {
+            Observation::Placed { placement, nodes, .. } => {
                 if self.stale_reads.record_initial_placement(placement) {
                     self.on_first_placement(nodes);
                 }

@@ -4,13 +4,15 @@
 use std::collections::BTreeSet;
 
 use super::Judge;
+use super::backlog::CompletedOp;
 use super::ring_forks::RingForkDetector;
+use super::short_rings::ShortRings;
 use crate::check::opportunities::Opportunity;
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
-use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::key_map::KeyMap;
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -21,6 +23,7 @@ use crate::protocol::config::QuorumSettingsId;
 use crate::protocol::operation::Outcome;
 use crate::ring::Placement;
 use crate::version::Version;
+use crate::workload::OpKind;
 
 /// How long nodes may still suspect each other after the last fault.
 const GRACE_PERIOD: Span = Span::from_secs(3);
@@ -49,6 +52,7 @@ pub(super) struct FaultState {
     forks: RingForkDetector,
     /// When the last ring fork ended.
     last_fork: Option<SimTime>,
+    short_rings: ShortRings,
     /// Whether a join or leave has taken effect on any node.
     has_ring_changed: bool,
     /// Whether only a fault can make an operation time out.
@@ -199,23 +203,29 @@ impl Judge<'_> {
         self.fault_state.last_fault = Some(self.now);
     }
 
-    /// Returns whether a membership change may have taken a replica from an operation whose own N exceeds the cluster's.
-    /// Changes provide only for the cluster's N, so the ring may be too short, and a former owner refuses to serve.
-    pub(super) fn may_lack_extra_replica(&self, op: OpId, group: GroupId) -> bool {
+    /// Returns whether membership changes may have left too few replicas for an operation that began at `started_at`.
+    pub(super) fn may_lack_replicas(&self, completed: &CompletedOp, kind: OpKind, started_at: SimTime) -> bool {
         let RunConfig { node, groups, steps, .. } = self.config;
-        let is_larger = |profile: QuorumSettingsId| node.profiles[usize::from(profile.0)].n > node.n;
-        let has_larger_n = if op.is_scripted() {
-            steps.iter().any(|step| {
-                matches!(&step.action, Action::Operation(own) if own.session == op.session() && is_larger(own.profile))
-            })
-        } else {
-            is_larger(groups[group.index()].profile)
+        let may_lack = |profile: QuorumSettingsId| {
+            let settings = &node.profiles[usize::from(profile.0)];
+            // Changes provide only for the cluster's N, so the ring may be too short for a larger one, and a former
+            // owner refuses to serve.
+            let needs_extra_replica = settings.n > node.n && self.fault_state.has_ring_changed;
+            let quorum = if kind == OpKind::Get { settings.r } else { settings.w };
+            needs_extra_replica || self.fault_state.short_rings.has_lacked_quorum(quorum, started_at)
         };
-        has_larger_n && self.fault_state.has_ring_changed
+        if !completed.op.is_scripted() {
+            return may_lack(groups[completed.group.index()].profile);
+        }
+        steps.iter().any(|step| match &step.action {
+            Action::Operation(operation) => operation.session == completed.op.session() && may_lack(operation.profile),
+            _ => false,
+        })
     }
 
-    /// Notes whether a ring that a node has adopted has changed or is forked.
-    pub(super) fn check_ring_health(&mut self, placement: &Placement, nodes: Inspector<'_>) {
+    /// Notes whether the ring that `node` has adopted has changed, is too short or is forked.
+    pub(super) fn check_ring_health(&mut self, node: NodeId, placement: &Placement, nodes: Inspector<'_>) {
+        self.fault_state.short_rings.on_ring_adopted(self.now, node, &placement.ring);
         self.fault_state.has_ring_changed |= !placement.in_force.is_empty();
         let FaultState { forks, down_since, last_fork, .. } = &mut self.fault_state;
         forks.on_placement_changed(placement);

@@ -11,11 +11,12 @@ use crate::measure::metrics::SessionGuarantee;
 use crate::protocol::operation::{Outcome, operation_of};
 use crate::version::siblings::difference_by_ptr;
 use crate::version::{Siblings, Version};
+use crate::workload::OpKind;
 
 impl Judge<'_> {
     /// Checks a completed read and updates its session's history.
     pub(super) fn on_read_ended(&mut self, completed: &CompletedOp, read: &Siblings) {
-        let turn = self.close_operation(completed).map_or(Turn::default(), |in_flight| in_flight.turn);
+        let turn = self.close_operation(completed, OpKind::Get).map_or(Turn::default(), |in_flight| in_flight.turn);
         self.sessions.last_read_turn = turn;
         if completed.outcome != Outcome::Ok {
             return;

@@ -12,6 +12,7 @@ use crate::kernel::time::SimTime;
 use crate::measure::metrics::SessionGuarantee;
 use crate::protocol::operation::{Outcome, attempt_of};
 use crate::version::{Scheme, Siblings, Version};
+use crate::workload::OpKind;
 
 impl Judge<'_> {
     pub(super) fn on_write_started(&mut self, op: OpId, key: KeyId, is_update: bool) {
@@ -125,7 +126,7 @@ impl Judge<'_> {
 
     /// Records and checks a write's outcome at its client.
     pub(super) fn on_write_ended(&mut self, completed: &CompletedOp, version: Option<&Version>, disks: DiskView<'_>) {
-        if let Some(in_flight) = self.close_operation(completed)
+        if let Some(in_flight) = self.close_operation(completed, OpKind::Put)
             && completed.outcome != Outcome::Ok
         {
             self.sessions.record_abandoned(completed.op, in_flight);

@@ -357,10 +357,18 @@ impl TraceFormatter<'_> {
                 format!("sends {}{completed}", pluralize(keys.len(), "key"))
             }
             TransferMessage::Ack { .. } => "ack".into(),
-            TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
-                format!("sends {}", pluralize(keys.len(), "leftover key"))
+            TransferMessage::Leftover(LeftoverMessage::Show { keys, .. }) => {
+                format!("offers {}", pluralize(keys.len(), "leftover key"))
             }
-            TransferMessage::Leftover(_) => "handover of keys left on a non-owner".into(),
+            TransferMessage::Leftover(LeftoverMessage::Want { keys, .. }) if keys.is_empty() => {
+                "has all offered keys".into()
+            }
+            TransferMessage::Leftover(LeftoverMessage::Want { keys, .. }) => {
+                format!("requests {}", pluralize(keys.len(), "key"))
+            }
+            TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
+                format!("sends {}", pluralize(keys.len(), "requested key"))
+            }
         }
     }
 

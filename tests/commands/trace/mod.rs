@@ -96,6 +96,14 @@ fn filters_select_events_by_operation_node_or_key() {
 }
 
 #[test]
+fn offer_of_leftovers_differs_from_its_confirmation() {
+    let trace = trace_stdout(&["tests/data/alarms/hidden-write-dropped.json", "--all"]);
+    let received = trace.lines().filter(|line| line.ends_with("(received)"));
+    let messages: Vec<&str> = received.filter_map(|line| Some(line.split_once("transfer: ")?.1)).collect();
+    assert!(matches!(messages[..], [offer, confirmation] if offer != confirmation), "{trace}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn op_filter_selects_operation_of_group_session() {
     let followed = trace_stdout(&[QUICKSTART, &["--op", "shoppers/2#3"]].concat());

@@ -289,3 +289,9 @@ fn only_a_delete_exempts_a_version_from_ownership_kept() {
 fn operation_may_fail_while_a_ring_is_shorter_than_its_quorum() {
     assert_guarantees_hold(&["leave-after-lost-join", "leave-before-join-is-known"]);
 }
+
+/// n3 awaits a range for one order of two leaves. It then learns that the other order prevails, and needs no range.
+#[test]
+fn node_may_be_ready_as_soon_as_it_switches_to_a_rival_step() {
+    assert_guarantees_hold(&["ready-on-switch-to-rival-step"]);
+}

@@ -171,7 +171,7 @@ impl TransferAudit {
         }
         for node_event in &step.node_events {
             match **node_event {
-                NodeEvent::Ready { to, .. } => self.on_ready(step, to),
+                NodeEvent::Ready { from, to } => self.on_ready(step, from, to),
                 NodeEvent::ViewChanged => fault_log.membership_progress_at = step.now,
                 NodeEvent::ChangeInPlace { change } => check_data_transferred(step, change),
                 _ => {}
@@ -369,8 +369,10 @@ impl TransferAudit {
         }
     }
 
-    fn on_ready(&self, step: &AuditedStep<'_>, to: u128) {
-        let Some(active) = self.active.as_ref().filter(|active| active.transition.to == to) else { return };
+    fn on_ready(&self, step: &AuditedStep<'_>, from: u128, to: u128) {
+        // A rival transition leads to the same ring, but moves other ranges.
+        let is_announced = |active: &&ActiveTransition| (active.transition.from, active.transition.to) == (from, to);
+        let Some(active) = self.active.as_ref().filter(is_announced) else { return };
         for moved in active.transition.moves.iter().filter(|moved| moved.gainers.contains(&step.node_id)) {
             let has_keys = step.cluster.keys.keys_of(moved.segment).iter().any(|key| key.0 < active.key_count);
             let mut sources =

@@ -295,3 +295,9 @@ fn operation_may_fail_while_a_ring_is_shorter_than_its_quorum() {
 fn node_may_be_ready_as_soon_as_it_switches_to_a_rival_step() {
     assert_guarantees_hold(&["ready-on-switch-to-rival-step"]);
 }
+
+/// The nodes have three members again at 12.5 s, but the client keeps its ring of two until its next poll.
+#[test]
+fn client_may_keep_a_short_ring_after_the_nodes_have_replaced_it() {
+    assert_guarantees_hold(&["short-ring-at-client"]);
+}

@@ -166,6 +166,9 @@ pub enum Observation<'a> {
     /// A group of clients has fetched the ring.
     RingFetched {
         group: GroupId,
+        /// The coordinator inside the group's clients, if they coordinate their own requests.
+        coordinator: Option<NodeId>,
+        placement: &'a Placement,
     },
     /// A step of the script begins.
     StepBegins {

@@ -7,6 +7,7 @@ use crate::cluster::observation::{Ending, Finished, Interest, NodeStep, Observat
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::node::outputs::Input;
+use crate::ring::Placement;
 use crate::store::InitialValues;
 
 use super::environment::{Environment, NodeListener};
@@ -152,10 +153,9 @@ impl Environment<'_> {
     }
 
     /// Notifies the observers of node steps that a group of clients has fetched the ring.
-    pub fn notify_ring_fetched(&mut self, group: GroupId) {
-        for &observer in &self.step_observers {
-            self.observers[observer].observe(self.now, &Observation::RingFetched { group });
-        }
+    pub fn notify_ring_fetched(&mut self, group: GroupId, placement: &Placement) {
+        let coordinator = self.transport.client_coordinator(group);
+        self.observe(&Observation::RingFetched { group, coordinator, placement });
     }
 }
 

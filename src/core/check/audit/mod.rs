@@ -473,7 +473,7 @@ impl Observer for Auditor<'_> {
                 self.metrics.on_op_finished(ctx, finished, is_stale);
             }
             Observation::Merged { .. } | Observation::Inspected { .. } => {}
-            Observation::RingFetched { group } => self.clients.on_ring_fetched(config, violations, now, group),
+            Observation::RingFetched { group, .. } => self.clients.on_ring_fetched(config, violations, now, group),
             Observation::FaultBegins { step } => self.fault_log.on_fault(now, step, true),
             Observation::FaultEnds { step, .. } => self.fault_log.on_fault(now, step, false),
             Observation::Down { node, crashed, .. } => self.on_down(now, node, crashed),

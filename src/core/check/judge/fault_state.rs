@@ -52,7 +52,7 @@ pub(super) struct FaultState {
     forks: RingForkDetector,
     /// When the last ring fork ended.
     last_fork: Option<SimTime>,
-    short_rings: ShortRings,
+    pub short_rings: ShortRings,
     /// Whether a join or leave has taken effect on any node.
     has_ring_changed: bool,
     /// Whether only a fault can make an operation time out.

@@ -16,7 +16,7 @@ pub(super) struct ShortRings {
 }
 
 impl ShortRings {
-    /// Records the ring that `node` has adopted.
+    /// Records the ring that a node, or the coordinator inside a client, has adopted.
     pub fn on_ring_adopted(&mut self, now: SimTime, node: NodeId, ring: &Ring) {
         if let Some(size) = self.sizes.remove(&node) {
             self.replaced_at.insert(size, now);

@@ -247,8 +247,8 @@ impl Router {
         if let Some(coordinator) = env.transport.client_coordinator(group) {
             env.nodes[coordinator.index()].set_view(view.clone());
         }
+        env.notify_ring_fetched(group, &placement);
         self.ring_caches[group.index()] = Some(CachedRing { placement, view, polled_at: env.now });
-        env.notify_ring_fetched(group);
     }
 
     /// Chooses a reachable replica of the operation's key, according to the client's copy of the ring.

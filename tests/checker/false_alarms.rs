@@ -301,3 +301,9 @@ fn node_may_be_ready_as_soon_as_it_switches_to_a_rival_step() {
 fn client_may_keep_a_short_ring_after_the_nodes_have_replaced_it() {
     assert_guarantees_hold(&["short-ring-at-client"]);
 }
+
+/// n2 joins without data, and n1 then deletes the only copies of n2's keys.
+#[test]
+fn cleanup_of_the_only_copy_violates_ownership_kept() {
+    copy_fixtures(&["alarms"]).run_expecting("run cleanup-of-only-copy.json", 1);
+}

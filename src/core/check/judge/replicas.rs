@@ -319,6 +319,7 @@ impl Judge<'_> {
     /// Handles a cleanup, which may have deleted the key's only copy.
     pub(super) fn on_cleaned_up(&mut self, node: NodeId, key: KeyId, nodes: Inspector<'_>) {
         let before = self.replicas.key_mut(key).replace_versions(node, Siblings::new());
+        self.check_other_copy_remains(node, key, &before);
         self.record_lost_versions(key, &before, std::iter::empty(), Fate::CleanedUp(node));
         self.prune_lost_versions(key, Some(nodes.node(node)));
         self.update_divergence(key, nodes.keys.len(), Some(nodes));
@@ -338,7 +339,7 @@ impl Judge<'_> {
         }
     }
 
-    /// Checks that another node stores every version deleted after a transfer. Stopped nodes count, since their data is
+    /// Checks that another node stores every version deleted by a former owner. Stopped nodes count, since their data is
     /// not lost. The number of holders may fall, since the receiver may already have a copy.
     fn check_other_copy_remains(&mut self, node: NodeId, key: KeyId, before: &[Version]) {
         // After the owners have confirmed a version, a delete may remove it from them and leave no tombstone.

@@ -1,4 +1,5 @@
-//! Tests that correct runs raise no alarm, and that the rare bugs which random seeds have found stay fixed.
+//! Tests that correct runs raise no alarm, that the checker's exceptions hide no violation, and that the rare bugs which
+//! random seeds have found stay fixed.
 
 use crate::common::{copy_fixtures, has_all};
 
@@ -306,4 +307,16 @@ fn client_may_keep_a_short_ring_after_the_nodes_have_replaced_it() {
 #[test]
 fn cleanup_of_the_only_copy_violates_ownership_kept() {
     copy_fixtures(&["alarms"]).run_expecting("run cleanup-of-only-copy.json", 1);
+}
+
+/// Bob's put arrives while n1 coordinates Ann's, and does not descend from it.
+#[test]
+fn refusal_without_a_fault_violates_availability() {
+    let dir = copy_fixtures(&["alarms"]);
+    dir.run_ok("run two-puts-at-once.json");
+    for field in ["conflicts=refused", "max_siblings=1", r#"admission={"limit":1,"queue":0}"#] {
+        let run = format!("run two-puts-at-once.json --set cluster.coordination.{field}");
+        dir.run_expecting(&run, 1);
+        dir.run_ok(&format!(r#"{run} --set expect=["all"]"#));
+    }
 }

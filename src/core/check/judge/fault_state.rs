@@ -57,8 +57,6 @@ pub(super) struct FaultState {
     has_ring_changed: bool,
     /// Whether only a fault can make an operation time out.
     timeouts_require_fault: bool,
-    /// Whether admission control has ever delayed or rejected a request.
-    pub has_saturated_coordinator: bool,
     /// How long after its end a fault may still fail operations.
     grace_period: Span,
     /// Whether only faults can drop messages.
@@ -115,11 +113,15 @@ impl FaultState {
     /// Returns whether only a fault can explain `outcome`. Load can also cause timeouts.
     pub fn requires_fault(&self, outcome: Outcome) -> bool {
         match outcome {
-            Outcome::TooFewReplicas => true,
-            Outcome::NoCoordinator => !self.has_saturated_coordinator,
-            Outcome::Timeout => self.timeouts_require_fault && !self.has_saturated_coordinator,
-            Outcome::Ok | Outcome::Refused => false,
+            Outcome::TooFewReplicas | Outcome::NoCoordinator | Outcome::Refused => true,
+            Outcome::Timeout => self.timeouts_require_fault,
+            Outcome::Ok => false,
         }
+    }
+
+    /// Counts a shutdown as a fault from the time that the node refuses requests, before its process stops.
+    pub fn on_refused_while_stopping(&mut self, now: SimTime) {
+        self.last_fault = Some(now);
     }
 
     /// Removes nodes that no longer await hints. Their wait counts as ending `now`, since the exact time is unknown.
@@ -440,7 +442,7 @@ mod tests {
             "ten messages take more than a second"
         );
         let fault_state = FaultState::new(&RunConfig::simple(3));
-        assert!(fault_state.requires_fault(Outcome::TooFewReplicas) && !fault_state.requires_fault(Outcome::Refused));
+        assert!(fault_state.requires_fault(Outcome::TooFewReplicas) && fault_state.requires_fault(Outcome::Refused));
     }
 
     #[test]

@@ -165,7 +165,7 @@ fn hint_that_waits_for_bandwidth_is_not_sent_again() {
     let limit_of_node = ["network.links=[]", "network.bandwidth=20kB/s"];
     for (set, transit_ms) in [(&[][..], 10_000.0), (&limit_of_node[..], 5_000.0)] {
         let run = run_file("hints/slow-link", set);
-        let drain_ms = run.assert_status(0).metric("hints.drain_time");
+        let drain_ms = run.assert_status(0).metric("hints.drain_time_ms");
         assert!((transit_ms..transit_ms + 2_100.0).contains(&drain_ms), "{set:?}: {drain_ms} ms");
     }
 }

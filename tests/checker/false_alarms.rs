@@ -320,3 +320,9 @@ fn refusal_without_a_fault_violates_availability() {
         dir.run_ok(&format!(r#"{run} --set expect=["all"]"#));
     }
 }
+
+/// The write cannot go from e1 to w2, but w1 relays it, and the acknowledgement takes the open direction.
+#[test]
+fn relayed_write_may_reach_a_node_that_its_coordinator_cannot() {
+    assert_guarantees_hold(&["relay-around-a-cut"]);
+}

@@ -19,7 +19,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
 use crate::network::config::{EndpointSet, Site};
 use crate::network::{CutSpec, MessageFate};
-use crate::protocol::config::QuorumSettingsId;
+use crate::protocol::config::{QuorumSettingsId, RemoteWriteMode};
 use crate::protocol::operation::Outcome;
 use crate::ring::Placement;
 use crate::version::Version;
@@ -159,17 +159,44 @@ impl FaultState {
 
     /// Returns false if `node` was down, or partitioned from `requester`, for the whole time since `since`.
     fn could_respond(&self, config: &RunConfig, requester: Endpoint, node: NodeId, since: SimTime) -> bool {
-        let endpoint = Endpoint::node(node);
-        if endpoint == requester {
+        self.could_respond_via(config, requester, (node, node), since)
+    }
+
+    /// Like [`could_respond`](Self::could_respond), for a request that reaches `node` through `relay`. The response goes
+    /// directly to `requester`.
+    fn could_respond_via(
+        &self,
+        config: &RunConfig,
+        requester: Endpoint,
+        (relay, node): (NodeId, NodeId),
+        since: SimTime,
+    ) -> bool {
+        if Endpoint::node(node) == requester {
             return true;
         }
-        let was_down = self.down_since.get(node.index()).copied().flatten().is_some_and(|down| down < since);
-        let is_cut = |&&(step, from): &&(u32, SimTime)| {
-            from < since
-                && (is_cut_between(config, step, requester, endpoint)
-                    || is_cut_between(config, step, endpoint, requester))
+        let was_down =
+            |node: NodeId| self.down_since.get(node.index()).copied().flatten().is_some_and(|down| down < since);
+        let was_cut = |from: Endpoint, to: Endpoint| {
+            from != to
+                && self
+                    .faults
+                    .iter()
+                    .any(|&(step, began_at)| began_at < since && is_cut_between(config, step, from, to))
         };
-        !was_down && self.faults.iter().find(is_cut).is_none()
+        let path = [requester, Endpoint::node(relay), Endpoint::node(node), requester];
+        !was_down(relay) && !was_down(node) && !path.array_windows().any(|&[from, to]| was_cut(from, to))
+    }
+
+    /// Returns whether a write could have reached `node` through a relay in its region, and been acknowledged.
+    fn could_ack_relayed_write(&self, config: &RunConfig, requester: Endpoint, node: NodeId, since: SimTime) -> bool {
+        let region = region_of(config, Endpoint::node(node));
+        if config.node.coordination.remote_writes != RemoteWriteMode::Relayed || region == region_of(config, requester)
+        {
+            return false;
+        }
+        let nodes = (0..config.node_names.len() as u32).map(NodeId);
+        let mut relays = nodes.filter(|&relay| region_of(config, Endpoint::node(relay)) == region);
+        relays.any(|relay| self.could_respond_via(config, requester, (relay, node), since))
     }
 }
 
@@ -267,7 +294,8 @@ impl Judge<'_> {
         let profile = config.node.profiles[usize::from(profile.0)];
         let could_respond = |&id: &NodeId| {
             (!only_owners || self.replicas.owners(key).contains(&id))
-                && self.fault_state.could_respond(config, requester, id, started_at)
+                && (self.fault_state.could_respond(config, requester, id, started_at)
+                    || is_write && self.fault_state.could_ack_relayed_write(config, requester, id, started_at))
         };
         let needed = if is_write { profile.copies_at_ack() } else { profile.r };
         let needed = if config.ring.has_vnodes() { needed.min(1) } else { needed };
@@ -393,20 +421,28 @@ fn timeouts_require_fault(config: &RunConfig) -> bool {
 }
 
 fn set_contains(config: &RunConfig, set: &EndpointSet, endpoint: Endpoint) -> bool {
-    let network = &config.network;
     match (endpoint.as_node(), endpoint.as_client()) {
-        (Some(node), _) => set.contains_node(node, network.nodes[node.index()].region),
+        (Some(node), _) => set.contains_node(node, config.network.nodes[node.index()].region),
         (None, Some(session)) => {
-            let group = config.session_group(session);
-            let region = match network.groups.get(group.index()) {
-                Some(Site::Region(region)) => Some(*region),
-                Some(Site::Rack(rack)) => Some(rack.region),
-                Some(Site::Spread) => Some(session.0 % network.regions),
-                Some(Site::Nowhere) | None => None,
-            };
-            set.groups.contains(&group) || region.is_some_and(|region| set.regions.contains(&region))
+            set.groups.contains(&config.session_group(session))
+                || region_of(config, endpoint).is_some_and(|region| set.regions.contains(&region))
         }
         (None, None) => false,
+    }
+}
+
+/// Returns the region of a node or client; `None` for a client that has no location.
+fn region_of(config: &RunConfig, endpoint: Endpoint) -> Option<u32> {
+    let network = &config.network;
+    if let Some(node) = endpoint.as_node() {
+        return Some(network.nodes[node.index()].region);
+    }
+    let session = endpoint.as_client()?;
+    match network.groups.get(config.session_group(session).index())? {
+        Site::Region(region) => Some(*region),
+        Site::Rack(rack) => Some(rack.region),
+        Site::Spread => Some(session.0 % network.regions),
+        Site::Nowhere => None,
     }
 }
 

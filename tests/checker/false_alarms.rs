@@ -326,3 +326,9 @@ fn refusal_without_a_fault_violates_availability() {
 fn relayed_write_may_reach_a_node_that_its_coordinator_cannot() {
     assert_guarantees_hold(&["relay-around-a-cut"]);
 }
+
+/// The clock of v2 hides v1 at the owners, and truncation then removes the entry that shows it. n3 drops v1 after that.
+#[test]
+fn former_owner_may_drop_version_that_was_hidden_before_a_truncation() {
+    assert_guarantees_hold(&["hidden-then-truncated"]);
+}

@@ -503,15 +503,18 @@ impl GroundTruth {
             || self.key(key).is_some_and(|truth| truth.any_includes(slice::from_ref(stored), version))
     }
 
-    /// Like [`subsumes`](Self::subsumes), but also accepts any version that a write has seen if clocks are truncated
-    /// or merged. That write may have replaced it, and then lost to `stored`, whose clock shows neither step.
+    /// Like [`subsumes`](Self::subsumes), but also accepts any version that a write has seen or hidden if clocks are
+    /// truncated or merged. That write may have replaced it, and then lost to `stored`, whose clock shows neither step.
     pub fn may_have_replaced(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
-        self.subsumes(key, stored, version, scheme)
-            || matches!(
-                scheme,
-                Scheme::VectorClock { max_entries: Some(_), .. }
-                    | Scheme::VectorClock { next: NextCounter::Merged, .. }
-            ) && self.key(key).and_then(|truth| truth.find(version)).is_some_and(|write| write.seen)
+        if self.subsumes(key, stored, version, scheme) {
+            return true;
+        }
+        let are_clocks_inexact = matches!(
+            scheme,
+            Scheme::VectorClock { max_entries: Some(_), .. } | Scheme::VectorClock { next: NextCounter::Merged, .. }
+        );
+        let Some(truth) = self.key(key).filter(|_| are_clocks_inexact) else { return false };
+        truth.find(version).is_some_and(|write| write.seen || truth.is_hidden(write.put))
     }
 
     /// Records the puts that a dropped tombstone may have replaced without having seen them.

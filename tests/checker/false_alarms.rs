@@ -332,3 +332,9 @@ fn relayed_write_may_reach_a_node_that_its_coordinator_cannot() {
 fn former_owner_may_drop_version_that_was_hidden_before_a_truncation() {
     assert_guarantees_hold(&["hidden-then-truncated"]);
 }
+
+/// n7 has logged a hint twice. The new owners acknowledge the first copy while it is also on its way to the leaver.
+#[test]
+fn late_ack_of_a_removed_hint_does_not_cover_its_twin() {
+    assert_guarantees_hold(&["twin-hint-redirected"]);
+}

@@ -28,6 +28,8 @@ const ACK_TIMEOUT: Span = Span::from_secs(1);
 struct Hint {
     version: Version,
     stored_at: SimTime,
+    /// When another hint with the same owner and version was last removed from a log of hints.
+    twin_removed_at: Option<SimTime>,
     acked_by: SmallVec<[NodeId; 3]>,
 }
 
@@ -58,7 +60,12 @@ impl ShadowHints {
         if step.protocol().hints.is_none_or(|hints| hints.keeps == config::HintRetention::Newest) {
             hints.retain(|older| !step.is_covered(&older.version, std::slice::from_ref(version)));
         }
-        hints.push(Hint { version: version.clone(), stored_at: step.now, acked_by: SmallVec::new() });
+        hints.push(Hint {
+            version: version.clone(),
+            stored_at: step.now,
+            twin_removed_at: None,
+            acked_by: SmallVec::new(),
+        });
         self.count += hints.len() as u64;
         let max_hints = step.protocol().hints.and_then(|hints| hints.max_per_node);
         require!(
@@ -69,9 +76,12 @@ impl ShadowHints {
         );
     }
 
-    fn take(&mut self, owner_and_key: (NodeId, KeyId), version: &Version) -> Option<Hint> {
+    fn take(&mut self, now: SimTime, owner_and_key: (NodeId, KeyId), version: &Version) -> Option<Hint> {
         let hints = self.hints.get_mut(&owner_and_key)?;
         let hint = hints.remove(hints.iter().position(|hint| hint.version == *version)?);
+        for twin in hints.iter_mut().filter(|twin| twin.version == *version) {
+            twin.twin_removed_at = Some(now);
+        }
         if hints.is_empty() {
             self.hints.remove(&owner_and_key);
         }
@@ -84,7 +94,7 @@ impl ShadowHints {
         match *node_event {
             NodeEvent::HintStored { owner, key, ref version, .. } => self.store(step, (owner, key), version),
             NodeEvent::HintDelivered { owner, key, ref version, .. } => {
-                let acked_by = self.take((owner, key), version).map(|hint| hint.acked_by).unwrap_or_default();
+                let acked_by = self.take(step.now, (owner, key), version).map(|hint| hint.acked_by).unwrap_or_default();
                 let is_acked = acked_by.contains(&owner) && !is_readdressed(step, owner, key)
                     || step.owners(key).iter().all(|new_owner| acked_by.contains(new_owner));
                 require!(
@@ -108,7 +118,7 @@ impl ShadowHints {
             NodeEvent::HintDropped { owner, key, expired: true, ref version } => {
                 let ttl = step.protocol().hints.and_then(|hints| hints.ttl);
                 let is_past_ttl = self
-                    .take((owner, key), version)
+                    .take(step.now, (owner, key), version)
                     .zip(ttl)
                     .is_some_and(|(hint, ttl)| step.now > hint.stored_at + ttl);
                 let is_due = is_past_ttl
@@ -367,11 +377,13 @@ impl HandoffAudit {
                     >= copies.len();
             for hint in copies {
                 hint.acked_by.push(to);
-                // The sender may have abandoned the batch, or stored the same version again.
+                // The sender may have abandoned the batch, stored the same version again, or already removed the copy
+                // that the batch carried.
                 let is_still_stored = to == owner
                     && !is_readdressed(step, owner, *key)
                     && !has_timed_out
                     && hint.stored_at < sent_at
+                    && hint.twin_removed_at < Some(sent_at)
                     && is_none_deleted;
                 require!(
                     step,

@@ -338,3 +338,9 @@ fn former_owner_may_drop_version_that_was_hidden_before_a_truncation() {
 fn late_ack_of_a_removed_hint_does_not_cover_its_twin() {
     assert_guarantees_hold(&["twin-hint-redirected"]);
 }
+
+/// A member that has lost a range refuses it, although a cancelled or empty join has returned the range elsewhere.
+#[test]
+fn operation_may_fail_until_a_former_owner_learns_of_a_change_without_transfer() {
+    assert_guarantees_hold(&["join-cancelled-on-one-node", "range-returned-by-empty-join"]);
+}

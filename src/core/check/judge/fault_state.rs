@@ -257,7 +257,9 @@ impl Judge<'_> {
         self.fault_state.short_rings.on_ring_adopted(self.now, node, &placement.ring);
         self.fault_state.has_ring_changed |= !placement.in_force.is_empty();
         let FaultState { forks, down_since, last_fork, .. } = &mut self.fault_state;
-        forks.on_placement_changed(placement);
+        if let Some(node) = nodes.get(node) {
+            forks.on_placement_changed(placement, node.view(), self.config.node.transfer.joins);
+        }
         if forks.try_resolve(placement, nodes, |node| down_since[node.index()].is_none()) {
             *last_fork = Some(self.now);
         }

@@ -344,3 +344,9 @@ fn late_ack_of_a_removed_hint_does_not_cover_its_twin() {
 fn operation_may_fail_until_a_former_owner_learns_of_a_change_without_transfer() {
     assert_guarantees_hold(&["join-cancelled-on-one-node", "range-returned-by-empty-join"]);
 }
+
+/// n6 leaves the suspected n2 out of a put. When its own copy is stored, it has lost the key and trusts n2 again.
+#[test]
+fn own_redirect_may_go_to_an_owner_that_was_suspected_at_the_start() {
+    assert_guarantees_hold(&["redirect-to-recovered-owner"]);
+}

@@ -45,6 +45,8 @@ pub(super) struct Targets {
     is_strict: bool,
     /// The first N nodes of the preference list at the request's start.
     pub owners: SmallVec<[NodeId; 4]>,
+    /// The owners that get a write only after the coordinator has stored its own copy.
+    deferred: SmallVec<[NodeId; 4]>,
     /// The nodes of `owners`, each repeated for every one of the key's N vnodes that it owns.
     votes: Vec<NodeId>,
     /// Nodes receiving the range at the request's start, and whether each was sent the write.
@@ -100,6 +102,7 @@ impl Targets {
             is_write,
             is_strict: profile.quorum == Quorum::Strict,
             owners: owners.into(),
+            deferred: SmallVec::new(),
             votes: step.placement.ring.votes_of(segment, profile.n.into()),
             gaining: gaining.map(|&node| (node, false)).collect(),
             awaits_pending: config.pending == PendingReplicaPolicy::Add,
@@ -111,6 +114,12 @@ impl Targets {
         };
         let has_skipped_pending = targets.pending_owners().all(|node| targets.has_skipped(step, node));
         targets.has_skipped_pending = has_skipped_pending;
+        if is_write && config.coordination.own_copy != LocalWriteOrder::Together {
+            let needs_suspects = targets.is_strict || config.stand_in_acks == Counting::Ignore;
+            let is_planned =
+                |&owner: &NodeId| step.trusts(owner) || needs_suspects && !targets.has_skipped(step, owner);
+            targets.deferred = owners.iter().copied().filter(is_planned).collect();
+        }
         if targets.is_basic_quorum {
             let is_contacted = |owner: &&NodeId| {
                 step.trusts(**owner) || profile.quorum == Quorum::Strict && is_detector_fallible(step)
@@ -204,12 +213,8 @@ impl Targets {
         let is_regional = self.quotas.iter().any(|quota| quota.region == Some(region));
         let would_count = self.is_write || node != step.node_id || config.own_ack == Counting::Count;
         let is_useful = would_count && (!is_regional || step.geography.regions[node.index()] == region);
-
-        // A coordinator that writes locally first contacts the other owners only when that write completes.
-        let stores_first =
-            self.is_write && former == step.node_id && config.coordination.own_copy != LocalWriteOrder::Together;
-        let asks_suspects = config.coordination.suspects == SuspectPolicy::Asked && self.is_strict;
-        let is_planned = stores_first && self.owners.contains(&node) && (step.trusts(node) || asks_suspects);
+        // The coordinator's own response releases the deferred writes, which this step has yet to show.
+        let is_planned = former == step.node_id && self.deferred.contains(&node);
         is_useful && !self.contains(node) && !is_planned && (step.trusts(node) || is_detector_fallible(step))
     }
 

@@ -350,3 +350,9 @@ fn operation_may_fail_until_a_former_owner_learns_of_a_change_without_transfer()
 fn own_redirect_may_go_to_an_owner_that_was_suspected_at_the_start() {
     assert_guarantees_hold(&["redirect-to-recovered-owner"]);
 }
+
+/// Without gossip, n1 does not learn of its leave and offers nothing. n2 starts with an empty range after 30 s.
+#[test]
+fn receiver_may_give_up_on_a_healthy_owner_that_is_never_told() {
+    assert_guarantees_hold(&["leaver-is-never-told"]);
+}

@@ -38,6 +38,7 @@ use crate::version::Siblings;
 
 pub use message::{LeftoverMessage, TransferMessage};
 pub(crate) use ranges::{RangeOwnership, ReadyRing};
+pub(crate) use receiver::REMOVED_SOURCE_TIMEOUT;
 pub(crate) use reclaim::DroppedSegments;
 
 use message::reply;

@@ -12,7 +12,9 @@ use super::ground_truth::is_covered;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
+use crate::node::transfer::REMOVED_SOURCE_TIMEOUT;
 use crate::ring::Placement;
 use crate::version::Version;
 
@@ -24,9 +26,11 @@ struct RequiredWrite {
     key: KeyId,
     version: Version,
     pending_replicas: SmallVec<[NodeId; 2]>,
-    /// The former owners that are not being removed. If there are none, receivers stop waiting when a fault silences
-    /// the others.
+    /// The former owners that are not being removed. If there are none, receivers stop waiting when the others are
+    /// silent.
     staying_owners: SmallVec<[NodeId; 3]>,
+    /// When the step first became known.
+    required_since: SimTime,
 }
 
 /// A step's `from` and `to`. Two concurrent changes lead to one ring by rival steps, whose former owners differ.
@@ -67,6 +71,7 @@ impl Judge<'_> {
                     version: version.clone(),
                     pending_replicas: moved.gainers.iter().copied().collect(),
                     staying_owners: owners.iter().copied().filter(is_staying).collect(),
+                    required_since: self.now,
                 }));
             }
         }
@@ -86,7 +91,10 @@ impl Judge<'_> {
             let is_present = truth.find(&entry.version).is_none_or(|write| truth.replaced.contains(write.event))
                 || stored.iter().any(|copy| self.truth.may_have_replaced(entry.key, copy, &entry.version, self.scheme))
                 || is_covered(stored, &entry.version, self.scheme, self.deletes_are_forgotten);
-            !(is_present || entry.staying_owners.is_empty() && self.fault_state.has_had_faults())
+            // Even a healthy owner is silent until gossip tells it of its removal.
+            let may_be_silent =
+                self.fault_state.has_had_faults() || self.now >= entry.required_since + REMOVED_SOURCE_TIMEOUT;
+            !(is_present || entry.staying_owners.is_empty() && may_be_silent)
         };
         let missing_keys: Vec<KeyId> = required
             .iter()

@@ -38,7 +38,6 @@ use crate::version::Siblings;
 
 pub use message::{LeftoverMessage, TransferMessage};
 pub(crate) use ranges::{RangeOwnership, ReadyRing};
-pub(crate) use receiver::REMOVED_SOURCE_TIMEOUT;
 pub(crate) use reclaim::DroppedSegments;
 
 use message::reply;

@@ -10,6 +10,7 @@ use super::fault_log::FaultLog;
 use super::step::{AuditContext, AuditedStep, PeerMessage};
 use super::stored_versions::ShadowTable;
 use super::throttle::ThrottleAudit;
+use crate::check::judge::REMOVED_SOURCE_TIMEOUT;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
@@ -23,8 +24,6 @@ use crate::ring::{ChangeKind, Placement, Ring, RingTransition};
 use crate::version::siblings::versions_hash;
 use crate::version::{Siblings, Version};
 
-/// How long a receiver waits for sources that are being removed.
-const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
 /// Maximum interval between a former owner's offers of leftover keys.
 const MAX_OFFER_INTERVAL: Span = Span::from_secs(32);
 /// Minimum delay before resending a batch.

@@ -12,14 +12,15 @@ use super::ground_truth::is_covered;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
-use crate::node::transfer::REMOVED_SOURCE_TIMEOUT;
 use crate::ring::Placement;
 use crate::version::Version;
 
 /// Number of changes remembered. Only one is in progress at a time, but views may lag.
 const MAX_CHANGES: usize = 16;
+/// How long a receiver waits for sources that are being removed.
+pub(in crate::check) const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
 
 /// An acknowledged write that all former owners had, and the nodes that must receive it.
 struct RequiredWrite {

@@ -74,5 +74,5 @@ fn is_join_that_moves_ranges_between_members(before: &Ring, after: &Ring) -> boo
         return false;
     }
     let moves = movement(before, after, after.replicas());
-    moves.iter().flat_map(|moved| &moved.gainers).any(|&gainer| before.is_member(gainer))
+    moves.iter().flat_map(|moved| &moved.gainers).any(|&node| before.is_member(node))
 }

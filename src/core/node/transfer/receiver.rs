@@ -30,7 +30,7 @@ const SOURCE_TIMEOUT: Span = Span::from_secs(4);
 
 /// If all owners of a segment are being removed and have been silent for this long, the receiver takes the segment over
 /// without data. The value is Cassandra's ring delay.
-pub(crate) const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
+const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
 
 /// A received batch of keys, with its sender and its position in the stream.
 #[derive(Debug)]

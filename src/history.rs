@@ -11,8 +11,6 @@ pub use dynamo_sim_data::history::{
     Call, Effect, Failure, Format, History, Object, OperationRecord, Problems, detect, export, judge, parse, show,
 };
 
-#[doc(hidden)]
-pub use crate::released::history::*;
 
 /// Consistency checkers for operation histories: linearizability, and regularity of registers.
 ///
@@ -22,6 +20,4 @@ pub mod linear {
     #[doc(inline)]
     pub use dynamo_sim_core::check::linear::*;
 
-    #[doc(hidden)]
-    pub use crate::released::online;
 }

@@ -30,11 +30,11 @@ pub mod shrink;
 pub mod statistics;
 pub mod verdicts;
 
-#[doc(hidden)]
-pub use crate::released::campaign::*;
 pub use advice::replication::Replication;
 pub(crate) use advice::replication::{ClientLevels, LEVEL_SEPARATOR, replica_count_label};
 pub(crate) use plan::SummaryOptions;
 pub use plan::{Campaign, MAX_RUNS, Results};
+pub use runs::result::{Checks, RunResult, RunSummary};
+pub use runs::simulate::simulate;
 pub use runs::status::Status;
 pub use runs::summaries::RunSummaries;

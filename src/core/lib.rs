@@ -10,13 +10,9 @@ pub mod measure;
 pub mod network;
 pub mod node;
 pub mod protocol;
-#[doc(hidden)]
-mod released;
 pub mod ring;
 pub mod staleness;
 pub mod store;
 pub mod version;
 pub mod workload;
 
-#[doc(hidden)]
-pub use released::root::*;

@@ -4,8 +4,6 @@
 
 #![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
-#[doc(hidden)]
-pub use crate::released::figure::*;
 
 /// A chart of vertically stacked panels that share the horizontal axis.
 #[derive(Clone, PartialEq, Debug)]

@@ -28,7 +28,6 @@ mod pdf;
 #[cfg(not(target_family = "wasm"))]
 mod raster;
 mod reference;
-mod released;
 pub mod scorecard;
 mod seconds;
 mod sheet;
@@ -44,8 +43,6 @@ use figure::Figure;
 use sheet::Frame;
 use svg::Svg;
 
-#[doc(hidden)]
-pub use crate::released::root::*;
 pub use axis::APPROXIMATE_MARK;
 pub use canvas::{Align, At, Canvas, Color, Dashes, WHOLE};
 pub use drawing::{Caption, Drawing};

@@ -9,11 +9,11 @@ use crate::encoding::SchemaMismatch;
 
 /// An error in a stored file or directory.
 #[derive(Debug)]
-pub(crate) struct StoredError {
+pub struct StoredError {
     pub path: PathBuf,
     /// The 1-based line number.
     pub line: Option<u64>,
-    pub cause: Box<Cause>,
+    pub(crate) cause: Box<Cause>,
 }
 
 /// The kinds of [`StoredError`].

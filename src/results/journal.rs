@@ -9,6 +9,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 mod codec;
+mod fact_queries;
 mod facts;
 pub(super) mod finished;
 mod format1;
@@ -135,7 +136,7 @@ impl Lines {
 
 /// How to handle a damaged line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum DamagePolicy {
+pub enum DamagePolicy {
     /// Reject the whole journal.
     Reject,
     /// Drop the line and all that follow.
@@ -193,7 +194,7 @@ pub(super) fn has_zeroed_header(path: &Path) -> bool {
 ///
 /// # Errors
 /// Fails if the file cannot be read or is rejected, or if a line is damaged or duplicated.
-pub(crate) fn read_with(
+pub fn read_with(
     path: &Path,
     differs: impl FnOnce(&Provenance) -> Option<String>,
     damage: DamagePolicy,
@@ -357,7 +358,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub(crate) fn append(&mut self, setting: u32, seed: u64, text: &str) -> Result<u64, OutputError> {
+    pub fn append(&mut self, setting: u32, seed: u64, text: &str) -> Result<u64, OutputError> {
         let offset = self.lines.end_offset;
         self.write(text.strip_suffix('}').expect("a run is an object").into())?;
         self.lines.runs.push((setting, seed, offset, (self.lines.end_offset - offset) as usize));

@@ -9,7 +9,7 @@ pub(crate) mod compare;
 pub(crate) mod data_copies;
 pub(crate) mod error;
 pub(crate) mod file_store;
-pub(crate) mod files;
+pub mod files;
 pub(crate) mod folders;
 mod histograms;
 mod ineffective_axes;
@@ -45,5 +45,3 @@ mod unfinished;
 pub(crate) mod untrusted;
 mod upgrade;
 
-#[doc(hidden)]
-pub use crate::released::results::*;

@@ -56,8 +56,6 @@ use syntax::json::{Node, Origin};
 
 use crate::check::Property;
 use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
-#[doc(hidden)]
-pub use crate::released::scenario::*;
 
 /// A parsed and validated scenario.
 #[derive(Clone, Debug)]

@@ -34,8 +34,6 @@ mod tail;
 pub(crate) mod terminal;
 mod topics;
 
-#[doc(hidden)]
-pub use crate::released::view::*;
 
 /// Formats a notice that latencies depend on the assumed delays in `paths`, naming at most `max_listed` of them.
 /// Returns `None` if there are none.

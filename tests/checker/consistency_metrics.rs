@@ -47,9 +47,9 @@ fn run_with_queries(scenario: &str, set: &[(&str, &str)], queries: &[&str]) -> R
     let checks = Checks {
         queries: queries.iter().map(|text| parse_query(text)).collect(),
         properties: Property::ALL.iter().copied().collect(),
-        marks: false,
+        ..Checks::default()
     };
-    let run = simulate(&built.config, 0, &checks, false);
+    let run = simulate(&built.config, 0, &checks.into(), false);
     for step in &run.end.steps {
         assert!(step.broken.as_ref().is_none_or(Vec::is_empty), "step {}: {:?}", step.step, step.broken);
     }
@@ -61,11 +61,11 @@ fn assert_metrics(scenario: &str, set: &[(&str, &str)], expected: &[(&str, f64)]
     let mut queries: Vec<&str> = expected.iter().map(|(text, _)| *text).collect();
     queries.extend(["lost.truncation", "lost.unexplained"]);
     let run = run_with_queries(scenario, set, &queries);
-    let value = |text: &str| run.answers[&parse_query(text)].number();
+    let value = |text: &str| run.values[&parse_query(text)].number();
     let mut mismatches: Vec<String> = expected
         .iter()
         .filter(|(text, wanted)| value(text) != Some(*wanted))
-        .map(|(text, wanted)| format!("{text} is {:?}, not {wanted}", run.answers[&parse_query(text)]))
+        .map(|(text, wanted)| format!("{text} is {:?}, not {wanted}", run.values[&parse_query(text)]))
         .collect();
     // Without an acknowledged write there is nothing to lose.
     let forbidden =
@@ -166,7 +166,7 @@ fn write_below_w_replicas_is_counted_but_not_lost() {
     );
     assert!(is_violated(&run, Property::Convergence));
     // The write is vulnerable from its acknowledgement at 4 ms until the end of the run.
-    let exposed = run_with_queries(&scenario_with_steps(ONE_REPLICA_LEFT), &[], &["vulnerability.max"]).answers
+    let exposed = run_with_queries(&scenario_with_steps(ONE_REPLICA_LEFT), &[], &["vulnerability.max"]).values
         [&parse_query("vulnerability.max")];
     assert_eq!(exposed, dynamo_sim::measure::MetricValue::AtLeast(run.end.ended_at.as_ms() - 4.0));
 }
@@ -354,13 +354,13 @@ fn session_guarantees_report_violation_count_and_rate() {
             ["violations", "per_million"].map(|statistic| format!("session.{name}.{statistic}"));
         let (ann_query, bob_query) = (format!("{violations}@client:ann"), format!("{violations}@client:bob"));
         let run = run_with_queries(&scenario_with_steps(steps), &[], &[&violations, &per_million, &ann_query]);
-        let value = |text: &str| run.answers[&parse_query(text)].number();
+        let value = |text: &str| run.values[&parse_query(text)].number();
         let actual = [value(&violations), value(&per_million), value(&ann_query)];
         assert_eq!(actual, [Some(1.0), Some(500_000.0), Some(1.0)], "{name}: {:?}", run.findings);
         assert!(is_violated(&run, property), "{name}");
         if steps.contains("bob") {
             let run = run_with_queries(&scenario_with_steps(steps), &[], &[&bob_query]);
-            assert_eq!(run.answers[&parse_query(&bob_query)].number(), None, "{name}: bob never had a chance");
+            assert_eq!(run.values[&parse_query(&bob_query)].number(), None, "{name}: bob never had a chance");
         }
     }
 }
@@ -461,7 +461,7 @@ fn checker_distinguishes_linearizable_regular_and_weaker_histories() {
     // A key that is deleted is not checked as a register.
     let deleted = stale(r#", { "at": "90ms", "client": "ann", "delete": { "key": "K", "via": "A" } }"#);
     let run = run_with_queries(&deleted, &[], &["atomicity.widening.max"]);
-    assert_eq!(run.answers[&parse_query("atomicity.widening.max")].number(), None);
+    assert_eq!(run.values[&parse_query("atomicity.widening.max")].number(), None);
     // A write with an unknown outcome may take effect at any time.
     let open = scenario_with_steps(
         r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A"] }, "expect": { "outcome": "timeout" } },

@@ -23,9 +23,9 @@ use std::path::PathBuf;
 use dynamo_sim::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text};
 use dynamo_sim::check::linear::regular::is_regular;
 use dynamo_sim::check::linear::{HistoryVerdict, Model, Operation, check};
-use dynamo_sim::report::histories::export::{to_edn, to_jsonl};
-use dynamo_sim::report::histories::judge::{self, KeyReport, judge};
-use dynamo_sim::report::histories::{Format, History, Object, parse};
+use dynamo_sim::history::export::{to_edn, to_jsonl};
+use dynamo_sim::history::judge::{self, KeyReport, judge};
+use dynamo_sim::history::{Format, History, Object, parse};
 use dynamo_sim::{HistoryCheck, HistoryOptions, Status};
 use serde_json::Value as Json;
 
@@ -191,7 +191,7 @@ fn exported_histories_keep_their_verdicts() {
         };
         for (text, format) in [(to_edn(&history), Format::Edn), (to_jsonl(&history), Format::Jsonl)] {
             let again = parse(&text, None).unwrap_or_else(|problems| panic!("{name}: {}", problems.text("again")));
-            assert_eq!(dynamo_sim::report::histories::detect(&text), Some(format));
+            assert_eq!(dynamo_sim::history::detect(&text), Some(format));
             assert_eq!(verdicts(&again), verdicts(&history), "{name}");
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use dynamo_sim::cluster;
 use dynamo_sim::kernel::time::Span;
-use dynamo_sim::report::run_dir::sorted_entries;
+use dynamo_sim::results::files::sorted_entries;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::{self, Setting, load};
 

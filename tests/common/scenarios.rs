@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use dynamo_sim::campaign::aggregate::Record;
+use dynamo_sim::campaign::{Campaign, simulate};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::{Disk, Memory, Source};
@@ -62,3 +64,10 @@ pub const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.
 /// One scripted put on three nodes.
 pub const PAIR: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
   "script": [ { "at": "0ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;
+
+/// Simulates one run of a campaign, and returns what a sweep keeps of it.
+pub fn simulate_record(campaign: &Campaign, setting: usize, seed: u64) -> Record {
+    let (config, _) = campaign.config(setting, seed).expect("the setting is valid");
+    let number = campaign.loaded.settings[setting].number;
+    Record::from_run(&config, &simulate(&config, number, &campaign.checks, true))
+}

@@ -5,8 +5,8 @@ use std::fs;
 
 use dynamo_sim::campaign::aggregate::stored_window_metrics;
 use dynamo_sim::measure::Metric;
-use dynamo_sim::report::provenance::{BUILD, Build};
-use dynamo_sim::report::run_dir::sealed;
+use dynamo_sim::results::provenance::{BUILD, Build};
+use dynamo_sim::results::run_dir::sealed;
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
@@ -188,8 +188,8 @@ fn assert_plotted_and_reported(releases: &[&str]) {
 fn released_sweep_keeps_its_figures() {
     let folder = Folder::from_release("46b460d");
     folder.assert_exit("plot sweep --format svg", 0, &["visibility.svg", "trade-off-get.svg", "trade-off-put.svg"]);
-    let results = dynamo_sim::report::results::Results::read(&folder.join("sweep")).expect("it opens");
-    let figures = dynamo_sim::report::figures::all(&results);
+    let results = dynamo_sim::results::reader::Results::read(&folder.join("sweep")).expect("it opens");
+    let figures = dynamo_sim::view::figures::all(&results);
     let visibility = figures.iter().find(|figure| figure.name == "visibility").expect("a read was stale");
     // The first row of its staleness.csv: 16 of 17 reads.
     let first = &visibility.panels[0].series[0].points[0];

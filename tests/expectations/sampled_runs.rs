@@ -1,6 +1,6 @@
 //! Tests bounds in sampled runs, where a metric based on few simulated events is only a rough estimate.
 
-use dynamo_sim::campaign::{Campaign, KeptRuns, play};
+use dynamo_sim::campaign::{Campaign, RunSummaries, simulate};
 use dynamo_sim::check::Verdict;
 
 use crate::common::{folder, load_file, read};
@@ -31,9 +31,9 @@ fn journal_stores_step_facts_under_their_own_names() {
 
 #[test]
 fn released_run_types_preserve_step_of_fact() {
-    let campaign = Campaign::new(load_file(FILE, &[]), Some((3, 3))).unwrap();
-    let run = play(&campaign.config(0, 3).unwrap().0, 0, &campaign.wanted, false);
-    assert_eq!(campaign.evaluate(&KeptRuns::new(&campaign.wanted, [run.kept()]))[0].verdict, Verdict::NotJudged);
+    let campaign = Campaign::from_scenario(load_file(FILE, &[]), Some((3, 3))).unwrap();
+    let run = simulate(&campaign.config(0, 3).unwrap().0, 0, &campaign.checks, false);
+    assert_eq!(campaign.evaluate(&RunSummaries::from_runs(&campaign.checks, [run.summary()]))[0].verdict, Verdict::NotJudged);
 }
 
 /// The one-second crash leaves about 1,000 hints, of which 20 are simulated. The long crash leaves 2,400 simulated

@@ -115,7 +115,7 @@ impl Drop for MutantGuard {
 
 fn check_property(config: &RunConfig, property: Property) -> Finding {
     let checks = Checks { properties: [property].into(), ..Checks::default() };
-    simulate(config, 0, &checks, false).findings.remove(&property).expect("it was asked for")
+    simulate(config, 0, &checks.into(), false).findings.remove(&property).expect("it was asked for")
 }
 
 /// Asserts that the mutant causes a violation of the property in one of the first `seeds` seeds. Without the mutant,

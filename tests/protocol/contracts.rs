@@ -10,7 +10,7 @@ use crate::common::{build_run_config, load_text};
 fn assert_contracts_hold(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
     let loaded = load_text(scenario, &[]);
     let properties = Property::ALL.iter().copied().filter(|property| Auditor::is_required_for(*property)).collect();
-    let checks = Checks { properties, ..Checks::default() };
+    let checks = Checks { properties, ..Checks::default() }.into();
     for seed in seeds {
         let run = simulate(&build_run_config(&loaded, 0, seed), 0, &checks, false);
         for (property, finding) in &run.findings {

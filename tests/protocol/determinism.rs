@@ -7,8 +7,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use dynamo_sim::campaign::fold::{Record, Row};
-use dynamo_sim::campaign::{Checks, simulate};
+use dynamo_sim::campaign::aggregate::{Record, Row};
+use dynamo_sim::campaign::{simulate};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
@@ -170,7 +170,7 @@ fn digests_match_golden_file() {
 fn metrics_match_golden_file() {
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
         let config = config(file, *setting, *seed, changes);
-        let Row { columns, windows, .. } = Record::of(&config, &simulate(&config, 0, &Checks::default(), true)).row;
+        let Row { columns, windows, .. } = Record::from_run(&config, &simulate(&config, 0, &Default::default(), true)).row;
         let values = columns.iter().chain(windows.iter().flat_map(|(_, values)| values));
         let text: String = values.map(|(metric, value)| format!("{metric} {:?}\n", value.number())).collect();
         format!("{:016x}  {file} setting {setting} seed {seed}\n", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))

@@ -48,9 +48,9 @@ fn expand_use_tree(tree: &str) -> Vec<Module> {
     paths
 }
 
-/// Returns the paths in a file's imports and expressions, excluding its tests and re-exports for released versions.
+/// Returns the paths in a file's imports and expressions, excluding its tests.
 fn referenced_paths(text: &str) -> Vec<Module> {
-    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap().replace("#[doc(hidden)]\npub use ", "// ");
+    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
     let (mut paths, mut rest) = (Vec::new(), String::new());
     let mut lines = code.lines().map(|line| line.split("//").next().unwrap().trim());
     while let Some(line) = lines.next() {
@@ -80,9 +80,7 @@ fn import_graph(prefix: &[String]) -> Imports {
         let path = file.strip_prefix(root().join("src")).unwrap().with_extension("");
         let mut module = Module::from_iter(path.iter().map(|segment| segment.display().to_string()));
         module.retain(|segment| !["mod", "lib"].contains(&segment.as_str()));
-        // Skip tests and `released`. Its adapter may import every other layer, and `layers.rs` checks who may import
-        // it.
-        if !module.iter().any(|segment| ["tests", "released"].contains(&segment.as_str())) {
+        if !module.iter().any(|segment| segment == "tests") {
             texts.insert(module, read(&file));
         }
     }
@@ -172,20 +170,6 @@ fn campaign_is_layered_and_has_no_large_cycles() {
         }
     }
     assert_eq!(large_cycles(imports), BTreeSet::new());
-}
-
-#[test]
-fn released_shapes_do_not_depend_on_campaign() {
-    let is_released = |path: &Module| path.starts_with(&["crate".into(), "released".into()]);
-    let paths: Vec<_> = rust_files_below("src/campaign")
-        .iter()
-        .flat_map(|file| referenced_paths(&read(file)))
-        .filter(is_released)
-        .collect();
-    assert!(!paths.is_empty() && paths.iter().all(|path| path[2] == "shapes"), "{paths:?}");
-    for path in referenced_paths(&read("src/released/shapes.rs")) {
-        assert!(path[0] == "std" || ["check", "measure"].contains(&path[1].as_str()), "{path:?}");
-    }
 }
 
 #[test]

@@ -10,7 +10,6 @@ use crate::common::{read, root, rust_files_below};
 const LAYERS: &[&[&str]] = &[
     &["cli"],
     &["api"],
-    &["released", "report"],
     &["view"],
     &["history"],
     &["trace"],
@@ -51,14 +50,6 @@ const AUDITOR_IMPORTS: &[&str] = &[
     "members::gossip::GossipMessage",
     "storage::admission::POLL_INTERVAL",
     "transfer::{LeftoverMessage, TransferMessage}",
-];
-
-/// Permitted imports from `released`: fields that only released methods use, and the reader of old journals.
-const ALLOWED_RELEASED_IMPORTS: &[(&str, &str)] = &[
-    ("campaign/plan/mod.rs", "crate::released::shapes::Wanted"),
-    ("campaign/aggregate/mod.rs", "crate::released::shapes::KeptCache"),
-    ("campaign/runs/summaries.rs", "crate::released::shapes::KeptCache"),
-    ("results/journal/formats_to_13.rs", "crate::released::adapter::facts"),
 ];
 
 fn layer(module: &str) -> usize {
@@ -136,12 +127,7 @@ fn modules_import_from_their_own_layer_and_below() {
         let text = fs::read_to_string(&file).unwrap();
         // Unit tests may build their fixtures from scenario text.
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        // A hidden re-export preserves a released path, and may refer to a higher layer.
-        let code = code.replace("\n    pub use ", "\npub use ").replace("#[doc(hidden)]\npub use ", "\n// ");
         for (number, line) in code.lines().enumerate() {
-            if ALLOWED_RELEASED_IMPORTS.iter().any(|(file, path)| inner == Path::new(file) && line.contains(path)) {
-                continue;
-            }
             for name in referenced_modules("crate::", line) {
                 // Skip macros and items of the crate root, which are not modules.
                 let Some(other_layer) = LAYERS.iter().position(|layer| layer.contains(&name.as_str())) else {
@@ -288,25 +274,14 @@ fn analyses_use_scenario_effects_instead_of_raw_fields() {
 }
 
 #[test]
-fn only_released_api_and_legacy_readers_use_adapter() {
-    // The compiler finds every use, including method calls and uses through an alias.
-    assert!(read("src/lib.rs").contains("#![cfg_attr(test, deny(deprecated))]"));
-    assert!(
-        read("src/released.rs")
-            .split_once("#[cfg_attr(test, deprecated")
-            .unwrap()
-            .1
-            .contains("]\npub(crate) mod adapter;")
-    );
+fn only_readers_recognise_old_encodings() {
     let files_containing = |text: &str| {
         let files = rust_files_below("src").into_iter().filter(|file| read(file).contains(text));
         files
             .map(|file| file.strip_prefix(root().join("src")).unwrap().display().to_string().replace('\\', "/"))
             .collect::<Vec<_>>()
     };
-    assert_eq!(files_containing("allow(deprecated"), ["released.rs", "results/journal/formats_to_13.rs"]);
-    assert!(files_containing("expect(deprecated").is_empty());
-    assert_eq!([files_containing("for:bound"), files_containing("is:rough")], [["released/adapter/facts.rs"]; 2]);
+    assert_eq!([files_containing("for:bound"), files_containing("is:rough")], [["results/journal/fact_queries.rs"]; 2]);
     assert_eq!(files_containing("starts_with(\"not tested"), ["results/legacy_text.rs"]);
 }
 
@@ -461,7 +436,7 @@ fn import_scanner_recognizes_every_use_form() {
 fn every_test_file_is_part_of_suite() {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     let mut files = rust_files_below(&tests);
-    files.retain(|file| !["suite.rs", "mutants", "released"].iter().any(|apart| file.starts_with(tests.join(apart))));
+    files.retain(|file| !["suite.rs", "mutants"].iter().any(|apart| file.starts_with(tests.join(apart))));
     for file in files {
         let module = if file.ends_with("mod.rs") { file.parent().unwrap() } else { &file };
         let parent = module.with_file_name(if module.parent() == Some(&tests) { "suite.rs" } else { "mod.rs" });

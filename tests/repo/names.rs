@@ -1,16 +1,16 @@
-//! Checks source conventions: retired names occur only as aliases, comments name their subject, and only the command
+//! Checks source conventions: retired names do not occur, comments name their subject, and only the command
 //! line has thread-local state.
 
 use std::path::PathBuf;
 
 use crate::common::{read, rust_files_below};
 
-/// Names that no identifier may have. Each crate's `released.rs` maps the public ones to their new names.
+/// Names that no identifier may have.
 const RETIRED: &str = "Cells Commons Conversation Course Detail EndSet Extent Folded Ghost Ink LIVES_MAX Look Luck Mark \
                        Moment Played Profile ProfileId Standing Way Wish Witness Wrong calm commons conversation \
                        conversations gainer ghost ink lives luck mishap mishaps on_time wish";
 
-/// Names that are allowed for variants, mostly released ones, but not for declared or imported types.
+/// Names that are allowed for variants, but not for declared or imported types.
 const RETIRED_FOR_TYPES: &str = "Asked Marks Middle Note Own Wake Whole World";
 
 fn sources() -> impl Iterator<Item = PathBuf> {
@@ -67,13 +67,9 @@ fn name_scanner_ignores_comments_and_strings() {
 }
 
 #[test]
-fn retired_names_occur_only_as_aliases() {
-    let alias_files = ["released.rs", "released/api.rs", "compat/old_paths.rs"];
-    let is_in_adapter =
-        |file: &std::path::Path| file.parent().is_some_and(|parent| parent.ends_with("released/adapter"));
-    let files = sources().filter(|file| !alias_files.iter().any(|end| file.ends_with(end)) && !is_in_adapter(file));
+fn no_identifier_has_a_retired_name() {
     let found: Vec<_> =
-        files.map(|file| (retired_names(&read(&file)), file)).filter(|entry| !entry.0.is_empty()).collect();
+        sources().map(|file| (retired_names(&read(&file)), file)).filter(|entry| !entry.0.is_empty()).collect();
     assert!(found.is_empty(), "{found:?}");
 }
 

@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Formatter, Write};
 
 use dynamo_sim::campaign::aggregate::Aggregate;
-use dynamo_sim::campaign::simulate::rehearse;
+use dynamo_sim::campaign::runs::simulate::simulate_prefix;
 use dynamo_sim::campaign::{Campaign, Checks, simulate};
 use dynamo_sim::check::Property;
-use dynamo_sim::report::histories;
-use dynamo_sim::report::journal::{self, Codec, Header, Journal};
+use dynamo_sim::history;
+use dynamo_sim::results::journal::{self, Codec, DamagePolicy, Journal};
+use dynamo_sim::results::provenance::{Header};
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{Loaded, load, schema};
@@ -63,7 +64,7 @@ fn simulate_briefly(loaded: &Loaded) {
         let checks = Checks { properties: Property::ALL.iter().copied().collect::<BTreeSet<_>>(), ..Checks::default() };
         // Stop after a few thousand events.
         let mut polls = 0;
-        rehearse(&built.config, &checks, |_| {
+        simulate_prefix(&built.config, &checks.into(), |_| {
             polls += 1;
             polls == 4
         });
@@ -486,7 +487,7 @@ const HISTORIES: [&str; 3] = [
 /// Returns a campaign of two short runs.
 fn sample_campaign() -> Campaign {
     let loaded = load(&Memory::new("x.json", &base().to_string()), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    Campaign::new(loaded, Some((1, 2))).expect("it can be judged")
+    Campaign::from_scenario(loaded, Some((1, 2))).expect("it can be judged")
 }
 
 /// Returns the journal of `sample_campaign`, without checksums.
@@ -496,8 +497,8 @@ fn sample_journal() -> String {
     let path = directory.path().join("journal");
     let mut written = Journal::begin(&path, &Header::new("00ff".into(), (1, 2), None)).expect("it can be written");
     for seed in 1..=2 {
-        let run = campaign.simulate_one(0, seed).expect("it makes a run");
-        written.add(&run.kept, &Codec::new(&campaign).text(&run)).expect("it can be written");
+        let run = crate::common::simulate_record(&campaign, 0, seed);
+        written.append(run.summary.setting, run.summary.seed, &Codec::for_campaign(&campaign).encode(&run)).expect("it can be written");
     }
     let text = std::fs::read_to_string(&path).expect("it is there");
     text.lines().map(|line| format!("{}}}\n", line.split(",\"xxh3\"").next().unwrap_or(line))).collect()
@@ -541,8 +542,8 @@ proptest! {
 
     #[test]
     fn fuzzed_history_causes_no_panic(text in mutated_text(HISTORIES.map(String::from).to_vec())) {
-        if let Ok(history) = histories::parse(&text.0, None) {
-            histories::judge::judge(&history, None, 1_000);
+        if let Ok(history) = history::parse(&text.0, None) {
+            history::judge::judge(&history, None, 1_000);
         }
     }
 
@@ -553,8 +554,8 @@ proptest! {
         std::fs::write(&path, add_checksums(&text.0)).expect("it can be written");
         let mut aggregate = Aggregate::default();
         let campaign = sample_campaign();
-        let _ = journal::read(&path, |_| Ok(()), &mut Codec::new(&campaign), |record, _| aggregate.add(record));
-        let _ = campaign.judge(aggregate);
+        let _ = journal::read_with(&path, |_| None, DamagePolicy::Reject, &mut Codec::for_campaign(&campaign), |record, _| aggregate.insert(record));
+        let _ = campaign.conclude(aggregate);
     }
 }
 
@@ -610,7 +611,7 @@ fn huge_numbers_are_rejected_or_run_without_panic() {
         match built {
             Ok(built) => {
                 assert_eq!(expected, "", "{name} is not refused");
-                simulate(&built.config, 0, &Checks::default(), true);
+                simulate(&built.config, 0, &Default::default(), true);
             }
             Err(message) => assert!(
                 !expected.is_empty() && message.contains(expected),

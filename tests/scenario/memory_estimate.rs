@@ -1,6 +1,6 @@
 //! Tests that the memory estimate rejects only scenarios that would not fit, and stays near measured peaks.
 
-use dynamo_sim::scenario::needs::ALLOWED;
+use dynamo_sim::scenario::memory_estimate::ALLOWED;
 
 use crate::common::data_files::{TRACE, load_with_data};
 use crate::common::{folder, load_text};

@@ -6,7 +6,7 @@ use dynamo_sim::cluster::notice::{HasNotices, NoticeKind};
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::source::{Disk, Memory};
 use dynamo_sim::scenario::spec::Spec;
-use dynamo_sim::scenario::{Loaded, load, needs, schema};
+use dynamo_sim::scenario::{Loaded, load, memory_estimate, schema};
 use serde_json::Value;
 
 use crate::common::{assert_only_error, assert_terms, json_files_below, load_file};
@@ -45,7 +45,7 @@ fn every_example_loads_and_fits_memory_limit() {
         match load(&disk, &[]) {
             Ok(loaded) => {
                 assert!(!loaded.settings.is_empty(), "{file:?} has a setting");
-                loaded.settings.iter().filter(|setting| setting.needs.bytes > needs::ALLOWED).for_each(|setting| {
+                loaded.settings.iter().filter(|setting| setting.needs.bytes > memory_estimate::ALLOWED).for_each(|setting| {
                     problems.push_str(&setting.needs.said);
                 });
             }

@@ -157,20 +157,20 @@ struct Pool {
 
 fn simulate_pool(name: &str, set: OverrideList<'_>, seeds: u64) -> Pool {
     let loaded = load_file(format!("tests/data/advice/{name}.json"), set);
-    let campaign = Campaign::new(loaded, Some((1, seeds))).expect("it is valid");
+    let campaign = Campaign::from_scenario(loaded, Some((1, seeds))).expect("it is valid");
     let jobs = campaign.jobs().into_par_iter();
-    let runs: Vec<_> = jobs.map(|(setting, seed)| campaign.simulate_one(setting, seed).expect("it runs")).collect();
+    let runs: Vec<_> = jobs.map(|(setting, seed)| crate::common::simulate_record(&campaign, setting, seed)).collect();
     let mut aggregate = Aggregate::default();
-    runs.into_iter().for_each(|run| assert!(aggregate.add(run)));
+    runs.into_iter().for_each(|run| assert!(aggregate.insert(run)));
     let contenders = Contender::for_all_settings(&campaign.loaded, 1).expect("it is valid");
-    Pool { contenders, evidence: campaign.evidence(&aggregate).expect("the runs are in memory") }
+    Pool { contenders, evidence: campaign.collect_evidence(&aggregate).expect("the runs are in memory") }
 }
 
 /// Returns the latencies of each run of a single-setting scenario in `tests/data`.
 fn simulate_latencies(name: &str, set: OverrideList<'_>, seeds: u64) -> Vec<Distributions> {
     let campaign =
-        Campaign::new(load_file(format!("tests/data/{name}.json"), set), Some((1, seeds))).expect("it is valid");
-    let run = |(setting, seed)| campaign.simulate_one(setting, seed).expect("it runs").distributions;
+        Campaign::from_scenario(load_file(format!("tests/data/{name}.json"), set), Some((1, seeds))).expect("it is valid");
+    let run = |(setting, seed)| crate::common::simulate_record(&campaign, setting, seed).distributions;
     campaign.jobs().into_par_iter().map(run).map(|run| Distributions { freshness: Default::default(), ..run }).collect()
 }
 

@@ -8,7 +8,7 @@
 use std::fmt::Write;
 
 use dynamo_sim::campaign::statistics::{MedianInterval, level, median_interval, paired};
-use dynamo_sim::campaign::{Checks, simulate};
+use dynamo_sim::campaign::{simulate};
 use dynamo_sim::kernel::math::{beta_p_inverse, ln, pow};
 use dynamo_sim::measure::share::percent;
 use dynamo_sim::measure::{Metric, Scope};
@@ -50,7 +50,7 @@ type Pair = [[f64; 3]; 2];
 /// Returns the mean, median and P99 write latency of a run, in milliseconds.
 fn run(loaded: &Loaded, seed: u64) -> [f64; 3] {
     let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("the scenario makes a run");
-    let simulated = simulate(&built.config, 0, &Checks::default(), true);
+    let simulated = simulate(&built.config, 0, &Default::default(), true);
     let measured = simulated.measured.expect("all numbers are kept");
     ["put.latency.mean", "put.latency.p50", "put.latency.p99"].map(|path| {
         let metric = Metric::from_path(path).expect("it is in the vocabulary");

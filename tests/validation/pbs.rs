@@ -6,7 +6,7 @@
 
 use std::fmt::Write;
 
-use dynamo_sim::campaign::{self, Checks};
+use dynamo_sim::campaign::{self};
 use dynamo_sim::kernel::time::Span;
 use dynamo_sim::measure::freshness::Freshness;
 use dynamo_sim::measure::tally::DurationStats;
@@ -61,7 +61,7 @@ fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> PooledRun
         .into_par_iter()
         .map(|seed| {
             let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("the scenario makes a run");
-            let simulated = campaign::simulate(&built.config, 0, &Checks::default(), true);
+            let simulated = campaign::simulate(&built.config, 0, &Default::default(), true);
             let measured = simulated.measured.expect("all numbers are kept");
             let tally = measured.tally(0, None);
             PooledRuns {

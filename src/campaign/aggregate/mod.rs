@@ -27,7 +27,7 @@ pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
 pub use dynamo_sim_data::run_columns::Numbers;
 use dynamo_sim_data::run_columns::{RunColumns, add_metrics, metric_values};
 
-pub(crate) use record::Record;
+pub use record::Record;
 pub use record::{Row, headline, stored_window_metrics};
 
 /// External storage from which the rows of runs can be read back.
@@ -112,13 +112,12 @@ pub struct Aggregate {
     /// Whether any row has client groups. This flag and `has_notices` let callers skip reading the rows.
     pub(crate) has_groups: bool,
     pub(crate) has_notices: bool,
-    pub(crate) released: crate::released::shapes::KeptCache,
 }
 
 impl Aggregate {
     /// Adds a run and keeps its row in memory, because no journal file has it. Single runs and the API of earlier
     /// releases use this. Returns whether the run was new; a duplicate changes nothing.
-    pub(crate) fn insert(&mut self, record: Record) -> bool {
+    pub fn insert(&mut self, record: Record) -> bool {
         let Record { summary, row, distributions } = record;
         let row = Arc::new(row);
         let run = (summary.setting, summary.seed);
@@ -141,7 +140,6 @@ impl Aggregate {
         }
         self.settings.entry(setting).or_default().add(distributions, seed);
         self.column_cache.take();
-        self.released.take();
         self.has_groups |= !row.groups.is_empty();
         self.has_notices |= row.course.is_some();
         add_metrics(&mut self.columns, &row.columns);
@@ -377,12 +375,6 @@ impl Aggregate {
         RunSummaries::from_runs(checks, self.runs.values().map(complete))
     }
 
-    /// Replaces each run's summary with a revised summary of that run.
-    pub(crate) fn map_summaries(&mut self, revise: &dyn Fn(&RunSummary) -> RunSummary) {
-        for (summary, _) in self.runs.values_mut() {
-            *summary = Arc::new(revise(summary));
-        }
-    }
 }
 
 /// Fills in the `Fact::ValueForBound` facts that an earlier build did not store, by deriving them from the run's

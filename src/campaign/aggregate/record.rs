@@ -249,7 +249,7 @@ fn is_same_selection(narrow: &Narrow, stored: &Narrow) -> bool {
 
 /// The data of a run that has just finished.
 #[derive(Clone, Debug)]
-pub(crate) struct Record {
+pub struct Record {
     /// The summary of the run, which stays in memory.
     pub summary: RunSummary,
     pub row: Row,

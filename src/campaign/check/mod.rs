@@ -57,9 +57,6 @@ pub const SEEDS: (u64, u64) = (1, 1_000);
 /// The number of seeds with which the built-in profile must reach every coverage point.
 const SEEDS_FOR_COVERAGE: u64 = 1_000;
 
-/// The number of seeds per batch: enough to use all processors, few enough to keep in memory.
-const BATCH_SIZE: usize = 64;
-
 /// Simulates one run, given its configuration and setting number. Returns the failure message if the simulator fails.
 pub(crate) type Simulator<'a> = dyn Fn(&RunConfig, u32, &Arc<Checks>) -> Result<RunResult, String> + Sync + 'a;
 
@@ -131,34 +128,6 @@ impl<'a> Check<'a> {
             ));
         }
         Ok(Check { swarm, run_checks: RunChecks::new(&campaign), campaign, notices })
-    }
-
-    /// Simulates and checks the seeds in order. After each seed, `on_seed` receives the totals and whether the seed
-    /// failed, and returns whether to continue.
-    ///
-    /// # Errors
-    /// Fails if a seed's scenario cannot be turned into a run.
-    pub(crate) fn check_seeds(
-        &self,
-        simulate: &Simulator<'_>,
-        run_batch: &Together<'_>,
-        on_seed: &mut dyn FnMut(&Seeds, bool) -> bool,
-    ) -> Result<Seeds, String> {
-        let (first, last) = self.campaign.seeds;
-        let mut seeds = Seeds::default();
-        let mut remaining = first..=last;
-        while !remaining.is_empty() {
-            let batch: Vec<u64> = remaining.by_ref().take(BATCH_SIZE).collect();
-            for runs in run_batch(&batch, &|seed| Ok(self.check_seed(seed, simulate)?)) {
-                let runs = runs?;
-                let runs = if seeds.needs_audit(&runs) { self.audit_seed(runs[0].seed, simulate)? } else { runs };
-                let has_violations = seeds.add(runs);
-                if !on_seed(&seeds, has_violations) {
-                    return Ok(seeds);
-                }
-            }
-        }
-        Ok(seeds)
     }
 
     /// Runs and checks one seed in each setting.

@@ -65,9 +65,7 @@ pub struct Campaign {
     /// The scenario's expectations, resolved for its settings.
     pub expectations: Vec<Expectation>,
     /// What each run must evaluate for the expectations.
-    pub(crate) checks: Arc<Checks>,
-    /// `checks` in the form that earlier releases exposed. Only the functions kept for compatibility set and read it.
-    pub wanted: crate::released::shapes::Wanted,
+    pub checks: Arc<Checks>,
     /// The first and last seed.
     pub seeds: (u64, u64),
     /// How many of these seeds each setting gets.
@@ -120,7 +118,7 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if this build does not support an expectation, or there would be more than [`MAX_RUNS`] runs.
-    pub(crate) fn from_scenario(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
+    pub fn from_scenario(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let mut campaign = Campaign::without_nines(loaded, seeds)?;
         campaign.risks = Arc::new(Risks::compute(&campaign.loaded, &campaign.expectations)?);
         campaign.rebuild_requirements();
@@ -145,7 +143,6 @@ impl Campaign {
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
             checks: Arc::new(bound_rule::required_checks(&loaded, &expectations)),
-            wanted: Default::default(),
             requirements: Vec::new(),
             risks: Arc::default(),
             loaded,
@@ -186,7 +183,7 @@ impl Campaign {
 
     /// Makes runs also check the properties that the expectation `all` does not assert, because the results of a single
     /// run list them too.
-    pub(crate) fn with_all_properties(mut self) -> Campaign {
+    pub fn with_all_properties(mut self) -> Campaign {
         Arc::make_mut(&mut self.checks).add_unasserted(&self.expectations);
         self
     }
@@ -272,7 +269,7 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if rows stored outside memory cannot be read.
-    pub(crate) fn conclude(&self, aggregate: Aggregate) -> Result<Results, String> {
+    pub fn conclude(&self, aggregate: Aggregate) -> Result<Results, String> {
         let mut summaries = aggregate.summaries_for_verdicts(&self.checks);
         let mut judgements = self.evaluate(&summaries);
         self.mark_violating(&mut summaries, &judgements);
@@ -311,7 +308,7 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if rows stored outside memory cannot be read.
-    pub(crate) fn collect_evidence(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
+    pub fn collect_evidence(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
         Evidence::from_aggregate(aggregate, self.loaded.settings.len(), self.advice_request(), self.trial().tail)
     }
 

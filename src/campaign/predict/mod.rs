@@ -18,11 +18,9 @@ use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
 use crate::measure::models::scene::{Question, questions, trial_setup};
-use crate::measure::models::wars::{Estimate, Prediction, all_pairs, play};
+use crate::measure::models::wars::{Estimate, Prediction, all_pairs, self as wars};
 use crate::measure::number::plain;
 use crate::protocol::config::Quorum;
-#[doc(hidden)]
-pub use crate::released::predict::*;
 use crate::scenario::build::run_config;
 use crate::scenario::source::{Edited, Source};
 use crate::scenario::{self, Setting};
@@ -239,7 +237,7 @@ impl Row {
             Ok(setup) => {
                 let chosen_pair = (usize::from(question.r), usize::from(question.w));
                 let pairs = if options.all { all_pairs(setup.deployment.n) } else { vec![chosen_pair] };
-                let outcome = play(&setup.deployment, &pairs, options.trials, options.seed);
+                let outcome = wars::simulate(&setup.deployment, &pairs, options.trials, options.seed);
                 let numbers = |(r, w)| {
                     let mut numbers = Vec::new();
                     for metric in &options.metrics {

@@ -12,7 +12,7 @@ use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 use crate::workload::rate_at;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum Backlog {
+pub enum Backlog {
     /// The backlog grew by this many gets and puts; negative if it shrank.
     Grew(f64),
     /// All clients are closed-loop, so no backlog can accumulate.

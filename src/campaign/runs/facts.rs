@@ -13,7 +13,7 @@ use crate::measure::{Measured, Metric, MetricValue};
 
 /// A fact that runs can be asked to record. The corresponding method of [`RunFacts`] describes each one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Fact {
+pub enum Fact {
     Opportunities,
     LateWrite,
     Backlog,
@@ -24,7 +24,7 @@ pub(crate) enum Fact {
 
 /// The recorded value of the [`Fact`] variant with the same name.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum FactValue {
+pub enum FactValue {
     Opportunities(Opportunities),
     LateWrite(LateWrite),
     Backlog(Backlog),

@@ -12,7 +12,7 @@ use crate::version::Scheme;
 
 /// Whether a run had a late write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum LateWrite {
+pub enum LateWrite {
     None,
     Some,
     /// The run had a late write and uses plain vector clocks, with which such a write can violate more properties.

@@ -16,7 +16,7 @@ use crate::protocol::coverage::Coverage;
 
 /// The queries, facts and properties that each run must evaluate for the expectations.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Checks {
+pub struct Checks {
     /// The metrics to measure, each with its window and scope.
     pub queries: BTreeSet<Query>,
     /// The facts that verdicts need besides these metrics.
@@ -63,7 +63,7 @@ impl Checks {
 
 /// The result of one finished run.
 #[derive(Clone, Debug)]
-pub(crate) struct RunResult {
+pub struct RunResult {
     /// The number of the run's setting.
     pub setting: u32,
     pub seed: u64,
@@ -93,7 +93,7 @@ pub(crate) struct RunResult {
 
 /// The small part of a run's result that stays in memory during a sweep.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct RunSummary {
+pub struct RunSummary {
     /// The number of the run's setting.
     pub setting: u32,
     pub seed: u64,

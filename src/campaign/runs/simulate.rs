@@ -22,12 +22,12 @@ use crate::measure::tail::TailRecorder;
 use crate::measure::{Metric, MetricValue, Recorder, Scope};
 
 /// Simulates and measures a run. The result includes all measurements only if `keep_measurements` is set.
-pub(crate) fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keep_measurements: bool) -> RunResult {
+pub fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keep_measurements: bool) -> RunResult {
     simulate_observed(config, setting, checks, keep_measurements, Vec::new())
 }
 
 /// Simulates and measures a run, with additional observers.
-pub(crate) fn simulate_observed(
+pub fn simulate_observed(
     config: &RunConfig,
     setting: u32,
     checks: &Arc<Checks>,
@@ -134,7 +134,7 @@ pub(crate) fn simulate_while(
 
 /// Simulates the start of a run as [`simulate`] would, until `should_stop` returns true. `should_stop` is called about
 /// every thousand events. Returns the simulated time reached.
-pub(crate) fn simulate_prefix(
+pub fn simulate_prefix(
     config: &RunConfig,
     checks: &Checks,
     mut should_stop: impl FnMut(SimTime) -> bool,

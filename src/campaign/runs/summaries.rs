@@ -21,12 +21,11 @@ pub struct RunSummaries {
     runs: Vec<Arc<RunSummary>>,
     /// The setting and the seed of each run that violates an expectation. A judgement names only the first.
     pub(crate) violating: BTreeSet<(u32, u64)>,
-    pub(crate) released: crate::released::shapes::KeptCache,
 }
 
 impl RunSummaries {
     /// Collects runs, given in any order, that all evaluated `checks`.
-    pub(crate) fn from_runs(
+    pub fn from_runs(
         checks: &Checks,
         runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>,
     ) -> RunSummaries {

@@ -19,8 +19,6 @@ use crate::cluster::outcome::{RunEnd, StepResult};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::SessionId;
 use crate::kernel::time::{SimTime, Span};
-#[doc(hidden)]
-pub use crate::released::shrink_case::*;
 use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::build::{Built, run_config};
 use crate::scenario::name_table::NameTable;

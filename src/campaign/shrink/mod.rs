@@ -31,8 +31,6 @@ use crate::scenario::source::Source;
 use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
 use record::Recorder;
 
-#[doc(hidden)]
-pub use crate::released::shrink::*;
 pub use case::{Case, Target};
 pub use search::{Judge, Verdict};
 

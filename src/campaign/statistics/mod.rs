@@ -9,6 +9,4 @@ pub(crate) mod quantile;
 pub(crate) mod ratio;
 pub(crate) mod reduction;
 
-#[doc(hidden)]
-pub use crate::released::statistics::*;
 pub use medians::{MedianInterval, level, median_interval, neighbours, paired};

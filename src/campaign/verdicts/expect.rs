@@ -8,8 +8,6 @@ use crate::campaign::runs::result::RunResult;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
 use crate::check::properties::{Finding, Property};
-#[doc(hidden)]
-pub use crate::released::expect::*;
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
 use crate::scenario::input_error::InputError;

@@ -106,7 +106,7 @@ impl FreshnessTrials {
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();
         if read_repair.is_some()
             || hints.is_some()
-            || super::scene::unsupported_reason(config).is_some()
+            || super::models::scene::unsupported_reason(config).is_some()
             || !is_instant
             || storage.throughput.is_some()
             || storage.cache.is_some()

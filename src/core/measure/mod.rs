@@ -48,8 +48,6 @@ pub use measured::{Measured, Scope};
 pub use metrics::Metric;
 pub use recorder::Recorder;
 
-#[doc(hidden)]
-pub use crate::released::measure::*;
 
 /// A measurement computed on first use. Thread-safe, because threads may share a run's measurements.
 #[expect(clippy::disallowed_types, reason = "it is a field, not global state")]

@@ -14,8 +14,6 @@ use crate::protocol::level::{Level, ReplicaCounts};
 use crate::protocol::plugin::Plugin;
 use crate::protocol::policy::{FailureDetector, PeerSelection, Reconciliation, ReplicaSelection};
 
-#[doc(hidden)]
-pub use crate::released::config::*;
 pub use {membership::*, repair::*, requests::*, storage::*};
 
 /// The configuration that all nodes share.

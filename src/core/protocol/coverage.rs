@@ -4,8 +4,6 @@
 //! A node reports the coverage points that only it can see ([`crate::node::outputs::Outputs::reach`]);
 //! `check::coverage` derives the others from observations and from the totals in [`crate::protocol::stats::Stats`].
 
-#[doc(hidden)]
-pub use crate::released::coverage::*;
 
 macro_rules! marks {
     ($( $(#[doc = $doc:literal])+ $variant:ident = $name:literal; )+) => {

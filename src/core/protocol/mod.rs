@@ -24,5 +24,3 @@ pub mod policy;
 pub mod scripted_choices;
 pub mod stats;
 
-#[doc(hidden)]
-pub use crate::released::protocol::*;

@@ -13,8 +13,6 @@ use super::config::QuorumSettingsId;
 use super::coverage::CoveragePoint;
 use super::operation::{Outcome, RequestId};
 
-#[doc(hidden)]
-pub use crate::released::node_event::*;
 
 /// An event inside a node. Events that are only counted are in [`crate::protocol::stats::Stats`] instead.
 #[derive(Clone, Debug)]

@@ -10,8 +10,6 @@ use super::Dot;
 use super::vector_clock::Order;
 use super::{Scheme, Version, order};
 
-#[doc(hidden)]
-pub use crate::released::siblings::*;
 
 /// A set of versions of one key, none of which replaces another, sorted by dot.
 #[derive(Clone, Default)]

@@ -81,7 +81,7 @@ pub struct Codec {
 
 impl Codec {
     /// Creates a codec for the runs of `campaign`.
-    pub(crate) fn for_campaign(campaign: &Campaign) -> Codec {
+    pub fn for_campaign(campaign: &Campaign) -> Codec {
         Codec::with_checks(Arc::clone(&campaign.checks), campaign.loaded.settings.len(), campaign.seeds)
     }
 
@@ -145,7 +145,7 @@ impl Codec {
     }
 
     /// Encodes a run as a journal line without its checksum. Empty fields are left out.
-    pub(crate) fn encode(&self, record: &Record) -> String {
+    pub fn encode(&self, record: &Record) -> String {
         let Record { summary: kept, row, distributions } = record;
         let vocabulary = &self.vocabulary;
         let mut line = Fields::default();

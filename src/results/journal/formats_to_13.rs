@@ -1,8 +1,6 @@
 //! Decodes the facts in journals up to format 13. These had no `facts` field: each fact was encoded as a made-up metric
 //! query, and its value was stored in `answers` with the values of the real queries.
 
-#![allow(deprecated, reason = "it reads a released format")]
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::layout::Layout;
@@ -11,7 +9,7 @@ use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::Query;
 use crate::measure::MetricValue;
-use crate::released::adapter::facts::{decode_fact, encode_legacy_fact, from_answer};
+use super::fact_queries::{decode_fact, encode_legacy_fact, from_answer};
 
 pub(super) fn is_fact(stored: &Query) -> bool {
     decode_fact(stored).is_some()

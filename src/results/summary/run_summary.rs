@@ -46,8 +46,6 @@ pub struct RunDescription<'a> {
     pub scenario: &'a str,
     /// The setting's `(axis, label)` pairs.
     pub setting: &'a [(String, String)],
-    /// `held`, `broken` or `inconclusive`.
-    pub status: &'a str,
     /// The verdicts on the expectations.
     pub judgements: &'a [Judgement],
     /// The properties that the run was checked for.
@@ -125,7 +123,7 @@ pub(crate) fn build_summary(
     let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
     let properties = &expect::inspections(loaded, expectations, run);
     let description =
-        RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
+        RunDescription { scenario: &loaded.name, setting: &values, judgements, properties, notices };
     let opportunities = OpportunityCheck { expectations, opportunities: &|_| run.opportunities() };
     let base_summary = build_base_summary(&description, config, run);
     let with_subject = |judgement: &Judgement| RunExpectation {

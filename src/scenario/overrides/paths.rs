@@ -6,8 +6,6 @@
 
 use serde_json::Value as Json;
 
-#[doc(hidden)]
-pub use crate::released::paths::*;
 use crate::scenario::defaults::format_version;
 use crate::scenario::defaults::stores::Store;
 use crate::scenario::errors::suggestion;

@@ -28,17 +28,6 @@ struct CaseOutcome {
     qualified_pass: Option<ExpectationDecision>,
 }
 
-/// Returns the JUnit report of a check. `replay` returns the command that reproduces a seed.
-pub fn junit(
-    seeds: &Seeds,
-    scenario: &str,
-    expectations: &[Expectation],
-    outcome: &Outcome,
-    replay: impl Fn(u64) -> String,
-) -> String {
-    Suite::new(scenario, test_cases(seeds, expectations, outcome, replay)).to_xml()
-}
-
 /// Builds the JUnit suite of a check, including the harms found in a user's scenario.
 pub(crate) fn suite(report: &Report<'_>) -> Suite {
     let mut cases = test_cases(report.seeds, report.expectations, report.outcome, report.replay);

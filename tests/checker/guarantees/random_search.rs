@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim::campaign::runs::facts::{Fact, FactValue};
+use dynamo_sim::campaign::runs::late_writes::LateWrite;
 use dynamo_sim::campaign::{Campaign, RunResult, RunSummaries, simulate};
 use dynamo_sim::check::assumptions::{Guarantee, Threat};
 use dynamo_sim::check::{Finding, Property, Verdict};
@@ -87,7 +89,7 @@ fn has_unambiguous_write_order(spec: &Spec, run: &RunResult) -> bool {
     let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
     let has_one_writer =
         spec.guarantee(Property::Linearizable) == Guarantee::NotGuaranteed(Threat::TimestampsDecide.reason());
-    let has_late_write = run.answers.values().any(|answer| answer.number() != Some(0.0));
+    let has_late_write = run.facts.get(&Fact::LateWrite) != Some(&FactValue::LateWrite(LateWrite::None));
     if has_timestamps { has_one_writer && !has_late_write } else { violation(run, Property::DotsUnique).is_none() }
 }
 
@@ -121,7 +123,7 @@ fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
             found.push(format!("{} follows from linearizable: {example}", property.name()));
         }
     }
-    let overall = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()])).remove(0);
+    let overall = campaign.evaluate(&RunSummaries::from_runs(&campaign.checks, [run.summary()])).remove(0);
     if found.is_empty() && overall.verdict == Verdict::Broken {
         found.push(format!("all: {}", overall.because));
     }
@@ -133,11 +135,11 @@ fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
     let (mut runs, mut found) = (0, BTreeMap::new());
     for number in scenarios {
         let (source, loaded) = generate_scenario(number);
-        let campaign = Campaign::new(loaded, None).unwrap().with_unasserted();
+        let campaign = Campaign::from_scenario(loaded, None).unwrap().with_all_properties();
         for seed in number..number + SEEDS_IF_NEAR_MISS {
             // Some validation rules depend on what the seed samples.
             let Ok((config, _)) = campaign.config(0, seed) else { continue };
-            let run = catch_unwind(AssertUnwindSafe(|| simulate(&config, 0, &campaign.wanted, true)));
+            let run = catch_unwind(AssertUnwindSafe(|| simulate(&config, 0, &campaign.checks, true)));
             runs += 1;
             let problems = run.as_ref().map_or(vec!["it panics".into()], |run| contradictions(&campaign, run));
             if !problems.is_empty() {
@@ -175,11 +177,11 @@ fn saved_counterexamples_have_no_contradictions() {
     for directory in entries(root().join("tests/data/contradictions")) {
         let first: u64 = directory.file_name().unwrap().to_str().unwrap().parse().unwrap();
         let campaign =
-            Campaign::new(load_file(directory.join("drawn.json"), &[("measure.check_budget", "20000")]), None)
+            Campaign::from_scenario(load_file(directory.join("drawn.json"), &[("measure.check_budget", "20000")]), None)
                 .unwrap()
-                .with_unasserted();
+                .with_all_properties();
         for seed in first..first + SEEDS_IF_NEAR_MISS {
-            let run = simulate(&campaign.config(0, seed).unwrap().0, 0, &campaign.wanted, true);
+            let run = simulate(&campaign.config(0, seed).unwrap().0, 0, &campaign.checks, true);
             assert_eq!(contradictions(&campaign, &run), [""; 0], "seed {seed}");
         }
     }

@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use dynamo_sim::report::plot::Sheet;
-use dynamo_sim::report::plot::figure::{Figure, Point, Scale, Series, SeriesStyle};
-use dynamo_sim::report::results::Results;
-use dynamo_sim::report::run_dir::sealed;
-use dynamo_sim::report::{figures, plot};
+use dynamo_sim::plot::Sheet;
+use dynamo_sim::plot::figure::{Figure, Point, Scale, Series, SeriesStyle};
+use dynamo_sim::results::reader::Results;
+use dynamo_sim::results::run_dir::sealed;
+use dynamo_sim::plot;
+use dynamo_sim::view::figures;
 use serde_json::json;
 
 use crate::common::{self, DISKS, assert_one_with_terms, assert_terms, folder, replace_result_file, text};
@@ -379,7 +380,7 @@ fn nan_infinite_and_extreme_values_are_drawn_without_a_panic() {
                     x_interval: Some((extremes[index], 1.0)),
                     y_interval: Some((f64::NEG_INFINITY, f64::NAN)),
                     label: Some("a label that is rather long for such a small point".into()),
-                    setting: None,
+                    ..Point::default()
                 };
                 figure.panels[0].series[0].mark = mark;
                 figure.panels[0].series[0].points = (0..count).map(point).collect();

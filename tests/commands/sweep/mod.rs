@@ -17,11 +17,12 @@ use std::path::Path;
 use std::process::Output;
 
 use dynamo_sim::campaign::Campaign;
-use dynamo_sim::campaign::fold::{Record, Rows};
+use dynamo_sim::campaign::aggregate::{Record, Rows};
 #[cfg(unix)]
 use dynamo_sim::campaign::statistics::MedianInterval;
 use dynamo_sim::campaign::statistics::{median_interval, paired};
-use dynamo_sim::report::journal::{self, Codec, Header, Journal, Shelf};
+use dynamo_sim::results::journal::{self, Codec, DamagePolicy, Journal, Shelf};
+use dynamo_sim::results::provenance::{Header};
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 
@@ -243,12 +244,12 @@ fn changed_digit_in_shard_is_detected() {
 fn read_journal_runs(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
     let mut runs = Vec::new();
     let each = |record: Record, _| {
-        let run = (record.kept.setting, record.kept.seed);
+        let run = (record.summary.setting, record.summary.seed);
         let is_new = !runs.contains(&run);
         runs.push(run);
         is_new
     };
-    journal::read(path, |_| Ok(()), codec, each).map(|_| runs)
+    journal::read_with(path, |_| None, DamagePolicy::Reject, codec, each).map(|_| runs).map_err(|error| error.to_string())
 }
 
 #[test]
@@ -256,16 +257,16 @@ fn read_journal_runs(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, 
 fn journal_detects_corruption_and_drops_only_torn_last_line() {
     let dir = small_project();
     let loaded = load(&Memory::new("small.jsonc", SMALL), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    let campaign = Campaign::new(loaded, Some((1, 3))).expect("they can be judged");
-    let mut codec = Codec::new(&campaign);
+    let campaign = Campaign::from_scenario(loaded, Some((1, 3))).expect("they can be judged");
+    let mut codec = Codec::for_campaign(&campaign);
     let header = Header::new("00ff".into(), (1, 3), None);
     let path = dir.join("journal.partial");
     let mut written = Journal::begin(&path, &header).expect("it can be written");
     let (mut all_runs, mut rows) = (Vec::new(), Vec::new());
     for seed in 1..=3 {
         for setting in 0..campaign.loaded.settings.len() {
-            let mut run = campaign.simulate_one(setting, seed).expect("it runs");
-            let position = written.add(&run.kept, &codec.text(&run)).expect("it can be written");
+            let mut run = crate::common::simulate_record(&campaign, setting, seed);
+            let position = written.append(run.summary.setting, run.summary.seed, &codec.encode(&run)).expect("it can be written");
             all_runs.push((setting as u32, seed));
             // `Shelf::row` does not decode these fields, so clear them in the expected row.
             run.row.parts.clear();

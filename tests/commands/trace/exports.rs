@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::check::linear::HistoryVerdict;
-use dynamo_sim::report::histories::judge::{KeyReport, judge};
-use dynamo_sim::report::histories::{self, History};
+use dynamo_sim::history::judge::{KeyReport, judge};
+use dynamo_sim::history::{self, History};
 use serde_json::Value as Json;
 
 use crate::common::{self, assert_one_with_terms, assert_terms, folder, run_in_root};
@@ -237,7 +237,7 @@ fn jepsen_export_matches_history_and_includes_faults() {
     );
     assert!(status < 2, "{stderr}");
     let parsed =
-        |text: &str| histories::parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
+        |text: &str| history::parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
     let ours = parsed(&std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there"));
     let edn = run_trace(CHAOS, &["--format", "edn"]);
     let again = parsed(&edn);

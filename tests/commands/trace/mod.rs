@@ -11,7 +11,7 @@ mod lost_writes;
 use std::io::{BufRead, BufReader};
 
 use dynamo_sim::cluster;
-use dynamo_sim::report::trace::{Lines, Style, Trace, TraceFilter};
+use dynamo_sim::trace::{Lines, Style, Trace, TraceFilter};
 use serde_json::Value as Json;
 
 use crate::common::{

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::campaign::{Checks, expect::expectations, simulate::simulate};
+use dynamo_sim::campaign::{Checks, simulate, verdicts::expect::expectations};
 use dynamo_sim::check::Finding;
 use serde_json::{Value as Json, json};
 
@@ -91,7 +91,7 @@ fn audit_random_scenario(mut rng: CaseRng) -> (BTreeSet<Feature>, Vec<String>) {
     }
     let set: Vec<(&str, &str)> = fields.iter().map(|(path, value)| (&path[..], &value[..])).collect();
     let loaded = load_text(&scenario.to_string(), &set);
-    let checks = Checks::of(&expectations(&loaded).expect("they are valid"));
+    let checks = Checks::from_expectations(&expectations(&loaded).expect("they are valid")).into();
     let run = simulate(&build_run_config(&loaded, 0, rng.seed), 0, &checks, false);
     assert!(run.findings.len() > 30, "the contracts of the mechanisms are guaranteed");
     let overrides: Vec<String> = set.iter().map(|(path, value)| format!("--set '{path}={value}'")).collect();

@@ -19,7 +19,7 @@ mod vector_clocks;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::campaign::{Checks, simulate::simulate_observed};
+use dynamo_sim::campaign::{runs::simulate::simulate_observed};
 use dynamo_sim::cluster::observation::Observer;
 use dynamo_sim::measure::{Measured, Scope};
 use dynamo_sim::scenario::metrics;
@@ -33,7 +33,7 @@ fn run(scenario: &Json, set: OverrideList<'_>) -> Measured {
 
 fn run_with_observers(scenario: &Json, set: OverrideList<'_>, observers: Vec<&mut dyn Observer>) -> Measured {
     let config = config(&scenario.to_string(), set, scenario["seed"].as_u64().expect("it has a seed"));
-    simulate_observed(&config, 0, &Checks::default(), true, observers).measured.expect("all is kept")
+    simulate_observed(&config, 0, &Default::default(), true, observers).measured.expect("all is kept")
 }
 
 fn metric(run: &Measured, path: &str) -> f64 {

@@ -1,6 +1,6 @@
 //! Tests that a metric has the same value as a timeline bucket or a window, and as a stored slice or an expectation.
 
-use dynamo_sim::campaign::play::scope;
+use dynamo_sim::campaign::runs::names::scope;
 use dynamo_sim::campaign::{Campaign, simulate};
 use dynamo_sim::measure::Metric;
 use dynamo_sim::{Query, Results, Scenario};
@@ -52,9 +52,9 @@ fn assert_buckets_equal_windows(count: u64) {
         }
         let series_json = Json::from_iter(series.iter().map(Query::to_string)).to_string();
         let campaign =
-            Campaign::new(load_text(&scenario.to_string(), &[("series", &series_json)]), None).expect("it is valid");
+            Campaign::from_scenario(load_text(&scenario.to_string(), &[("series", &series_json)]), None).expect("it is valid");
         let (config, _) = campaign.config(0, rng.seed).expect("it makes a run");
-        let run = simulate(&config, 0, &campaign.wanted, true).measured.expect("all is kept");
+        let run = simulate(&config, 0, &campaign.checks, true).measured.expect("all is kept");
         assert_eq!((run.end().digest, run.series().len()), (digest, series.len()));
         let mut nonzero = 0;
         for (query, values) in series.iter().zip(run.series()) {

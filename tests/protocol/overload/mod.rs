@@ -4,7 +4,7 @@ mod closed_forms;
 mod coordinators;
 mod replica_selection;
 
-use dynamo_sim::campaign::{Checks, simulate};
+use dynamo_sim::campaign::{simulate};
 use dynamo_sim::measure::{Measured, Metric, Scope};
 use serde_json::{Value as Json, json};
 
@@ -36,7 +36,7 @@ struct Runs(Vec<Measured>);
 impl Runs {
     fn simulate(scenario: &Json, set: OverrideList<'_>) -> Runs {
         let run =
-            |seed| simulate(&config(&scenario.to_string(), set, seed), 0, &Checks::default(), true).measured.unwrap();
+            |seed| simulate(&config(&scenario.to_string(), set, seed), 0, &Default::default(), true).measured.unwrap();
         Runs((1..=SEEDS).map(run).collect())
     }
 

@@ -14,8 +14,6 @@ use crate::kernel::math;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::network::DelaySampler;
 
-#[doc(hidden)]
-pub use crate::released::wars::*;
 
 /// The delays of the four message legs between a coordinator and a replica.
 #[derive(Clone, Debug)]

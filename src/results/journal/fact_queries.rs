@@ -1,5 +1,5 @@
-//! Encodes facts as metric queries, because the released types can hold only metrics. Each such query names a step that
-//! no scenario can have. Journals up to format 13 store these queries and values, so they must never change.
+//! The synthetic metric queries under which journals up to format 13 store facts. Each names a step that no scenario
+//! can have.
 
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
@@ -24,7 +24,7 @@ const FACT_METRICS: [(Fact, Metric); 3] = [
 const LATE_WRITES: [LateWrite; 3] = [LateWrite::None, LateWrite::Some, LateWrite::WithVectorClocks];
 
 /// Returns the query that encodes a fact. The step and nodes of the fact's own query follow the synthetic ones.
-pub(super) fn encode_fact(fact: &Fact) -> Query {
+fn encode_fact(fact: &Fact) -> Query {
     let (mut query, node) = match fact {
         Fact::ValueForBound(query) => (query.clone(), None),
         Fact::IsImprecise(query) => (query.clone(), Some(ROUGH_NODE)),
@@ -43,7 +43,7 @@ pub(super) fn encode_fact(fact: &Fact) -> Query {
 }
 
 /// Returns the query as stored in journals up to format 13, without the fact's own step and nodes.
-pub(crate) fn encode_legacy_fact(fact: &Fact) -> Query {
+pub(super) fn encode_legacy_fact(fact: &Fact) -> Query {
     let mut query = encode_fact(fact);
     query.narrow.step = Some(STEP.into());
     if let (Fact::IsImprecise(_) | Fact::Reads(_), Some(nodes)) = (fact, &mut query.narrow.nodes) {
@@ -53,7 +53,7 @@ pub(crate) fn encode_legacy_fact(fact: &Fact) -> Query {
 }
 
 /// Returns the fact that a query encodes, or `None` for an ordinary metric query.
-pub(crate) fn decode_fact(query: &Query) -> Option<Fact> {
+pub(super) fn decode_fact(query: &Query) -> Option<Fact> {
     let step = Some(query.narrow.step.as_ref()?.strip_prefix(STEP)?).filter(|step| !step.is_empty()).map(String::from);
     let with_nodes =
         |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
@@ -68,23 +68,7 @@ pub(crate) fn decode_fact(query: &Query) -> Option<Fact> {
     })
 }
 
-pub(super) fn to_answer(value: FactValue) -> MetricValue {
-    match value {
-        FactValue::Opportunities(opportunities) => MetricValue::Number(opportunities.to_bits().into()),
-        FactValue::LateWrite(late) => {
-            MetricValue::Number(LATE_WRITES.iter().take_while(|candidate| **candidate != late).count() as f64)
-        }
-        FactValue::Backlog(Backlog::Grew(requests)) => MetricValue::Number(requests),
-        FactValue::Backlog(Backlog::ClosedLoop) | FactValue::Absent => MetricValue::NothingToMeasure,
-        FactValue::Backlog(Backlog::Unknown) => MetricValue::TooFewSamples,
-        FactValue::IsImprecise(is_rough) => MetricValue::Number(is_rough.into()),
-        FactValue::ValueForBound(value) => value,
-        FactValue::Reads(reads) => MetricValue::Number(reads as f64),
-        FactValue::NotStored => MetricValue::NotJudged,
-    }
-}
-
-pub(crate) fn from_answer(fact: &Fact, answer: MetricValue) -> FactValue {
+pub(super) fn from_answer(fact: &Fact, answer: MetricValue) -> FactValue {
     match (fact, answer) {
         (_, MetricValue::NotJudged) => FactValue::NotStored,
         (Fact::ValueForBound(_), value) => FactValue::ValueForBound(value),

@@ -10,14 +10,14 @@
 use std::hint::black_box;
 use std::time::Instant;
 
-use dynamo_sim::kernel::agenda::{Agenda, Due};
 use dynamo_sim::kernel::digest::Digest;
 use dynamo_sim::kernel::dist::Dist;
+use dynamo_sim::kernel::event_queue::{Due, EventQueue};
 use dynamo_sim::kernel::ids::{Endpoint, GroupId, NodeId};
 use dynamo_sim::kernel::queue::Queue;
 use dynamo_sim::kernel::rng::{Keyed, Purpose, Stream};
 use dynamo_sim::kernel::time::{SimTime, Span};
-use dynamo_sim::network::{Config, CutSpec, EndpointSet, Envelope, FaultId, Leg, LinkRule, Network};
+use dynamo_sim::network::{Config, EndpointSet, Envelope, FaultId, Leg, LinkRule, Network, PartitionSpec};
 
 /// Prints the nanoseconds per call: the median of as many batches as fit into a second, but at least five.
 fn measure<T>(name: &str, mut call: impl FnMut() -> T) {
@@ -75,7 +75,7 @@ fn bench_queue() {
 
 fn bench_agenda() {
     let delays = sample_delays();
-    let mut agenda = Agenda::<[u64; 8], u64>::new();
+    let mut agenda = EventQueue::<[u64; 8], u64>::new();
     for i in 0..1_000 {
         agenda.schedule(SimTime(delays[i as usize]), [i; 8]);
     }
@@ -162,7 +162,10 @@ fn bench_network() {
     };
     bench_send("send/one_link", Network::new(&Config { links: vec![link], ..simple() }, 1));
     let mut network = Network::new(&simple(), 1);
-    network.add_cut(FaultId(0), &CutSpec::Between(vec![EndpointSet::of_nodes([0]), EndpointSet::of_nodes(1..NODES)]));
+    network.add_cut(
+        FaultId(0),
+        &PartitionSpec::Between(vec![EndpointSet::of_nodes([0]), EndpointSet::of_nodes(1..NODES)]),
+    );
     bench_send("send/one_cut", network);
     bench_send("send/bandwidth", Network::new(&Config { bandwidth: Some(1e8), ..simple() }, 1));
 }

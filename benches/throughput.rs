@@ -10,13 +10,13 @@
 
 #![expect(clippy::disallowed_macros, reason = "a bench prints what it measured")]
 
-use dynamo_sim::check::judge::{Judge, Wants};
+use dynamo_sim::check::checker::{Checker, CheckerOptions};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::Observer;
-use dynamo_sim::cluster::outcome::RunEnd;
-use dynamo_sim::kernel::agenda::{Agenda, Due};
+use dynamo_sim::cluster::outcome::RunOutcome;
 use dynamo_sim::kernel::digest::Digest;
 use dynamo_sim::kernel::dist::Dist;
+use dynamo_sim::kernel::event_queue::{Due, EventQueue};
 use dynamo_sim::kernel::rng::derive;
 use dynamo_sim::kernel::time::{SimTime, Span};
 use dynamo_sim::measure::Recorder;
@@ -38,9 +38,9 @@ fn config(case: &str, text: &str, seconds: Option<&str>) -> RunConfig {
 /// The observers of a run: recorder and checker, only the recorder, or none.
 const OBSERVER_MODES: [&str; 3] = ["judged", "measured", "no"];
 
-fn simulate(config: &RunConfig, mode: &str) -> RunEnd {
+fn simulate(config: &RunConfig, mode: &str) -> RunOutcome {
     let mut recorder = Recorder::new(config);
-    let mut judge = Judge::new(config, Wants::default());
+    let mut judge = Checker::new(config, CheckerOptions::default());
     let mut observers: Vec<&mut dyn Observer> = match mode {
         "judged" => vec![&mut recorder, &mut judge],
         "measured" => vec![&mut recorder],
@@ -49,7 +49,7 @@ fn simulate(config: &RunConfig, mode: &str) -> RunEnd {
     dynamo_sim::cluster::run(config, &mut observers)
 }
 
-fn operation_count(end: &RunEnd) -> u64 {
+fn operation_count(end: &RunOutcome) -> u64 {
     end.nodes.iter().map(|node| node.gets_coordinated + node.puts_coordinated).sum()
 }
 
@@ -68,7 +68,7 @@ fn bare_loop() -> u64 {
     const OPERATIONS: u64 = 2_000_000;
     const KEYS: usize = 10_000;
     let delays = Dist::Exponential { mean: 1e6 }.compile();
-    let (mut agenda, mut digest, mut latencies) = (Agenda::new(), Digest::new(0), Histogram::<11>::default());
+    let (mut agenda, mut digest, mut latencies) = (EventQueue::new(), Digest::new(0), Histogram::<11>::default());
     let mut copies = vec![0; 3 * KEYS];
     // Each session's current operation, its start time and its response count. Sessions begin in a dummy operation 0
     // that already has one response, so the response scheduled below completes it and starts the first real operation.

@@ -11,7 +11,6 @@ pub use dynamo_sim_data::history::{
     Call, Effect, Failure, Format, History, Object, OperationRecord, Problems, detect, export, judge, parse, show,
 };
 
-
 /// Consistency checkers for operation histories: linearizability, and regularity of registers.
 ///
 /// A history is a list of operations with their invocation and return times. Check each key's operations separately: a
@@ -19,5 +18,4 @@ pub use dynamo_sim_data::history::{
 pub mod linear {
     #[doc(inline)]
     pub use dynamo_sim_core::check::linear::*;
-
 }

@@ -22,7 +22,7 @@ WORK = Path("target/mutation")
 TREE = WORK / "tree"
 PROGRAM = WORK / "target/debug/dynamo-sim"
 CORE = "src/core/lib.rs"
-WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/judge", "measure")]
+WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/checker", "measure")]
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
 TESTS = [f"protocol::{name}::" for name in ("mechanisms", "metamorphic", "script_steps", "load", "overload")]
 TESTS += ["protocol::in_flight_operations::", "protocol::rare_branches::", "checker::", "results::harms::"]

@@ -373,15 +373,14 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
 }
 
 /// A function that loads policies from a source file, or returns an error message.
-#[doc(alias = "PolicyLoader")]
-pub type Interpreter = fn(&Path) -> Result<Policies, String>;
+pub type PolicyLoader = fn(&Path) -> Result<Policies, String>;
 
 /// Runs the command line and returns its exit status. Passing an `interpreter` for policy files enables the
 /// `--policies` option.
 pub fn main_with_interpreter(
     arguments: impl IntoIterator<Item = OsString>,
     mut launcher: Option<(OsString, Vec<OsString>)>,
-    interpreter: Option<Interpreter>,
+    interpreter: Option<PolicyLoader>,
 ) -> u8 {
     let arguments = Vec::from_iter(arguments);
     signals::install_handlers();

@@ -15,4 +15,3 @@ pub mod staleness;
 pub mod store;
 pub mod version;
 pub mod workload;
-

@@ -194,7 +194,7 @@ pub fn unpack_freshness(text: &str) -> Option<Freshness> {
         let (threshold, count) =
             if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
         pairs = pairs.checked_add(count).filter(|pairs| is_plausible_count(*pairs))?;
-        freshness.tried(threshold, count);
+        freshness.record_threshold(threshold, count);
     }
     Some(freshness)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use dynamo_sim_core::check::expectation::{Narrow, Query};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 use dynamo_sim_core::measure::number::decimal;
 use dynamo_sim_core::measure::series::BucketValue;
 use dynamo_sim_core::measure::{Metric, MetricValue};
@@ -45,7 +45,7 @@ fn encode_row_prefix(cells: Vec<String>) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-fn scope_cells(narrow: &Narrow) -> [String; 3] {
+fn scope_cells(narrow: &QueryFilter) -> [String; 3] {
     let nodes = narrow.nodes.as_ref().map(|nodes| nodes.join(" "));
     [narrow.group(), narrow.region(), nodes.as_deref()].map(|name| name.unwrap_or_default().into())
 }
@@ -70,7 +70,12 @@ impl<'a> TidyCsvWriter<'a> {
     }
 
     /// Writes one row per metric. `run` holds the setting's cells and the seed.
-    pub fn write_slice(&mut self, run: &[String], narrow: &Narrow, values: &[(Metric, MetricValue)]) -> io::Result<()> {
+    pub fn write_slice(
+        &mut self,
+        run: &[String],
+        narrow: &QueryFilter,
+        values: &[(Metric, MetricValue)],
+    ) -> io::Result<()> {
         let window = narrow.window.clone().unwrap_or("all".into());
         let step = narrow.step.clone().unwrap_or_default();
         let prefix = encode_row_prefix([run, &[window], &scope_cells(narrow), &[step]].concat())?;

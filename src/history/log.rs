@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use serde_json::{Value as Json, json};
 
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer};
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
 use crate::history::Object;
 use crate::history::export::header;
 use crate::kernel::ids::{KeyId, OpId};
@@ -98,7 +98,7 @@ impl<'a, W: Write> HistoryLog<'a, W> {
         }
     }
 
-    fn on_finished(&mut self, finished: &Finished<'_>) {
+    fn on_finished(&mut self, finished: &FinishedOperation<'_>) {
         if finished.kind == OpKind::Update {
             return;
         }

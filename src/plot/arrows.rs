@@ -1,6 +1,6 @@
 //! Arrows at the edge of a panel that mark infinite values, such as a duration that outlasted its run.
 
-use crate::canvas::{At, Canvas, Color, WHOLE};
+use crate::canvas::{Canvas, CanvasPoint, Color, SOLID};
 use crate::clip::PlotArea;
 use crate::figure::Point;
 use crate::labels::Rect;
@@ -9,23 +9,23 @@ const LENGTH: f64 = 18.0;
 const HEAD_LENGTH: f64 = 8.0;
 const HEAD_WIDTH: f64 = 9.0;
 
-pub const RIGHT: At = (1.0, 0.0);
-pub const UP: At = (0.0, -1.0);
+pub const RIGHT: CanvasPoint = (1.0, 0.0);
+pub const UP: CanvasPoint = (0.0, -1.0);
 
 #[derive(Clone, Copy)]
 pub struct Arrow {
-    tip: At,
+    tip: CanvasPoint,
     /// A unit vector.
-    direction: At,
+    direction: CanvasPoint,
 }
 
 impl Arrow {
-    pub fn new(tip: At, direction: At) -> Arrow {
+    pub fn new(tip: CanvasPoint, direction: CanvasPoint) -> Arrow {
         Arrow { tip, direction }
     }
 
     /// Returns the arrow for a point with one infinite coordinate. `position` gives the finite coordinate in pixels.
-    pub fn for_point(point: &Point, position: At, plot_area: &PlotArea) -> Option<Arrow> {
+    pub fn for_point(point: &Point, position: CanvasPoint, plot_area: &PlotArea) -> Option<Arrow> {
         if point.x == f64::INFINITY && plot_area.y.contains(point.y) {
             Some(Arrow { tip: (plot_area.x.to_pixel(point.x), position.1), direction: RIGHT })
         } else if point.y == f64::INFINITY && plot_area.x.contains(point.x) {
@@ -40,7 +40,7 @@ impl Arrow {
         Arrow { tip: (self.tip.0, self.tip.1.max(tail - LENGTH)), ..self }
     }
 
-    pub fn tail(self) -> At {
+    pub fn tail(self) -> CanvasPoint {
         self.offset(LENGTH, 0.0)
     }
 
@@ -51,13 +51,13 @@ impl Arrow {
     }
 
     pub fn draw(self, color: Color, canvas: &mut dyn Canvas) {
-        canvas.line(&[self.tail(), self.offset(HEAD_LENGTH / 2.0, 0.0)], color, 2.0, WHOLE);
+        canvas.line(&[self.tail(), self.offset(HEAD_LENGTH / 2.0, 0.0)], color, 2.0, SOLID);
         let [left, right] = [-0.5, 0.5].map(|side| self.offset(HEAD_LENGTH, side * HEAD_WIDTH));
         canvas.area(&[self.tip, left, right], color);
     }
 
     /// Returns a position relative to the tip.
-    fn offset(self, back: f64, sideways: f64) -> At {
+    fn offset(self, back: f64, sideways: f64) -> CanvasPoint {
         let (dx, dy) = self.direction;
         (self.tip.0 - back * dx - sideways * dy, self.tip.1 - back * dy + sideways * dx)
     }

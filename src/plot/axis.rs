@@ -1,7 +1,7 @@
 //! Maps axis values to pixels, and chooses and formats ticks. Callers draw the axes.
 
-use crate::apart;
-use crate::figure::{Axis, Form, Scale};
+use crate::figure::{Axis, NumberFormat, Scale};
+use crate::group_digits;
 use libm::{log10, pow};
 
 /// The prefix of an approximate number or interval in text.
@@ -28,7 +28,7 @@ pub struct AxisMapping {
     end: f64,
     /// The position of zeros on a logarithmic axis.
     zero: Option<f64>,
-    form: Form,
+    form: NumberFormat,
     /// Whether all values are integers, in which case ticks are at integers only.
     integers_only: bool,
 }
@@ -72,7 +72,7 @@ impl AxisMapping {
                 Kind::Log { min, max }
             }
         };
-        let integers_only = axis.form == Form::Plain && finite().all(|value| value.fract() == 0.0);
+        let integers_only = axis.form == NumberFormat::Plain && finite().all(|value| value.fract() == 0.0);
         AxisMapping { kind, begin, end, zero, form: axis.form, integers_only }
     }
 
@@ -236,7 +236,7 @@ impl AxisMapping {
             .min(if per_decade > 13.0 { decades as i32 / 2 } else { i32::MAX })
             .max(1);
         // Beyond these limits, labels are written as powers of ten, since their zeros would be hard to count.
-        let use_scientific = min < if self.form == Form::Percent { 2e-8 } else { 2e-7 } || max >= 1e10;
+        let use_scientific = min < if self.form == NumberFormat::Percent { 2e-8 } else { 2e-7 } || max >= 1e10;
 
         let mut ticks = Vec::new();
         for power in first..=last {
@@ -283,12 +283,12 @@ fn decades(from: f64, to: f64) -> f64 {
 /// Returns the limits of a linear axis: those requested, or else the data range plus a small margin.
 fn linear_limits(axis: &Axis, values: impl Iterator<Item = f64> + Clone) -> (f64, f64) {
     let (mut min, mut max) = min_max(values, (0.0, 1.0));
-    let is_fraction = axis.form == Form::Percent && max <= 1.0;
+    let is_fraction = axis.form == NumberFormat::Percent && max <= 1.0;
     min = axis.least.filter(|end| end.is_finite()).unwrap_or(min);
     max = axis.most.filter(|end| end.is_finite()).unwrap_or(max);
     if max <= min {
         // All values are equal, so the range is widened around them, or away from a requested limit.
-        let half_range = (max.abs() * 0.05).max(if axis.form == Form::Percent { 0.01 } else { 0.5 });
+        let half_range = (max.abs() * 0.05).max(if axis.form == NumberFormat::Percent { 0.01 } else { 0.5 });
         match (axis.least, axis.most) {
             (_, Some(_)) => min = max - half_range,
             (Some(_), _) => max = min + half_range,
@@ -333,19 +333,19 @@ pub fn nice_step(min: f64) -> f64 {
 }
 
 /// Formats a value with enough digits to distinguish ticks that are `step` apart.
-pub fn format_tick(value: f64, form: Form, step: f64) -> String {
+pub fn format_tick(value: f64, form: NumberFormat, step: f64) -> String {
     if value != 0.0 && step != 0.0 && step.abs() < 1e-9 && value.abs() < 1e-6 {
         return scientific(value, step);
     }
     let (value, step, sign) = match form {
-        Form::Plain => (value, step, ""),
-        Form::Percent => (value * 100.0, step * 100.0, "%"),
+        NumberFormat::Plain => (value, step, ""),
+        NumberFormat::Percent => (value * 100.0, step * 100.0, "%"),
     };
     let step = step.abs();
     let decimals = if step > 0.0 && step < 1.0 { (-(log10(step) + 1e-9).floor()).clamp(0.0, 9.0) as usize } else { 0 };
     let text = format!("{:.*}", decimals, value.abs());
     let minus = if value < 0.0 && text.chars().any(|c| ('1'..='9').contains(&c)) { "−" } else { "" };
-    format!("{minus}{}{sign}", apart(&text))
+    format!("{minus}{}{sign}", group_digits(&text))
 }
 
 /// Formats a value as `10⁻⁹` or `2.5×10⁻⁹`, with enough digits for ticks that are `step` apart. Values on a percent
@@ -353,7 +353,7 @@ pub fn format_tick(value: f64, form: Form, step: f64) -> String {
 fn scientific(value: f64, step: f64) -> String {
     const SUPERSCRIPTS: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
     let power = (log10(value.abs()) + 1e-9).floor();
-    let factor = format_tick(value / pow(10.0, power), Form::Plain, step / pow(10.0, power));
+    let factor = format_tick(value / pow(10.0, power), NumberFormat::Plain, step / pow(10.0, power));
     let superscript: String =
         power.to_string().chars().map(|c| c.to_digit(10).map_or('⁻', |digit| SUPERSCRIPTS[digit as usize])).collect();
     match factor.as_str() {
@@ -364,7 +364,7 @@ fn scientific(value: f64, step: f64) -> String {
 }
 
 /// Formats a value and its interval with three significant digits.
-pub fn format_estimate(value: f64, interval: Option<(f64, f64)>, is_approximate: bool, form: Form) -> String {
+pub fn format_estimate(value: f64, interval: Option<(f64, f64)>, is_approximate: bool, form: NumberFormat) -> String {
     let text = |value: f64| format_tick(value, form, value / 100.0);
     let Some((low, high)) = interval else { return text(value) };
     let mark = if is_approximate { APPROXIMATE_MARK } else { "" };
@@ -382,7 +382,7 @@ mod tests {
     const NO_PADDING: AxisPadding = AxisPadding { before: 0.0, after: 0.0, zero_band: 0.0 };
     const ZERO_BAND_PADDING: AxisPadding = AxisPadding { before: 0.0, after: 0.0, zero_band: 40.0 };
 
-    fn axis(scale: Scale, form: Form) -> Axis {
+    fn axis(scale: Scale, form: NumberFormat) -> Axis {
         Axis { label: String::new(), scale, form, least: None, most: None }
     }
 
@@ -393,23 +393,24 @@ mod tests {
     #[test]
     fn linear_ticks_are_ones_twos_and_fives() {
         assert_eq!([0.3, 1.0, 1.1, 2.1, 5.1, 0.02].map(nice_step), [0.5, 1.0, 2.0, 5.0, 10.0, 0.02]);
-        let mapping = AxisMapping::new(&axis(Scale::Linear, Form::Plain), &[0.0, 10.0], 0.0, 500.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Linear, NumberFormat::Plain), &[0.0, 10.0], 0.0, 500.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 100.0), ["0", "5", "10"], "five steps of 2.16 would be too near");
         assert_eq!(tick_labels(&mapping, 90.0), ["0", "2", "4", "6", "8", "10"]);
     }
 
     #[test]
     fn log_ticks_subdivide_decades_when_space_allows() {
-        let mapping = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[1.0, 1000.0], 0.0, 300.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Log, NumberFormat::Plain), &[1.0, 1000.0], 0.0, 300.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 50.0), ["1", "10", "100", "1,000"]);
         assert_eq!(mapping.to_pixel(10.0).round(), 100.0);
-        let mapping = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[1.0, 100.0], 0.0, 500.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Log, NumberFormat::Plain), &[1.0, 100.0], 0.0, 500.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 50.0), ["1", "2", "5", "10", "20", "50", "100"]);
-        let mapping = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[1.2, 28.0], 0.0, 280.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Log, NumberFormat::Plain), &[1.2, 28.0], 0.0, 280.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 78.0), ["3", "10"], "as evenly as there is room");
-        let mapping = AxisMapping::new(&axis(Scale::Log, Form::Percent), &[0.0001, 1.0], 400.0, 0.0, ZERO_BAND_PADDING);
+        let mapping =
+            AxisMapping::new(&axis(Scale::Log, NumberFormat::Percent), &[0.0001, 1.0], 400.0, 0.0, ZERO_BAND_PADDING);
         assert_eq!(tick_labels(&mapping, 40.0), ["0.01%", "0.1%", "1%", "10%", "100%"]);
-        let mapping = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[11.0, 14.0], 0.0, 400.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Log, NumberFormat::Plain), &[11.0, 14.0], 0.0, 400.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 100.0), ["11", "12", "13", "14"]);
     }
 
@@ -417,7 +418,7 @@ mod tests {
     fn short_log_axis_has_ticks_near_both_ends() {
         for (min, factor) in (10..100).flat_map(|min| [2.0, 3.0, 4.5, 9.0].map(|by| (f64::from(min) + 0.3, by))) {
             let mapping =
-                AxisMapping::new(&axis(Scale::Log, Form::Plain), &[min, min * factor], 0.0, 100.0, NO_PADDING);
+                AxisMapping::new(&axis(Scale::Log, NumberFormat::Plain), &[min, min * factor], 0.0, 100.0, NO_PADDING);
             let ticks = mapping.legible_ticks(16.0, &|_| 20.0);
             // The outer ticks lie in the outer quarters, or so close to them that no further two-digit label fits.
             assert!(ticks[0].position < 34.0 && ticks[ticks.len() - 1].position > 66.0, "{min} × {factor}: {ticks:?}");
@@ -427,22 +428,28 @@ mod tests {
 
     #[test]
     fn integer_values_get_integer_ticks() {
-        let mapping = AxisMapping::new(&axis(Scale::Linear, Form::Plain), &[1.0, 3.0], 0.0, 800.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Linear, NumberFormat::Plain), &[1.0, 3.0], 0.0, 800.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 80.0), ["1", "2", "3"]);
-        let mapping = AxisMapping::new(&axis(Scale::Linear, Form::Plain), &[1.0, 2.5], 0.0, 500.0, NO_PADDING);
+        let mapping = AxisMapping::new(&axis(Scale::Linear, NumberFormat::Plain), &[1.0, 2.5], 0.0, 500.0, NO_PADDING);
         assert_eq!(tick_labels(&mapping, 80.0), ["1.0", "1.5", "2.0", "2.5"]);
     }
 
     #[test]
     fn log_axis_places_zeros_in_separate_band() {
-        let mapping =
-            AxisMapping::new(&axis(Scale::Log, Form::Percent), &[0.0, 0.01, 1.0], 400.0, 0.0, ZERO_BAND_PADDING);
+        let mapping = AxisMapping::new(
+            &axis(Scale::Log, NumberFormat::Percent),
+            &[0.0, 0.01, 1.0],
+            400.0,
+            0.0,
+            ZERO_BAND_PADDING,
+        );
         assert_eq!(mapping.to_pixel(0.0), 380.0);
         assert_eq!(mapping.to_pixel(0.01), 360.0);
         assert_eq!(mapping.to_pixel(1.0), 0.0);
         assert_eq!(tick_labels(&mapping, 40.0)[0], "0%");
         assert_eq!(mapping.break_position(), Some(364.0));
-        let without = AxisMapping::new(&axis(Scale::Log, Form::Percent), &[0.01, 1.0], 400.0, 0.0, ZERO_BAND_PADDING);
+        let without =
+            AxisMapping::new(&axis(Scale::Log, NumberFormat::Percent), &[0.01, 1.0], 400.0, 0.0, ZERO_BAND_PADDING);
         assert_eq!((without.break_position(), without.to_pixel(0.01)), (None, 400.0));
     }
 
@@ -460,7 +467,7 @@ mod tests {
                 &[1e300, 1e-300],
             ] {
                 let mapping =
-                    AxisMapping::new(&axis(scale.clone(), Form::Plain), values, 0.0, 400.0, ZERO_BAND_PADDING);
+                    AxisMapping::new(&axis(scale.clone(), NumberFormat::Plain), values, 0.0, 400.0, ZERO_BAND_PADDING);
                 let place = mapping.to_pixel(values.first().copied().filter(|v| v.is_finite()).unwrap_or(1.0));
                 assert!((0.0..=400.0).contains(&place), "{scale:?} {values:?}: {place}");
                 assert!(mapping.ticks(60.0).len() < 1100, "{scale:?} {values:?}");
@@ -470,11 +477,11 @@ mod tests {
 
     #[test]
     fn tick_precision_follows_step() {
-        assert_eq!(format_tick(1234567.0, Form::Plain, 1.0), "1,234,567");
-        assert_eq!(format_tick(0.25, Form::Plain, 0.05), "0.25");
-        assert_eq!(format_tick(0.962, Form::Percent, 0.002), "96.2%");
-        assert_eq!(format_tick(-2.5, Form::Plain, 0.5), "−2.5");
-        assert_eq!(format_tick(-1e-12, Form::Plain, 0.5), "0.0");
-        assert_eq!(format_tick(0.0001, Form::Percent, 0.0001), "0.01%");
+        assert_eq!(format_tick(1234567.0, NumberFormat::Plain, 1.0), "1,234,567");
+        assert_eq!(format_tick(0.25, NumberFormat::Plain, 0.05), "0.25");
+        assert_eq!(format_tick(0.962, NumberFormat::Percent, 0.002), "96.2%");
+        assert_eq!(format_tick(-2.5, NumberFormat::Plain, 0.5), "−2.5");
+        assert_eq!(format_tick(-1e-12, NumberFormat::Plain, 0.5), "0.0");
+        assert_eq!(format_tick(0.0001, NumberFormat::Percent, 0.0001), "0.01%");
     }
 }

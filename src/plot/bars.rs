@@ -1,13 +1,13 @@
 //! Draws a single bar. Bars are hatched so that they can be distinguished without colour.
 
-use crate::canvas::{At, Canvas, Color, WHOLE, fill_rect};
+use crate::canvas::{Canvas, CanvasPoint, Color, SOLID, fill_rect};
 use crate::palette::PAPER;
 use crate::style::Style;
 
 /// The distance between the lines of a hatch.
 const HATCH_SPACING: f64 = 6.0;
 /// The directions of the hatch lines, indexed by marker shape.
-const HATCH_DIRECTIONS: [&[At]; 7] = [
+const HATCH_DIRECTIONS: [&[CanvasPoint]; 7] = [
     &[],
     &[(1.0, -1.0)],
     &[(1.0, 0.0)],
@@ -18,7 +18,7 @@ const HATCH_DIRECTIONS: [&[At]; 7] = [
 ];
 
 /// Draws a hatched rectangle from its upper left to its lower right corner.
-pub fn draw_bar(from: At, to: At, style: Style, color: Color, canvas: &mut dyn Canvas) {
+pub fn draw_bar(from: CanvasPoint, to: CanvasPoint, style: Style, color: Color, canvas: &mut dyn Canvas) {
     fill_rect(from, to, color, canvas);
     let bar_width = to.0 - from.0;
     let bar_height = to.1 - from.1;
@@ -33,7 +33,7 @@ pub fn draw_bar(from: At, to: At, style: Style, color: Color, canvas: &mut dyn C
             let ends = [x_range.0.max(y_range.0), x_range.1.min(y_range.1)];
             if ends[0] < ends[1] {
                 let line = ends.map(|t| (start.0 + t * direction.0, start.1 + t * direction.1));
-                canvas.line(&line, PAPER, 0.9, WHOLE);
+                canvas.line(&line, PAPER, 0.9, SOLID);
             }
         }
     }
@@ -45,12 +45,12 @@ pub fn tip_length(height: f64) -> f64 {
 }
 
 /// Draws a bar whose right end is pointed, to show that it is cut off.
-pub fn draw_pointed_bar((left, top): At, (right, bottom): At, color: Color, canvas: &mut dyn Canvas) {
+pub fn draw_pointed_bar((left, top): CanvasPoint, (right, bottom): CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
     let neck = right - tip_length(bottom - top);
     canvas.area(&[(left, top), (neck, top), (right, top.midpoint(bottom)), (neck, bottom), (left, bottom)], color);
 }
 
-fn clip_parameter_range(start: f64, step: f64, (low, high): At) -> (f64, f64) {
+fn clip_parameter_range(start: f64, step: f64, (low, high): CanvasPoint) -> (f64, f64) {
     match step {
         0.0 if (low..=high).contains(&start) => (f64::NEG_INFINITY, f64::INFINITY),
         0.0 => (0.0, 0.0),

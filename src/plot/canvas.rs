@@ -1,8 +1,7 @@
 //! The drawing interface that the SVG, PDF and raster backends implement.
 
 /// A position in pixels from the upper left corner of the figure.
-#[doc(alias = "Position")]
-pub type At = (f64, f64);
+pub type CanvasPoint = (f64, f64);
 
 /// A colour.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -23,8 +22,7 @@ impl Color {
     }
 
     /// Returns this colour with the opacity `alpha`.
-    #[doc(alias = "with_alpha")]
-    pub const fn clear(self, alpha: f64) -> Color {
+    pub const fn with_alpha(self, alpha: f64) -> Color {
         Color { alpha, ..self }
     }
 }
@@ -54,8 +52,7 @@ impl Align {
 /// The lengths of a dash and of the gap after it, in pixels; (0, 0) is a solid line.
 pub type Dashes = (u8, u8);
 /// The dash pattern of a solid line.
-#[doc(alias = "SOLID")]
-pub const WHOLE: Dashes = (0, 0);
+pub const SOLID: Dashes = (0, 0);
 
 /// A surface for shapes and texts. Later calls draw over earlier ones.
 pub trait Canvas {
@@ -72,20 +69,20 @@ pub trait Canvas {
     }
 
     /// Fills a polygon.
-    fn area(&mut self, corners: &[At], color: Color);
+    fn area(&mut self, corners: &[CanvasPoint], color: Color);
 
     /// Draws a polyline that is `width` pixels wide.
-    fn line(&mut self, points: &[At], color: Color, width: f64, dashes: Dashes);
+    fn line(&mut self, points: &[CanvasPoint], color: Color, width: f64, dashes: Dashes);
 
     /// Draws the marker of a series. `number` is an index into `markers::MARKERS`.
-    fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color);
+    fn mark(&mut self, at: CanvasPoint, number: usize, is_small: bool, fill: Color, edge: Color);
 
     /// Draws text with its baseline at `at`.
-    fn text(&mut self, text: &str, at: At, align: Align, size: f64, color: Color);
+    fn text(&mut self, text: &str, at: CanvasPoint, align: Align, size: f64, color: Color);
 
     /// Draws text that reads upwards, with the middle of its baseline at `at`. A canvas that cannot rotate text draws
     /// it horizontally.
-    fn vertical_text(&mut self, text: &str, at: At, size: f64, color: Color) {
+    fn vertical_text(&mut self, text: &str, at: CanvasPoint, size: f64, color: Color) {
         self.text(text, at, Align::Left, size, color);
     }
 }
@@ -98,12 +95,12 @@ impl Canvas for NullCanvas {
         true
     }
 
-    fn area(&mut self, _: &[At], _: Color) {}
-    fn line(&mut self, _: &[At], _: Color, _: f64, _: Dashes) {}
-    fn mark(&mut self, _: At, _: usize, _: bool, _: Color, _: Color) {}
-    fn text(&mut self, _: &str, _: At, _: Align, _: f64, _: Color) {}
+    fn area(&mut self, _: &[CanvasPoint], _: Color) {}
+    fn line(&mut self, _: &[CanvasPoint], _: Color, _: f64, _: Dashes) {}
+    fn mark(&mut self, _: CanvasPoint, _: usize, _: bool, _: Color, _: Color) {}
+    fn text(&mut self, _: &str, _: CanvasPoint, _: Align, _: f64, _: Color) {}
 }
 
-pub fn fill_rect(from: At, to: At, color: Color, canvas: &mut dyn Canvas) {
+pub fn fill_rect(from: CanvasPoint, to: CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
     canvas.area(&[from, (to.0, from.1), to, (from.0, to.1)], color);
 }

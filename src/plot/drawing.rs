@@ -1,6 +1,6 @@
 //! [`Drawing`], the common interface for laying out and rendering every kind of figure.
 
-use crate::canvas::{At, Canvas, NullCanvas};
+use crate::canvas::{Canvas, CanvasPoint, NullCanvas};
 use crate::facets::{self, Facets};
 use crate::figure::Figure;
 use crate::grids::{self, Grids};
@@ -121,7 +121,7 @@ impl Drawing {
         }
     }
 
-    fn lay_out(&self, options: RenderOptions) -> (At, Painter<'_>) {
+    fn lay_out(&self, options: RenderOptions) -> (CanvasPoint, Painter<'_>) {
         let sheet = &options.sheet;
         match self {
             Drawing::Chart(figure) => lay_out_facets(seconds::convert_axes(Facets::from_figure(figure)), options),
@@ -162,7 +162,7 @@ impl Drawing {
     }
 
     /// Paints the drawing on any canvas, and returns its size.
-    pub fn paint(&self, sheet: &Sheet, canvas: &mut dyn Canvas) -> At {
+    pub fn paint(&self, sheet: &Sheet, canvas: &mut dyn Canvas) -> CanvasPoint {
         let (size, paint) = self.lay_out(sheet.into());
         paint(canvas);
         size
@@ -213,7 +213,7 @@ fn with_frame<'a>(
     frame: Frame,
     sheet: &Sheet,
     body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a,
-) -> (At, Painter<'a>) {
+) -> (CanvasPoint, Painter<'a>) {
     const NOTES_GAP: f64 = 24.0;
     let height = |stretch: f64| {
         let end = body(&frame, stretch, &mut NullCanvas);
@@ -242,7 +242,7 @@ fn with_frame<'a>(
     (size, Box::new(paint))
 }
 
-pub(crate) fn lay_out_facets(figure: Facets, options: RenderOptions) -> (At, Painter<'static>) {
+pub(crate) fn lay_out_facets(figure: Facets, options: RenderOptions) -> (CanvasPoint, Painter<'static>) {
     let sheet = options.sheet;
     let figure = facets::prepare(figure, options);
     let frame = Frame::new(&figure.title, &figure.subtitle, &figure.notes, &sheet);

@@ -4,7 +4,6 @@
 
 #![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
-
 /// A chart of vertically stacked panels that share the horizontal axis.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Figure {
@@ -41,7 +40,7 @@ pub struct Axis {
     /// How values are mapped to positions.
     pub scale: Scale,
     /// How values are written.
-    pub form: Form,
+    pub form: NumberFormat,
     /// The lower limit; by default the smallest value.
     pub least: Option<f64>,
     /// The upper limit; by default the largest value.
@@ -60,8 +59,7 @@ pub enum Scale {
 
 /// The number format of an axis.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "NumberFormat")]
-pub enum Form {
+pub enum NumberFormat {
     Plain,
     /// A fraction as a percentage.
     Percent,

@@ -64,8 +64,7 @@ pub fn glyphs(font: &FontRef<'_>, text: &str) -> Vec<(GlyphId, f64, f64)> {
 }
 
 /// Truncates `text` with an ellipsis to fit `max_width`.
-#[doc(alias = "truncate")]
-pub fn fitting(text: &str, size: f64, max_width: f64) -> String {
+pub fn truncate(text: &str, size: f64, max_width: f64) -> String {
     if width(text, size) <= max_width + 1e-6 {
         return text.to_string();
     }
@@ -90,7 +89,7 @@ pub fn wrapped(text: &str, size: f64, max_width: f64) -> Vec<String> {
                 line.push_str(word);
             }
             _ if width(word, size) <= max_width + 1e-6 => lines.push(word.into()),
-            _ => lines.extend(word.split_inclusive('_').map(|part| fitting(part, size, max_width))),
+            _ => lines.extend(word.split_inclusive('_').map(|part| truncate(part, size, max_width))),
         }
     }
     lines
@@ -118,8 +117,8 @@ mod tests {
 
     #[test]
     fn long_text_is_truncated_or_wrapped() {
-        assert_eq!(fitting("abc", 10.0, 100.0), "abc");
-        let truncated = fitting("abcdefghijklmnop", 10.0, 40.0);
+        assert_eq!(truncate("abc", 10.0, 100.0), "abc");
+        let truncated = truncate("abcdefghijklmnop", 10.0, 40.0);
         assert!(truncated.ends_with('…') && width(&truncated, 10.0) <= 40.0, "{truncated}");
         assert_eq!(wrapped("aa bb cc", 10.0, width("aa bb", 10.0)), ["aa bb", "cc"]);
         assert_eq!(wrapped("", 10.0, 50.0), Vec::<String>::new());

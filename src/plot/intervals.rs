@@ -1,7 +1,7 @@
 //! The error bar, which shows an interval in every kind of figure, and the legend entries that explain its forms.
 
 use crate::axis::APPROXIMATE_MARK;
-use crate::canvas::{At, Canvas, Color, Dashes, WHOLE};
+use crate::canvas::{Canvas, CanvasPoint, Color, Dashes, SOLID};
 use crate::legend::{LegendEntry, LegendSymbol};
 
 /// How far a cap or an arrowhead reaches to each side of the bar.
@@ -12,7 +12,7 @@ const COVERED_HALF_WIDTH: f64 = 7.5;
 const MARKER_REACH: f64 = 5.0;
 const APPROXIMATE_DASHES: Dashes = (2, 2);
 /// The shape of the cap on an approximate upper end, a tilde, as offsets along the bar and across it.
-const TILDE: [At; 6] = [(-1.0, -4.5), (1.2, -2.9), (1.2, -1.6), (-1.2, 1.6), (-1.2, 2.9), (1.0, 4.5)];
+const TILDE: [CanvasPoint; 6] = [(-1.0, -4.5), (1.2, -2.9), (1.2, -1.6), (-1.2, 1.6), (-1.2, 2.9), (1.0, 4.5)];
 
 const APPROXIMATE_LABEL: &str = "approximate interval";
 const UNBOUNDED_LABEL: &str = "no upper end";
@@ -50,20 +50,27 @@ impl ErrorBar {
 
     /// Draws the bar between the positions of its lower and upper end. `direction` is the unit vector in which values
     /// rise.
-    pub fn draw(self, ends: [At; 2], direction: At, color: Color, width: f64, canvas: &mut dyn Canvas) {
+    pub fn draw(
+        self,
+        ends: [CanvasPoint; 2],
+        direction: CanvasPoint,
+        color: Color,
+        width: f64,
+        canvas: &mut dyn Canvas,
+    ) {
         self.draw_under(&[], ends, direction, (color, width), canvas);
     }
 
     /// Draws the bar so that its ends stay visible under markers at these positions.
     pub fn draw_under(
         self,
-        markers: &[At],
-        [low, high]: [At; 2],
-        direction: At,
+        markers: &[CanvasPoint],
+        [low, high]: [CanvasPoint; 2],
+        direction: CanvasPoint,
         (color, width): (Color, f64),
         canvas: &mut dyn Canvas,
     ) {
-        canvas.line(&[low, high], color, width, if self.is_approximate { APPROXIMATE_DASHES } else { WHOLE });
+        canvas.line(&[low, high], color, width, if self.is_approximate { APPROXIMATE_DASHES } else { SOLID });
 
         let low_outline = end_outline(self.low, false);
         let high_outline = end_outline(self.high, self.is_approximate);
@@ -71,17 +78,17 @@ impl ErrorBar {
         for ((x, y), (dx, dy), outline) in [(low, backwards, low_outline), (high, direction, high_outline)] {
             let is_covered = markers.iter().any(|at| (at.0 - x).abs().max((at.1 - y).abs()) < MARKER_REACH);
             let stretch = if is_covered { COVERED_HALF_WIDTH / outline[0].1.abs() } else { 1.0 };
-            let place = |&(along, across): &At| {
+            let place = |&(along, across): &CanvasPoint| {
                 let across = across * stretch;
                 (x + along * dx - across * dy, y + along * dy + across * dx)
             };
-            canvas.line(&Vec::from_iter(outline.iter().map(place)), color, width.clamp(0.9, 1.1), WHOLE);
+            canvas.line(&Vec::from_iter(outline.iter().map(place)), color, width.clamp(0.9, 1.1), SOLID);
         }
     }
 }
 
 /// Returns the cap or arrowhead of an end, as offsets outwards along the bar and across it.
-fn end_outline(end: End, is_approximate: bool) -> &'static [At] {
+fn end_outline(end: End, is_approximate: bool) -> &'static [CanvasPoint] {
     match end {
         End::OnAxis if is_approximate => &TILDE,
         End::OnAxis => &[(0.0, -HALF_WIDTH), (0.0, HALF_WIDTH)],

@@ -2,7 +2,7 @@
 
 use crate::arrows::{Arrow, RIGHT};
 use crate::bars::{draw_bar, draw_pointed_bar};
-use crate::canvas::{Align, At, Canvas, Color, Dashes, WHOLE, fill_rect};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, Dashes, SOLID, fill_rect};
 use crate::facets::LineKind;
 use crate::font::{SMALL, width, wrapped};
 use crate::intervals::{End, ErrorBar};
@@ -71,8 +71,8 @@ impl LegendSymbol {
 
 pub(crate) const BORDER_WIDTH: f64 = 2.4;
 
-pub(crate) fn draw_reference_line(line: &[At], index: usize, canvas: &mut dyn Canvas) {
-    const DASHES: [Dashes; 4] = [(5, 3), (2, 2), (11, 3), WHOLE];
+pub(crate) fn draw_reference_line(line: &[CanvasPoint], index: usize, canvas: &mut dyn Canvas) {
+    const DASHES: [Dashes; 4] = [(5, 3), (2, 2), (11, 3), SOLID];
     canvas.line(line, BLACK, 1.1, DASHES[index % DASHES.len()]);
 }
 
@@ -80,17 +80,23 @@ pub(crate) fn draw_reference_line(line: &[At], index: usize, canvas: &mut dyn Ca
 /// reference on top of it stays visible.
 pub(crate) fn line_style(color: Color, entries: &[LegendEntry]) -> (Color, f64) {
     let has_reference = entries.iter().any(|entry| matches!(entry.symbol, LegendSymbol::Reference(_)));
-    if has_reference { (color.clear(0.25), 4.5) } else { (color, 1.5) }
+    if has_reference { (color.with_alpha(0.25), 4.5) } else { (color, 1.5) }
 }
 
-pub(crate) fn draw_series_line(line: &[At], kind: LineKind, style: Style, is_pale: bool, canvas: &mut dyn Canvas) {
+pub(crate) fn draw_series_line(
+    line: &[CanvasPoint],
+    kind: LineKind,
+    style: Style,
+    is_pale: bool,
+    canvas: &mut dyn Canvas,
+) {
     let (width, dashes) = if kind == LineKind::Dashed { (1.3, (6, 4)) } else { (1.8, style.dashes()) };
     canvas.line(line, style.faded_color(is_pale), width, dashes);
 }
 
-pub(crate) fn draw_cross((x, y): At, color: Color, canvas: &mut dyn Canvas) {
-    canvas.line(&[(x - 3.5, y), (x + 3.5, y)], color, 1.2, WHOLE);
-    canvas.line(&[(x, y - 3.5), (x, y + 3.5)], color, 1.2, WHOLE);
+pub(crate) fn draw_cross((x, y): CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
+    canvas.line(&[(x - 3.5, y), (x + 3.5, y)], color, 1.2, SOLID);
+    canvas.line(&[(x, y - 3.5), (x, y + 3.5)], color, 1.2, SOLID);
 }
 
 /// Draws the entries in rows below `top`, and returns the last baseline.
@@ -142,12 +148,12 @@ pub(crate) fn draw_symbol(symbol: &LegendSymbol, entries: &[LegendEntry], (x, y)
         LegendSymbol::ApproximateErrorBar => draw_error_bar(ErrorBar { is_approximate: true, ..ErrorBar::PLAIN }),
         LegendSymbol::OpenErrorBar => draw_error_bar(ErrorBar { high: End::Unbounded, ..ErrorBar::PLAIN }),
         LegendSymbol::Arrow => Arrow::new(line[1], RIGHT).draw(BLACK, canvas),
-        LegendSymbol::PointedBar => draw_pointed_bar((x, y - 8.0), (x + 22.0, y), GRAY.clear(0.55), canvas),
+        LegendSymbol::PointedBar => draw_pointed_bar((x, y - 8.0), (x + 22.0, y), GRAY.with_alpha(0.55), canvas),
         LegendSymbol::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
         LegendSymbol::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
         LegendSymbol::Cross => draw_cross(middle, BLACK, canvas),
         LegendSymbol::Reference(index) => draw_reference_line(&line, *index, canvas),
-        LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
+        LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, SOLID),
         LegendSymbol::Series(index) => {
             draw_series_line(&line, LineKind::Series, Style::from_index(*index), false, canvas)
         }
@@ -168,9 +174,9 @@ pub(crate) fn draw_symbol(symbol: &LegendSymbol, entries: &[LegendEntry], (x, y)
         }
         LegendSymbol::Shade => fill_rect((x, y - 10.0), (x + 22.0, y + 2.0), crate::palette::SHADE, canvas),
         LegendSymbol::Band => {
-            fill_rect((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
+            fill_rect((x, y - 8.0), (x + 22.0, y), BLACK.with_alpha(0.2), canvas);
             let (color, width) = line_style(BLACK, entries);
-            canvas.line(&line, color, width, WHOLE);
+            canvas.line(&line, color, width, SOLID);
         }
     }
 }

@@ -44,16 +44,16 @@ use sheet::Frame;
 use svg::Svg;
 
 pub use axis::APPROXIMATE_MARK;
-pub use canvas::{Align, At, Canvas, Color, Dashes, WHOLE};
+pub use canvas::{Align, Canvas, CanvasPoint, Color, Dashes, SOLID};
 pub use drawing::{Caption, Drawing};
-pub use font::{SMALL, TITLE, fitting, has_glyph, width, wrapped};
+pub use font::{SMALL, TITLE, has_glyph, truncate, width, wrapped};
 pub use palette::{BLACK, GRAY, GRID, PAPER};
 pub use reference::ReferencePanels;
 pub use sheet::{RenderOptions, Sheet};
 pub use style::{STYLE_NAMES, Style};
 pub use svg::marks;
 
-fn lay_out(figure: &Figure, sheet: &Sheet) -> (At, Painter<'static>) {
+fn lay_out(figure: &Figure, sheet: &Sheet) -> (CanvasPoint, Painter<'static>) {
     drawing::lay_out_facets(Facets::from_figure(figure), sheet.into())
 }
 
@@ -64,7 +64,7 @@ pub fn svg(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
 }
 
 /// Renders an arbitrary drawing of `size` as an SVG file. The drawing's small text must be [`SMALL`] pixels.
-pub fn svg_of(title: &str, size: At, sheet: &Sheet, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
+pub fn svg_of(title: &str, size: CanvasPoint, sheet: &Sheet, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
     let mut svg = Svg::standalone(sheet.has_text);
     draw(&mut svg);
     svg.into_document(title, size, sheet.scale()).into_bytes()
@@ -109,13 +109,13 @@ pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
 
 #[cfg(not(target_family = "wasm"))]
 /// Renders an arbitrary drawing of `size` as a PNG file, for the default sheet.
-pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
+pub fn png_of(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     png_on_sheet(size, &Sheet::default(), draw)
 }
 
 #[cfg(not(target_family = "wasm"))]
 /// Renders an arbitrary drawing of `size` as a PNG file, with the same physical size as [`svg_of`] on the same sheet.
-pub fn png_on_sheet(size: At, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
+pub fn png_on_sheet(size: CanvasPoint, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     const METRES_PER_SHEET_PIXEL: f64 = 0.0254 / 96.0;
 
     let bitmap = raster::rasterize(size, draw);
@@ -156,8 +156,7 @@ fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
 }
 
 /// Inserts commas as thousands separators into a formatted number.
-#[doc(alias = "group_digits")]
-pub fn apart(number: &str) -> String {
+pub fn group_digits(number: &str) -> String {
     let (integer_part, rest) = number.find('.').map_or((number, ""), |point| number.split_at(point));
     let (sign, digits) = integer_part.strip_prefix('-').map_or(("", integer_part), |digits| ("-", digits));
     let mut text = String::from(sign);

@@ -1,6 +1,6 @@
 //! The shapes and sizes of markers.
 
-use crate::canvas::At;
+use crate::canvas::CanvasPoint;
 
 /// Half the width of a dot.
 const DOT_RADIUS: f64 = 4.6;
@@ -9,7 +9,7 @@ pub const MARKER_STROKE_WIDTH: f64 = 1.4;
 
 /// The marker shape for each colour, centred on the origin: circle, square, triangle, diamond, wedge, cross and
 /// hexagon.
-pub const MARKERS: [&[At]; 7] = [
+pub const MARKERS: [&[CanvasPoint]; 7] = [
     &[
         (1.0, 0.0),
         (0.924, 0.383),

@@ -1,6 +1,6 @@
 //! The colours and dash patterns of all drawings.
 
-use crate::canvas::{Color, Dashes, WHOLE};
+use crate::canvas::{Color, Dashes, SOLID};
 
 /// The background colour.
 pub const PAPER: Color = Color::solid("paper", (255, 255, 255));
@@ -11,8 +11,8 @@ pub const GRAY: Color = Color::solid("soft", (95, 95, 95));
 /// The colour of grid lines.
 pub const GRID: Color = Color::solid("rule", (218, 218, 218));
 /// The colour of the grid lines between the labelled ticks of a logarithmic axis.
-pub(crate) const FINE_GRID: Color = GRID.clear(0.4);
-pub(crate) const SHADE: Color = GRAY.clear(0.14);
+pub(crate) const FINE_GRID: Color = GRID.with_alpha(0.4);
+pub(crate) const SHADE: Color = GRAY.with_alpha(0.14);
 
 /// The colour-blind-safe palette of Okabe and Ito (2008), without its yellow, which is too light for lines on white.
 pub const COLORS: [Color; 7] = [
@@ -37,4 +37,4 @@ pub const TEXT_COLORS: [Color; 7] = [
 ];
 
 /// The dash pattern for each colour, so that lines can be told apart without colour.
-pub(crate) const DASHES: [Dashes; 7] = [WHOLE, (9, 4), (3, 3), (18, 4), (6, 2), (12, 8), (2, 5)];
+pub(crate) const DASHES: [Dashes; 7] = [SOLID, (9, 4), (3, 3), (18, 4), (6, 2), (12, 8), (2, 5)];

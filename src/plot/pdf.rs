@@ -7,7 +7,7 @@ use ab_glyph::{Font, GlyphId};
 use pdf_writer::types::{CidFontType, FontFlags, LineJoinStyle, SystemInfo, UnicodeCmap};
 use pdf_writer::{Content, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
 
-use crate::canvas::{Align, At, Canvas, Color, Dashes, WHOLE};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, Dashes, SOLID};
 use crate::font::{FONT_BYTES, font, units_per_em, width};
 use crate::markers::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
 
@@ -26,7 +26,7 @@ struct Page {
 }
 
 /// Renders a drawing of `size` as a PDF file, scaled by `scale`.
-pub fn render(title: &str, size: At, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
+pub fn render(title: &str, size: CanvasPoint, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
     let [unit, page_width, page_height] =
         [1.0, size.0, size.1].map(|length| (length * scale * POINTS_PER_PIXEL) as f32);
     let mut canvas = Page { content: Content::new(), characters: BTreeMap::new(), opacities: BTreeSet::new() };
@@ -130,7 +130,7 @@ impl Page {
         self.content.set_stroke_rgb(red, green, blue).set_line_width(width as f32).set_dash_pattern(pattern, 0.0);
     }
 
-    fn path(&mut self, points: &[At]) -> &mut Content {
+    fn path(&mut self, points: &[CanvasPoint]) -> &mut Content {
         for (index, (x, y)) in points.iter().enumerate() {
             let step = if index == 0 { Content::move_to } else { Content::line_to };
             step(&mut self.content, round_to_hundredth(*x), round_to_hundredth(*y));
@@ -153,29 +153,30 @@ impl Page {
 }
 
 impl Canvas for Page {
-    fn area(&mut self, corners: &[At], color: Color) {
+    fn area(&mut self, corners: &[CanvasPoint], color: Color) {
         self.fill_with(color);
         self.path(corners).fill_nonzero();
     }
 
-    fn line(&mut self, points: &[At], color: Color, width: f64, dashes: Dashes) {
+    fn line(&mut self, points: &[CanvasPoint], color: Color, width: f64, dashes: Dashes) {
         self.stroke_with(color, width, dashes);
         self.path(points).stroke();
     }
 
-    fn mark(&mut self, at: At, index: usize, is_small: bool, fill: Color, edge: Color) {
+    fn mark(&mut self, at: CanvasPoint, index: usize, is_small: bool, fill: Color, edge: Color) {
         let size = marker_size(is_small);
-        let corners: Vec<At> = MARKERS[index].iter().map(|(x, y)| (at.0 + x * size, at.1 + y * size)).collect();
+        let corners: Vec<CanvasPoint> =
+            MARKERS[index].iter().map(|(x, y)| (at.0 + x * size, at.1 + y * size)).collect();
         self.area(&corners, fill);
-        self.stroke_with(edge, MARKER_STROKE_WIDTH * size / marker_size(false), WHOLE);
+        self.stroke_with(edge, MARKER_STROKE_WIDTH * size / marker_size(false), SOLID);
         self.path(&corners).close_and_stroke();
     }
 
-    fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
+    fn text(&mut self, text: &str, (x, y): CanvasPoint, align: Align, size: f64, color: Color) {
         self.show(text, [1.0, 0.0, 0.0, -1.0, align.left(x, width(text, size)), y], size, color);
     }
 
-    fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, color: Color) {
+    fn vertical_text(&mut self, text: &str, (x, y): CanvasPoint, size: f64, color: Color) {
         self.show(text, [0.0, -1.0, -1.0, 0.0, x, y + width(text, size) / 2.0], size, color);
     }
 }

@@ -11,7 +11,7 @@ use plotters::prelude::{
 use plotters::style::{FontStyle, FontTransform, register_font};
 
 use super::bitmap::Bitmap;
-use super::canvas::{Align, At, Canvas, Color, Dashes};
+use super::canvas::{Align, Canvas, CanvasPoint, Color, Dashes};
 use super::font::{FONT_BYTES, line_height_em, width};
 use super::markers::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
 
@@ -23,14 +23,14 @@ const SAMPLES_PER_PIXEL: f64 = 2.0 * SCALE as f64;
 pub struct RasterCanvas<'a>(DrawingArea<&'a mut Bitmap, Shift>);
 
 /// Rasterizes a drawing of `size`.
-pub fn rasterize(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
+pub fn rasterize(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
     let mut bitmap = Bitmap::white(size.0 as usize * SCALE, size.1 as usize * SCALE);
     assert!(register_font("sans-serif", FontStyle::Normal, FONT_BYTES).is_ok(), "embedded font is invalid");
     draw(&mut RasterCanvas((&mut bitmap).into_drawing_area()));
     bitmap
 }
 
-fn to_sample_coords((x, y): At) -> (i32, i32) {
+fn to_sample_coords((x, y): CanvasPoint) -> (i32, i32) {
     ((x * SAMPLES_PER_PIXEL).round() as i32, (y * SAMPLES_PER_PIXEL).round() as i32)
 }
 
@@ -39,12 +39,12 @@ fn rgba(color: Color) -> RGBAColor {
 }
 
 impl Canvas for RasterCanvas<'_> {
-    fn area(&mut self, corners: &[At], color: Color) {
+    fn area(&mut self, corners: &[CanvasPoint], color: Color) {
         let corners: Vec<_> = corners.iter().copied().map(to_sample_coords).collect();
         self.0.draw(&Polygon::new(corners, rgba(color))).expect("drawing to memory cannot fail");
     }
 
-    fn line(&mut self, points: &[At], color: Color, width: f64, (dash, gap): Dashes) {
+    fn line(&mut self, points: &[CanvasPoint], color: Color, width: f64, (dash, gap): Dashes) {
         let points: Vec<_> = points.iter().copied().map(to_sample_coords).collect();
         let style = ShapeStyle::from(rgba(color)).stroke_width((width * SAMPLES_PER_PIXEL).round() as u32);
         let result = match dash {
@@ -59,15 +59,15 @@ impl Canvas for RasterCanvas<'_> {
         result.expect("drawing to memory cannot fail");
     }
 
-    fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color) {
+    fn mark(&mut self, at: CanvasPoint, number: usize, is_small: bool, fill: Color, edge: Color) {
         for (color, outset) in [(edge, MARKER_STROKE_WIDTH / 2.0), (fill, -MARKER_STROKE_WIDTH / 2.0)] {
             let size = marker_size(is_small) + outset;
-            let corner = |(x, y): &At| (at.0 + x * size, at.1 + y * size);
+            let corner = |(x, y): &CanvasPoint| (at.0 + x * size, at.1 + y * size);
             self.area(&MARKERS[number].iter().map(corner).collect::<Vec<_>>(), color);
         }
     }
 
-    fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, color: Color) {
+    fn vertical_text(&mut self, text: &str, (x, y): CanvasPoint, size: f64, color: Color) {
         let bottom = y + width(text, size) / 2.0;
         let size = size * line_height_em();
         let color = rgba(color);
@@ -76,7 +76,7 @@ impl Canvas for RasterCanvas<'_> {
         self.0.draw(&text).expect("drawing to memory cannot fail");
     }
 
-    fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
+    fn text(&mut self, text: &str, (x, y): CanvasPoint, align: Align, size: f64, color: Color) {
         let left = align.left(x, width(text, size));
         // `plotters` measures font sizes in line heights, and puts the baseline half a line below the given position.
         let size = size * line_height_em();

@@ -4,9 +4,9 @@
 
 use crate::axis::{format_tick, nice_step};
 use crate::bars;
-use crate::canvas::{Align, At, Canvas, WHOLE};
-use crate::figure::Form;
-use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
+use crate::canvas::{Align, Canvas, CanvasPoint, SOLID};
+use crate::figure::NumberFormat;
+use crate::font::{BODY_SIZE, SMALL, max_text_width, truncate, width, wrapped};
 use crate::palette::{BLACK, GRAY, GRID, TEXT_COLORS};
 use crate::sheet::{Frame, LINE_HEIGHT, TIGHT_LINE_HEIGHT};
 use crate::style::Style;
@@ -144,15 +144,21 @@ fn paint_legend(layers: &[Layer], frame: &Frame, canvas: &mut dyn Canvas) -> f64
 /// Draws the horizontal axis, and returns the baseline of its label.
 fn paint_axis(figure: &StackedBarChart, area: &PanelArea, scale: f64, canvas: &mut dyn Canvas) -> f64 {
     let bottom = area.top + figure.rows.len() as f64 * area.row_height + 2.0;
-    canvas.line(&[(area.left, area.top), (area.left, bottom)], GRID, 1.0, WHOLE);
-    canvas.line(&[(area.left, bottom), (area.left + area.width, bottom)], GRAY, 1.0, WHOLE);
+    canvas.line(&[(area.left, area.top), (area.left, bottom)], GRID, 1.0, SOLID);
+    canvas.line(&[(area.left, bottom), (area.left + area.width, bottom)], GRAY, 1.0, SOLID);
     if scale.is_normal() && scale > 0.0 {
         let step = nice_step(TICK_DISTANCE / scale);
         for tick in 0..=((area.width - 10.0) / (step * scale)) as u32 {
             let value = f64::from(tick) * step;
             let x = area.left + value * scale;
-            canvas.line(&[(x, bottom), (x, bottom + 4.0)], GRAY, 1.0, WHOLE);
-            canvas.text(&format_tick(value, Form::Plain, step), (x, bottom + LINE_HEIGHT), Align::Middle, SMALL, GRAY);
+            canvas.line(&[(x, bottom), (x, bottom + 4.0)], GRAY, 1.0, SOLID);
+            canvas.text(
+                &format_tick(value, NumberFormat::Plain, step),
+                (x, bottom + LINE_HEIGHT),
+                Align::Middle,
+                SMALL,
+                GRAY,
+            );
         }
     }
     let baseline = bottom + 2.0 * LINE_HEIGHT;
@@ -162,7 +168,7 @@ fn paint_axis(figure: &StackedBarChart, area: &PanelArea, scale: f64, canvas: &m
 
 fn paint_panel(panel: &StackPanel, layers: &[Layer], area: &PanelArea, scale: f64, canvas: &mut dyn Canvas) {
     canvas.text(
-        &fitting(&panel.title, BODY_SIZE, area.width),
+        &truncate(&panel.title, BODY_SIZE, area.width),
         (area.left, area.top - 7.0),
         Align::Left,
         BODY_SIZE,
@@ -186,7 +192,7 @@ fn paint_panel(panel: &StackPanel, layers: &[Layer], area: &PanelArea, scale: f6
     }
 }
 
-fn paint_layer(layer: &Layer, from: At, to: At, canvas: &mut dyn Canvas) {
+fn paint_layer(layer: &Layer, from: CanvasPoint, to: CanvasPoint, canvas: &mut dyn Canvas) {
     let style = Style::from_index(layer.style);
     bars::draw_bar(from, to, style, style.color(), canvas);
 }

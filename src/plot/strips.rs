@@ -3,9 +3,9 @@
 #![allow(missing_docs, reason = "the field names are self-explanatory")]
 
 use crate::axis::{AxisMapping, AxisPadding};
-use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
-use crate::figure::{Axis, Form, Scale};
-use crate::font::{BODY_SIZE, SMALL, fitting, width};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, SOLID, fill_rect};
+use crate::figure::{Axis, NumberFormat, Scale};
+use crate::font::{BODY_SIZE, SMALL, truncate, width};
 use crate::palette::{BLACK, COLORS, GRAY, GRID};
 use crate::sheet::{self, Frame, LINE_HEIGHT, Sheet};
 
@@ -51,8 +51,8 @@ pub struct TimeSlice {
     pub latency: Option<f64>,
 }
 
-const SHADES: [Color; 2] = [GRAY.clear(0.24), GRAY.clear(0.09)];
-const AREAS: [Color; 2] = [COLORS[1].clear(0.85), COLORS[5].clear(0.8)];
+const SHADES: [Color; 2] = [GRAY.with_alpha(0.24), GRAY.with_alpha(0.09)];
+const AREAS: [Color; 2] = [COLORS[1].with_alpha(0.85), COLORS[5].with_alpha(0.8)];
 /// The default height of a strip, the gap below it, and the height of a time axis.
 const STRIP_HEIGHT: f64 = 46.0;
 const GAP: f64 = 12.0;
@@ -61,7 +61,7 @@ const AXIS_HEIGHT: f64 = 44.0;
 const TICK_FONT_SIZE: f64 = 10.0;
 
 pub(crate) struct Layout {
-    pub size: At,
+    pub size: CanvasPoint,
     frame: Frame,
     /// Left and right edge of the strips, the top of the first, and their height.
     left: f64,
@@ -69,7 +69,7 @@ pub(crate) struct Layout {
     top: f64,
     height: f64,
     /// Where each entry of the legend begins.
-    legend: [At; 5],
+    legend: [CanvasPoint; 5],
     notes: f64,
     /// The base-10 exponents of the latencies at the bottom and the top of a strip.
     latencies: (f64, f64),
@@ -116,7 +116,7 @@ fn draw_groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
     for (index, (name, (x, y))) in figure.legend.iter().zip(layout.legend).enumerate() {
         match SHADES.iter().chain(&AREAS).nth(index) {
             Some(color) => fill_rect((x, y - 10.0), (x + 18.0, y + 2.0), *color, canvas),
-            None => canvas.line(&[(x, y - 4.0), (x + 18.0, y - 4.0)], BLACK, 1.3, WHOLE),
+            None => canvas.line(&[(x, y - 4.0), (x + 18.0, y - 4.0)], BLACK, 1.3, SOLID),
         }
         canvas.text(name, (x + 24.0, y), Align::Left, SMALL, BLACK);
     }
@@ -124,7 +124,8 @@ fn draw_groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
     for group in &figure.groups {
         let ends: Vec<f64> = group.strips.iter().filter_map(|strip| Some(strip.slices.last()?.to)).collect();
         let most = ends.iter().copied().reduce(f64::max);
-        let axis = Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most };
+        let axis =
+            Axis { label: String::new(), scale: Scale::Linear, form: NumberFormat::Plain, least: Some(0.0), most };
         let mapping = AxisMapping::new(&axis, &ends, layout.left, layout.right, AxisPadding::default());
         for entry in &group.strips {
             let left = layout.frame.margin;
@@ -139,7 +140,7 @@ fn draw_groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
             top = bottom + GAP;
         }
         for tick in mapping.ticks(80.0).into_iter().filter(|tick| !tick.text.is_empty()) {
-            canvas.line(&[(tick.position, top - GAP), (tick.position, top - GAP + 4.0)], GRAY, 1.0, WHOLE);
+            canvas.line(&[(tick.position, top - GAP), (tick.position, top - GAP + 4.0)], GRAY, 1.0, SOLID);
             canvas.text(&tick.text, (tick.position, top + 6.0), Align::Middle, SMALL, GRAY);
         }
         canvas.text(&group.x_label, (layout.left.midpoint(layout.right), top + 24.0), Align::Middle, BODY_SIZE, BLACK);
@@ -155,14 +156,14 @@ fn relative_height(fraction: f64) -> f64 {
 /// Draws a strip's label, grid lines and scale labels.
 fn draw_scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
     let Layout { left, right, height, .. } = *layout;
-    let name = fitting(&strip.label, BODY_SIZE, left - layout.frame.margin - 43.0);
+    let name = truncate(&strip.label, BODY_SIZE, left - layout.frame.margin - 43.0);
     canvas.text(&name, (layout.frame.margin, top + height / 2.0 + 5.0), Align::Left, BODY_SIZE, BLACK);
     for (fraction, text) in [(1.0, "100%"), (0.1, "10%")] {
         let y = top + height * (1.0 - relative_height(fraction));
-        canvas.line(&[(left, y), (right, y)], GRID.clear(0.7), 1.0, WHOLE);
+        canvas.line(&[(left, y), (right, y)], GRID.with_alpha(0.7), 1.0, SOLID);
         canvas.text(text, (left - 5.0, y + 4.0), Align::Right, TICK_FONT_SIZE, GRAY);
     }
-    canvas.line(&[(left, top + height), (right, top + height)], GRAY, 1.0, WHOLE);
+    canvas.line(&[(left, top + height), (right, top + height)], GRAY, 1.0, SOLID);
     if strip.slices.iter().any(|slice| slice.latency.is_some()) {
         for (power, y) in [(layout.latencies.0, top + height), (layout.latencies.1, top + 7.0)] {
             let text = format!("{:.*} ms", (-power).max(0.0) as usize, libm::pow(10.0, power));
@@ -194,7 +195,7 @@ fn draw_strip(strip: &Strip, layout: &Layout, mapping: &AxisMapping, bottom: f64
     let (low, high) = layout.latencies;
     let part = |slice: &TimeSlice| ((libm::log10(slice.latency.unwrap_or(0.0)) - low) / (high - low)).clamp(0.0, 1.0);
     for run in strip.slices.split(|slice| slice.latency.is_none()).filter(|run| !run.is_empty()) {
-        canvas.line(&stairs(run, mapping, &|slice| y(part(slice))), BLACK, 1.3, WHOLE);
+        canvas.line(&stairs(run, mapping, &|slice| y(part(slice))), BLACK, 1.3, SOLID);
     }
 }
 
@@ -202,7 +203,7 @@ fn x_extent(slices: &[TimeSlice], mapping: &AxisMapping) -> (f64, f64) {
     (mapping.to_pixel(slices[0].from), mapping.to_pixel(slices[slices.len() - 1].to))
 }
 
-fn stairs(slices: &[TimeSlice], mapping: &AxisMapping, y: &dyn Fn(&TimeSlice) -> f64) -> Vec<At> {
+fn stairs(slices: &[TimeSlice], mapping: &AxisMapping, y: &dyn Fn(&TimeSlice) -> f64) -> Vec<CanvasPoint> {
     let mut corners = Vec::new();
     for step in slices.chunk_by(|slice, next| y(slice) == y(next)) {
         let (left, right) = x_extent(step, mapping);

@@ -45,7 +45,7 @@ impl Style {
     }
 
     pub(crate) fn faded_color(self, is_pale: bool) -> Color {
-        self.color().clear(if is_pale { 0.5 } else { 1.0 })
+        self.color().with_alpha(if is_pale { 0.5 } else { 1.0 })
     }
 
     pub(crate) fn text_color(self) -> Color {

@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 use ab_glyph::{Font, OutlineCurve};
 
-use super::canvas::{Align, At, Canvas, Color, Dashes};
+use super::canvas::{Align, Canvas, CanvasPoint, Color, Dashes};
 use super::escaped;
 use super::font::{font, glyphs, units_per_em, width};
 use super::labels::Rect;
@@ -39,7 +39,7 @@ impl Svg {
     }
 
     /// Returns the drawing as a standalone file, scaled by `scale`.
-    pub fn into_document(self, title: &str, (width, height): At, scale: f64) -> String {
+    pub fn into_document(self, title: &str, (width, height): CanvasPoint, scale: f64) -> String {
         let [scaled_width, scaled_height] = [width, height].map(|length| (length * scale * 1e3).round() / 1e3);
         let font = if self.has_text { "font-family=\"DejaVu Sans, Verdana, sans-serif\" " } else { "" };
         let glyphs: String =
@@ -56,7 +56,7 @@ impl Svg {
 
     /// Returns a rectangle of the drawing as an element for a page, which must also contain the definitions from
     /// [`marks`].
-    pub fn into_element(self, (left, top): At, (right, bottom): At) -> String {
+    pub fn into_element(self, (left, top): CanvasPoint, (right, bottom): CanvasPoint) -> String {
         let (width, height) = (round_to_tenth(right - left), round_to_tenth(bottom - top));
         format!(
             "<svg viewBox=\"{} {} {width} {height}\" {LINE_ATTRIBUTES}>\n{}</svg>",
@@ -81,9 +81,9 @@ impl Svg {
 
 /// Returns the SVG definitions of the series markers: `m0` to `m6`, and `s0` to `s6` for the small variants.
 pub fn marks() -> String {
-    let mark = |(index, corners): (usize, &&[At])| {
+    let mark = |(index, corners): (usize, &&[CanvasPoint])| {
         let size = marker_size(false);
-        let corners: Vec<At> = corners.iter().map(|(x, y)| (x * size, y * size)).collect();
+        let corners: Vec<CanvasPoint> = corners.iter().map(|(x, y)| (x * size, y * size)).collect();
         let small = marker_size(true) / size;
         format!(
             "<polygon id=\"m{index}\" points=\"{}\" stroke-width=\"{MARKER_STROKE_WIDTH}\"/>\
@@ -106,7 +106,7 @@ pub fn round_to_tenth(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }
 
-fn format_points(points: &[At]) -> String {
+fn format_points(points: &[CanvasPoint]) -> String {
     points.iter().map(|(x, y)| format!("{},{}", round_to_tenth(*x), round_to_tenth(*y))).collect::<Vec<_>>().join(" ")
 }
 
@@ -149,19 +149,19 @@ impl Canvas for Svg {
         }
     }
 
-    fn area(&mut self, corners: &[At], color: Color) {
+    fn area(&mut self, corners: &[CanvasPoint], color: Color) {
         let paint = self.paint("fill", color);
         let _ = writeln!(self.body, "<polygon points=\"{}\" {paint}/>", format_points(corners));
     }
 
-    fn line(&mut self, points: &[At], color: Color, width: f64, (dash, gap): Dashes) {
+    fn line(&mut self, points: &[CanvasPoint], color: Color, width: f64, (dash, gap): Dashes) {
         let paint = self.paint("stroke", color);
         let width = if width == 1.0 { String::new() } else { format!(" stroke-width=\"{width}\"") };
         let dashes = if dash > 0 { format!(" stroke-dasharray=\"{dash} {gap}\"") } else { String::new() };
         let _ = writeln!(self.body, "<polyline points=\"{}\" {paint}{width}{dashes}/>", format_points(points));
     }
 
-    fn mark(&mut self, (x, y): At, index: usize, is_small: bool, fill: Color, edge: Color) {
+    fn mark(&mut self, (x, y): CanvasPoint, index: usize, is_small: bool, fill: Color, edge: Color) {
         let size = if is_small { 's' } else { 'm' };
         let x = round_to_tenth(x);
         let y = round_to_tenth(y);
@@ -169,13 +169,13 @@ impl Canvas for Svg {
         let _ = writeln!(self.body, "<use xlink:href=\"#{size}{index}\" x=\"{x}\" y=\"{y}\" {paint}/>");
     }
 
-    fn vertical_text(&mut self, text: &str, at: At, size: f64, color: Color) {
+    fn vertical_text(&mut self, text: &str, at: CanvasPoint, size: f64, color: Color) {
         let _ = writeln!(self.body, "<g transform=\"rotate(-90 {} {})\">", round_to_tenth(at.0), round_to_tenth(at.1));
         self.text(text, at, Align::Middle, size, color);
         self.body.push_str("</g>\n");
     }
 
-    fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
+    fn text(&mut self, text: &str, (x, y): CanvasPoint, align: Align, size: f64, color: Color) {
         let paint = self.paint("fill", color);
         let escaped_text = escaped(text);
         let (fraction, anchor) = match align {

@@ -2,8 +2,8 @@
 
 #![allow(missing_docs, reason = "the field names are self-explanatory")]
 
-use crate::canvas::{Align, Canvas, WHOLE};
-use crate::font::{SMALL, fitting, max_text_width, wrapped};
+use crate::canvas::{Align, Canvas, SOLID};
+use crate::font::{SMALL, max_text_width, truncate, wrapped};
 use crate::grids::Cell;
 use crate::intervals::text_key;
 use crate::legend::{self, LegendEntry};
@@ -116,7 +116,7 @@ fn draw_block(block: &[&ColumnLayout], left: f64, top: f64, canvas: &mut dyn Can
         let anchor = if column.align == Align::Left { x } else { x + column.width };
         let mut write = |text: &str, y: f64, color| {
             if !text.is_empty() {
-                canvas.text(&fitting(text, SMALL, column.width + 0.1), (anchor, y), column.align, SMALL, color);
+                canvas.text(&truncate(text, SMALL, column.width + 0.1), (anchor, y), column.align, SMALL, color);
             }
         };
         for (line_index, line) in column.heading.iter().rev().enumerate() {
@@ -130,7 +130,7 @@ fn draw_block(block: &[&ColumnLayout], left: f64, top: f64, canvas: &mut dyn Can
         x += column.width + GAP;
     }
     for (y, weight) in [(top, 1.2), (rule, 0.7), (bottom, 1.2)] {
-        canvas.line(&[(left, y), (left + block_width(block), y)], BLACK, weight, WHOLE);
+        canvas.line(&[(left, y), (left + block_width(block), y)], BLACK, weight, SOLID);
     }
     bottom
 }

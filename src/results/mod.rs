@@ -44,4 +44,3 @@ mod tail;
 mod unfinished;
 pub(crate) mod untrusted;
 mod upgrade;
-

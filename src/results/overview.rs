@@ -11,7 +11,7 @@ use crate::cluster::config::RunConfig;
 use crate::encoding::{Named, record};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
-use crate::measure::{Measured, Metric, MetricValue, Scope};
+use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 
 /// The statistics in [`OperationRow::latencies_ms`], in order.
 pub(crate) const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
@@ -127,7 +127,7 @@ record! {
 }
 
 impl RunOverview {
-    pub(super) fn from_run(config: &RunConfig, measured: &Measured, table: &[Outcome]) -> RunOverview {
+    pub(super) fn from_run(config: &RunConfig, measured: &RunMetrics, table: &[Outcome]) -> RunOverview {
         let whole_run = Scope::default();
         let phases = outcomes::windows(table);
         let mut operations = Vec::new();
@@ -182,7 +182,7 @@ impl RunOverview {
     }
 }
 
-fn main_metrics(measured: &Measured, clients: &[(&String, GroupId)], window: Option<u32>) -> Named<Named<Value>> {
+fn main_metrics(measured: &RunMetrics, clients: &[(&String, GroupId)], window: Option<u32>) -> Named<Named<Value>> {
     let Some(window) = window else { return Named::default() };
     let mut by_name = Vec::new();
     for (name, id) in clients {
@@ -199,7 +199,7 @@ fn is_main_metric(metric: &Metric) -> bool {
     }
 }
 
-fn describe_fault_window(config: &RunConfig, measured: &Measured) -> String {
+fn describe_fault_window(config: &RunConfig, measured: &RunMetrics) -> String {
     let end = measured.end();
     let covers_changes = config.after_recovery.is_some() && !end.moves.is_empty();
     let during = match (end.faults.len(), covers_changes) {
@@ -216,7 +216,7 @@ fn describe_fault_window(config: &RunConfig, measured: &Measured) -> String {
 
 /// Returns the row for one operation class in a window, followed by a successes-only row if failures change the
 /// latencies. Returns no rows if there were no operations.
-fn operation_rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass) -> Vec<OperationRow> {
+fn operation_rows(config: &RunConfig, measured: &RunMetrics, outcome: &Outcome, op: OpClass) -> Vec<OperationRow> {
     let narrow = outcome.window.to_filter(ALL_CLIENTS);
     let (Some(operations), Some(scope)) = (outcome.operation(op), scope(config, &narrow)) else { return Vec::new() };
     let started = operations.count;
@@ -274,7 +274,7 @@ pub(crate) fn significantly_exceeds((rate, count): (f64, f64), (other_rate, othe
     rate > 1.1 * other_rate && (rate - other_rate) * (rate - other_rate) > 16.0 * variance
 }
 
-fn extra_request_counts(measured: &Measured) -> Named<u64> {
+fn extra_request_counts(measured: &RunMetrics) -> Named<u64> {
     let sent = &measured.tally(0, None).resends;
     let stats = measured.stats(&Scope::default());
     let counts = [
@@ -290,7 +290,7 @@ fn extra_request_counts(measured: &Measured) -> Named<u64> {
 }
 
 /// Excludes reads that found nothing, which have no siblings and would pull the mean below 1.
-fn sibling_counts(measured: &Measured) -> Option<SiblingCounts> {
+fn sibling_counts(measured: &RunMetrics) -> Option<SiblingCounts> {
     let siblings = &measured.tally(0, None).siblings;
     let found = siblings.count_from(1);
     if siblings.max() <= 1 {
@@ -303,7 +303,7 @@ fn sibling_counts(measured: &Measured) -> Option<SiblingCounts> {
     })
 }
 
-fn hint_counts(measured: &Measured) -> Option<HintCounts> {
+fn hint_counts(measured: &RunMetrics) -> Option<HintCounts> {
     let stats = measured.stats(&Scope::default());
     let total =
         stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
@@ -324,7 +324,7 @@ fn hint_counts(measured: &Measured) -> Option<HintCounts> {
     }
 }
 
-fn moved_replicas(measured: &Measured) -> Option<MovedReplicas> {
+fn moved_replicas(measured: &RunMetrics) -> Option<MovedReplicas> {
     let end = measured.end();
     if end.moves.is_empty() {
         return None;

@@ -29,7 +29,7 @@ use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, UnfinishedDuration};
 use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::encoding::{keyed, record};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
@@ -333,7 +333,7 @@ pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<V
 /// Returns whether a query is a whole-run harm, which has its own column.
 fn is_harm(Query { metric, narrow }: &Query) -> bool {
     use Metric::*;
-    *narrow == Narrow::default()
+    *narrow == QueryFilter::default()
         && matches!(metric, LostWrites | LostFraction | StaleReads | StaleFraction | Success(MetricOp::Ops))
 }
 
@@ -572,7 +572,7 @@ fn normalize_window(query: &Query) -> Query {
 }
 
 pub(super) fn in_window(metric: &Metric, window: &str) -> Query {
-    Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
+    Query { metric: metric.clone(), narrow: QueryFilter { window: Some(window.into()), ..QueryFilter::default() } }
 }
 
 /// Returns whether a column's values distinguish the settings.

@@ -4,8 +4,8 @@ use super::lookup::tidy_tables::TidyTable;
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::{Campaign, RunSummaries};
-use crate::check::Judgement;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::ExpectationResult;
+use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::encoding::Encoded;
 use crate::measure::metrics::Unit;
@@ -28,7 +28,7 @@ pub(crate) struct SingleRun<'a> {
     /// The summary of the run.
     pub kept: RunSummaries,
     /// The verdicts on the expectations.
-    pub judgements: Vec<Judgement>,
+    pub judgements: Vec<ExpectationResult>,
 }
 
 impl<'a> SingleRun<'a> {
@@ -67,7 +67,7 @@ impl<'a> SingleRun<'a> {
         // The summary records only that these durations did not end, so store their lower bounds here.
         let times = measured.values_where(&Scope::default(), |metric| metric.unit() == Unit::Ms).into_iter();
         let unfinished = times.filter(|(_, value)| matches!(value, MetricValue::AtLeast(_)));
-        row.asked.extend(unfinished.map(|(metric, value)| (Query { metric, narrow: Narrow::default() }, value)));
+        row.asked.extend(unfinished.map(|(metric, value)| (Query { metric, narrow: QueryFilter::default() }, value)));
         let table = |kind: TidyTable| kind.build_run_file(&self.campaign.loaded, self.run.setting, self.run.seed, &row);
         if !row.parts.is_empty() || !row.asked.is_empty() {
             files.push(table(TidyTable::Slices));

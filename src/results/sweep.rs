@@ -26,7 +26,7 @@ use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, ClientLevels, Replication, Results};
-use crate::check::{Judgement, Property};
+use crate::check::{ExpectationResult, Property};
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
@@ -565,7 +565,7 @@ fn violating_runs(runs: &crate::campaign::RunSummaries) -> Vec<super::summary::V
 }
 
 fn summarize_expectation(
-    judgement: &Judgement,
+    judgement: &ExpectationResult,
     campaign: &Campaign,
     runs: &crate::campaign::RunSummaries,
 ) -> SweepExpectation {

@@ -16,7 +16,7 @@ use crate::campaign::runs::names::step_name;
 use crate::campaign::statistics::cell::{Cell, Statistic};
 use crate::campaign::statistics::{MedianInterval, median_interval};
 use crate::campaign::{RunSummaries, Status};
-use crate::check::Judgement;
+use crate::check::ExpectationResult;
 use crate::cluster::config::RunConfig;
 use crate::encoding::round_for_storage;
 use crate::kernel::time::Span;
@@ -25,7 +25,7 @@ use crate::measure::metrics::OpClass;
 use crate::measure::number::decimal;
 use crate::measure::share::LEVEL;
 use crate::measure::tally::DurationStats;
-use crate::measure::{Measured, Metric};
+use crate::measure::{Metric, RunMetrics};
 use crate::network::TrafficClass;
 use crate::scenario::sweep::is_column;
 use crate::scenario::{Loaded, Setting};
@@ -80,7 +80,7 @@ fn format_fraction([part, total]: [u64; 2]) -> String {
 
 /// Builds `timeline.csv`, with one row per bucket. `divergent_keys` counts the keys whose live replicas differed at the
 /// end of the bucket; it is empty if replicas were not compared.
-pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
+pub fn timeline(config: &RunConfig, measured: &RunMetrics) -> Vec<u8> {
     let mut header = to_strings(&[
         "at_ms",
         "ops.rate_per_s",
@@ -120,7 +120,7 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
 
 /// Returns the latencies in the `all` window for each operation class and outcome that occurred, measured from the
 /// intended start.
-fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Cow<'_, DurationStats>)> {
+fn latencies(measured: &RunMetrics) -> impl Iterator<Item = ([&'static str; 2], Cow<'_, DurationStats>)> {
     let tally = measured.tally(0, None);
     // `tally` indexes its latencies by position in `OpClass::ALL`.
     let kinds = OpClass::ALL.iter().enumerate();
@@ -132,7 +132,7 @@ fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Co
 }
 
 /// Builds `latency.csv`, with quantiles by operation and outcome. A quantile with too few samples has an empty cell.
-pub fn latency(measured: &Measured) -> Vec<u8> {
+pub fn latency(measured: &RunMetrics) -> Vec<u8> {
     let mut rows = vec![to_strings(&["op", "outcome", "quantile", "latency_ms", "samples"])];
     for (labels, stats) in latencies(measured) {
         let quantiles = quantile_cells(&QUANTILES, stats.count(), stats.max(), |q| stats.quantile(q));
@@ -157,7 +157,7 @@ pub(super) fn quantile_cells(
 }
 
 /// Builds `latency.hlog`: the full latency distributions as an HDR interval log in nanoseconds.
-pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
+pub fn hlog(config: &RunConfig, measured: &RunMetrics) -> Vec<u8> {
     let from = core::time::Duration::from_nanos(config.warmup.0);
     let to = core::time::Duration::from_nanos(measured.end().load_ended_at.unwrap_or(measured.end().ended_at).0);
     let distributions = Vec::from_iter(latencies(measured));
@@ -174,7 +174,7 @@ pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
 pub(super) const STALENESS_COLUMNS: [&str; 7] = ["after_ms", "fresh", "low", "high", "level", "independent", "reads"];
 
 /// Builds `staleness.csv` for a run.
-pub fn staleness(measured: &Measured) -> Vec<u8> {
+pub fn staleness(measured: &RunMetrics) -> Vec<u8> {
     let mut rows = vec![to_strings(&STALENESS_COLUMNS)];
     rows.extend(freshness_rows(&measured.tally(0, None).freshness));
     to_csv(rows)
@@ -209,7 +209,7 @@ pub fn runs(
     loaded: &Loaded,
     aggregate: &Aggregate,
     summaries: &RunSummaries,
-    judgements: &[Judgement],
+    judgements: &[ExpectationResult],
     out: &mut dyn Write,
 ) -> Result<(), String> {
     let columns = aggregate.metrics();
@@ -250,7 +250,7 @@ pub fn summary(
     loaded: &Loaded,
     aggregate: &Aggregate,
     summaries: &RunSummaries,
-    judgements: &[Judgement],
+    judgements: &[ExpectationResult],
 ) -> Result<Vec<u8>, String> {
     summary_rows(loaded, aggregate, summaries, judgements).map(to_csv).map_err(|error| error.to_string())
 }
@@ -260,7 +260,7 @@ pub(super) fn summary_rows(
     loaded: &Loaded,
     aggregate: &Aggregate,
     summaries: &RunSummaries,
-    judgements: &[Judgement],
+    judgements: &[ExpectationResult],
 ) -> io::Result<Vec<Vec<String>>> {
     let columns = aggregate.metrics();
     let judgements = group_by_setting(loaded, judgements);
@@ -362,7 +362,7 @@ fn format_estimate(value: f64) -> String {
 }
 
 /// Groups the judgements by setting, since scanning all of them for each run would be quadratic in the settings.
-fn group_by_setting(loaded: &Loaded, judgements: &[Judgement]) -> Vec<Vec<Judgement>> {
+fn group_by_setting(loaded: &Loaded, judgements: &[ExpectationResult]) -> Vec<Vec<ExpectationResult>> {
     let mut groups = vec![Vec::new(); loaded.settings.len()];
     for judgement in judgements {
         groups[judgement.setting as usize].push(judgement.clone());
@@ -410,7 +410,7 @@ mod tests {
         freshness.record(Span::ZERO, crate::kernel::time::SimTime::ZERO, true);
         let mut shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1]), (14, Span::from_ms(1)));
-        freshness.tried(crate::measure::freshness::Threshold::From(Span::ZERO), 20);
+        freshness.record_threshold(crate::measure::freshness::Threshold::From(Span::ZERO), 20);
         shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1], shown[49]), (50, Span(10_000), Span::from_ms(10_000)));
         assert!(shown.is_sorted() && AFTER_MS.iter().all(|ms| shown.contains(&Span::from_ms(*ms))));

@@ -34,8 +34,8 @@ use crate::campaign::harms::refutation::refuting_metrics;
 use crate::campaign::runs::result::{Checks, RunSummary};
 use crate::campaign::verdicts::expect::expectations;
 use crate::campaign::{Campaign, ClientLevels, Replication, Status};
-use crate::check::expectation::{Narrow, Query};
-use crate::check::{Finding, Verdict};
+use crate::check::expectation::{Query, QueryFilter};
+use crate::check::{PropertyResult, Verdict};
 use crate::encoding::Encoded;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
@@ -422,7 +422,11 @@ fn run_from_csv_row(
     }
     row.unavailability = row.number(&Metric::Success(MetricOp::Ops)).map(|success| 1.0 - success);
 
-    let finding = if *passed.get(setting as usize)? { Finding::Held } else { Finding::NotJudged("it is not stored") };
+    let finding = if *passed.get(setting as usize)? {
+        PropertyResult::Held
+    } else {
+        PropertyResult::NotJudged("it is not stored")
+    };
     let run = RunSummary {
         setting,
         seed: cells.text("seed").parse().ok()?,
@@ -438,7 +442,7 @@ fn run_from_csv_row(
 }
 
 fn stored_answer(query: &Query, row: &Row) -> MetricValue {
-    let whole_runs = [Narrow::default(), Narrow { window: Some(ALL.into()), ..Narrow::default() }];
+    let whole_runs = [QueryFilter::default(), QueryFilter { window: Some(ALL.into()), ..QueryFilter::default() }];
     if !whole_runs.contains(&query.narrow) {
         return MetricValue::NotJudged;
     }

@@ -24,7 +24,7 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
         "before" | "during" | "after" => has_disruption || is_random,
         _ => name == "recovery" && has_disruption,
     };
-    let is_fault_metric = metric.narrowing() == crate::measure::metrics::Narrowing::Step;
+    let is_fault_metric = metric.narrowing() == crate::measure::metrics::FilterDimension::Step;
     let changes_membership = case.script.iter().any(|step| step.action.disturbs() && !step.action.is_fault());
     let has_faults = case.script.iter().any(|step| step.action.is_fault()) || is_random;
     if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {

@@ -14,10 +14,10 @@ use super::sweep::{AxisValue, describe, points_of, resolve_axis};
 use super::values::quantity::same_label;
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{BoundKind, Comparison, Over, Within};
+use crate::check::expectation::{BoundKind, Comparison, SeedAggregation, Tolerance};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::measure::humanize::pluralize;
-use crate::measure::metrics::{Metric, Narrowing, Unit};
+use crate::measure::metrics::{FilterDimension, Metric, Unit};
 
 /// A bound on a metric. It has one value, or a list with a value for each point of the sweep axis that the expectation
 /// names in `along`. A `None` leaves its point unchecked.
@@ -37,7 +37,7 @@ pub struct Resolved {
     pub versus: Option<Metric>,
     pub bounds: Vec<ResolvedBound>,
     /// The tolerance of `close_to`.
-    pub within: Option<Within>,
+    pub within: Option<Tolerance>,
 }
 
 /// Returns the name, kind and value of each bound field of an expectation.
@@ -108,13 +108,13 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         (None, Some(_)) => errors.push(("within".into(), "requires `close_to`".into())),
         _ => {}
     }
-    if matches!(within, Some(Within::StandardErrors(_))) && expectation.over != Some(Over::Mean) {
+    if matches!(within, Some(Tolerance::StandardErrors(_))) && expectation.over != Some(SeedAggregation::Mean) {
         errors.push(("within".into(), "a tolerance in standard errors requires `over` to be \"mean\"".into()));
     }
     if errors.is_empty() { Ok(Some(Resolved { metric, versus: versus_metric, bounds, within })) } else { Err(errors) }
 }
 
-fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
+fn parse_within(within: &Scalar, unit: Unit) -> Result<Tolerance, InputError> {
     if let Scalar::Text(text) = within {
         for (suffix, factor) in [("%", 0.01), ("se", 1.0)] {
             if let Some(Ok(number)) = super::values::quantity::normalize_ascii(text)
@@ -122,12 +122,12 @@ fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
                 .map(super::values::numbers::parse_number)
             {
                 let number = number * factor;
-                return Ok(if suffix == "%" { Within::Relative(number) } else { Within::StandardErrors(number) });
+                return Ok(if suffix == "%" { Tolerance::Relative(number) } else { Tolerance::StandardErrors(number) });
             }
         }
     }
     let value = super::metrics::in_unit(unit, within).map_err(InputError::new)?;
-    if value < 0.0 { Err(InputError::new("must not be negative")) } else { Ok(Within::Absolute(value)) }
+    if value < 0.0 { Err(InputError::new("must not be negative")) } else { Ok(Tolerance::Absolute(value)) }
 }
 
 /// Rewrites each `where` to the spelling that the axes use: a field's path to the name of its axis, and `0.01s` to
@@ -323,20 +323,25 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
         (
             "client",
             expectation.client.is_some(),
-            Narrowing::Client,
+            FilterDimension::Client,
             "operation, staleness, session and sibling metrics",
         ),
         (
             "region",
             expectation.region.is_some(),
-            Narrowing::Client,
+            FilterDimension::Client,
             "operation, staleness, session and sibling metrics",
         ),
-        ("node", expectation.node.is_some(), Narrowing::Node, "load, hint, queue, repair and data movement metrics"),
+        (
+            "node",
+            expectation.node.is_some(),
+            FilterDimension::Node,
+            "load, hint, queue, repair and data movement metrics",
+        ),
         (
             "step",
             expectation.step.is_some(),
-            Narrowing::Step,
+            FilterDimension::Step,
             "faults.hits, faults.failures, sync.time, recovery.time and recovered.after",
         ),
     ];

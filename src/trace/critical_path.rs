@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::filter::LineTags;
 use super::{Kind, LineContent, Trace};
 use crate::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
-use crate::cluster::observation::Finished;
+use crate::cluster::observation::FinishedOperation;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 
@@ -17,7 +17,7 @@ impl Trace<'_> {
         self.critical_paths = Some(CriticalPaths::new(self.names.config));
     }
 
-    pub(super) fn emit_critical_path(&mut self, now: SimTime, finished: &Finished<'_>) {
+    pub(super) fn emit_critical_path(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let Some(paths) = &self.critical_paths else { return };
         let tags = |event| LineTags::new(Kind::Operations, event).key(finished.key).op(Some(finished.op));
         if finished.part || finished.outcome != Outcome::Ok || !self.is_shown(now, &tags("latency")) {

@@ -36,9 +36,9 @@ use crate::campaign::runs::simulate::EVENTS_PER_POLL;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::critical_path::CriticalPaths;
-use crate::cluster::known_keys::FirstValue;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer, ResendKind};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::known_keys::InitialValue;
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer, ResendKind};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -192,7 +192,7 @@ impl<'a> Trace<'a> {
 
     /// Ends the trace with the script steps that violated their expectations, and the run's digest. Both are omitted if
     /// `end` is `None`, as for a run that was stopped early.
-    pub fn finish(mut self, end: Option<&RunEnd>) {
+    pub fn finish(mut self, end: Option<&RunOutcome>) {
         self.emit_losses_before(SimTime::MAX);
         self.flush();
         let Some(end) = end else { return };
@@ -279,7 +279,7 @@ impl<'a> Trace<'a> {
     fn on_initial_value(&mut self, now: SimTime, key: KeyId, version: &Version) {
         self.staleness.first_value(key, version);
         // Only initial values that the script names get a line, because there may be thousands of generated keys.
-        let is_named = matches!(self.names.config.keys.first_value(key), Some(FirstValue::Literal(_)));
+        let is_named = matches!(self.names.config.keys.first_value(key), Some(InitialValue::Literal(_)));
         let tags = LineTags::new(Kind::Storage, "first_value").detail(!is_named).key(key);
         if self.is_shown(now, &tags) {
             let key = self.names.key(key);
@@ -357,7 +357,7 @@ impl<'a> Trace<'a> {
         }
     }
 
-    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+    fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let is_ok = finished.outcome == Outcome::Ok;
         let is_get = finished.kind == OpKind::Get;
         let verdict = if is_ok && is_get {

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use super::filter::{Kind, LineTags};
 use super::line::Line;
 use super::{EventSite, SuspicionBatch, Trace};
-use crate::cluster::inspector::{Inspected, Inspector};
+use crate::cluster::inspector::{Inspector, NodeInspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
@@ -367,7 +367,7 @@ impl Trace<'_> {
     }
 
     fn on_view_changed(&mut self, site: EventSite, nodes: Inspector<'_>) {
-        let Some(view) = nodes.get(site.1).map(Inspected::view) else { return };
+        let Some(view) = nodes.get(site.1).map(NodeInspector::view) else { return };
         let old = std::mem::replace(&mut self.views[site.1.index()], view.clone());
         if old.difference(view).theirs == 0 {
             return;

@@ -34,7 +34,6 @@ mod tail;
 pub(crate) mod terminal;
 mod topics;
 
-
 /// Formats a notice that latencies depend on the assumed delays in `paths`, naming at most `max_listed` of them.
 /// Returns `None` if there are none.
 fn assumed_delays_notice(paths: &[String], max_listed: usize) -> Option<String> {

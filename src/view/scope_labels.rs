@@ -1,6 +1,6 @@
 //! Describes the scope of a measurement: its time window and its clients.
 
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use crate::measure::humanize::with_unit;
 use crate::results::settings_table::{Column, ColumnScope};
 
@@ -28,7 +28,7 @@ pub(super) fn describe_scope(scope: &ColumnScope, quotes: &str) -> Vec<String> {
 }
 
 /// Describes the filters of a query, as used in figure labels.
-pub(super) fn describe_filters(filter: &Narrow) -> Vec<String> {
+pub(super) fn describe_filters(filter: &QueryFilter) -> Vec<String> {
     let parts = [
         filter.window.as_deref().map(describe_window),
         filter.group().map(|group| format!("for {group}")),

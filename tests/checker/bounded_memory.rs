@@ -1,17 +1,17 @@
 //! Tests that the online checker's memory stays bounded.
 
-use dynamo_sim::check::judge::{Judge, Kept, Wants};
+use dynamo_sim::check::checker::{Checker, CheckerOptions, RetainedState};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::measure::judged::Judged;
+use dynamo_sim::measure::checker_metrics::CheckerMetrics;
 
 use crate::common::config;
 
 /// Wraps the checker and records the peak size of its retained state.
 struct PeakTracker<'a> {
-    judge: Judge<'a>,
-    peak: Kept,
+    judge: Checker<'a>,
+    peak: RetainedState,
 }
 
 impl Observer for PeakTracker<'_> {
@@ -28,16 +28,19 @@ impl Observer for PeakTracker<'_> {
 }
 
 /// Runs a scenario, and returns the checker's peak retained state, its final retained state and its metrics.
-pub fn run_checker(scenario: &str) -> (Kept, Kept, Judged) {
+pub fn run_checker(scenario: &str) -> (RetainedState, RetainedState, CheckerMetrics) {
     let config = config(scenario, &[], 1);
-    let mut tracker = PeakTracker { judge: Judge::new(&config, Wants::default()).unbatched(), peak: Kept::default() };
+    let mut tracker = PeakTracker {
+        judge: Checker::new(&config, CheckerOptions::default()).unbatched(),
+        peak: RetainedState::default(),
+    };
     cluster::run(&config, &mut [&mut tracker]);
     let last = tracker.judge.kept();
     (tracker.peak, last, tracker.judge.finish().1)
 }
 
 /// Runs one client on one key, and returns the checker's peak retained state and its metrics.
-fn run_single_key(cluster: &str, mix: &str, script: &str) -> (Kept, Judged) {
+fn run_single_key(cluster: &str, mix: &str, script: &str) -> (RetainedState, CheckerMetrics) {
     let (peak, _, metrics) = run_checker(&format!(
         r#"{{ "version": 1, "duration": "60s", "settle": "1s",
           "cluster": {{ "nodes": ["A", "B", "C", "D"], "versioning": "dotted", "detector": "perfect",

@@ -5,9 +5,9 @@
 
 use dynamo_sim::campaign::{Checks, RunResult, simulate};
 use dynamo_sim::check::Property;
-use dynamo_sim::check::assumptions::Threat;
-use dynamo_sim::check::expectation::{Narrow, Query};
-use dynamo_sim::check::properties::Finding;
+use dynamo_sim::check::assumptions::ViolatedPrecondition;
+use dynamo_sim::check::expectation::{Query, QueryFilter};
+use dynamo_sim::check::properties::PropertyResult;
 use dynamo_sim::cluster::notice::{HasNotices, NoticeKind};
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::Memory;
@@ -32,7 +32,7 @@ fn scenario_with_steps(steps: &str) -> String {
 /// Parses a metric with an optional filter after `@`, such as `session.monotonic_reads.violations@client:bob`.
 fn parse_query(text: &str) -> Query {
     let (path, suffix) = text.split_once('@').unwrap_or((text, ""));
-    let mut filter = Narrow { window: None, client: None, nodes: None, step: None };
+    let mut filter = QueryFilter { window: None, client: None, nodes: None, step: None };
     match suffix.split_once(':') {
         Some(("client", name)) => filter.client = Some(name.into()),
         Some(("window", name)) => filter.window = Some(name.into()),
@@ -76,7 +76,7 @@ fn assert_metrics(scenario: &str, set: &[(&str, &str)], expected: &[(&str, f64)]
 }
 
 fn is_violated(run: &RunResult, property: Property) -> bool {
-    matches!(run.findings[&property], Finding::Violated { .. })
+    matches!(run.findings[&property], PropertyResult::Violated { .. })
 }
 
 fn shipped_scenario(name: &str) -> String {
@@ -486,9 +486,9 @@ fn expecting_unguaranteed_property_warns_and_impossible_property_fails() {
         Ok::<Vec<String>, String>(unguaranteed.map(|notice| notice.text).collect())
     };
     let notices = read("regular", 2, "").expect("it may hold");
-    assert_one_with_terms(notices, &["regular", Threat::SloppyQuorums.reason()]);
+    assert_one_with_terms(notices, &["regular", ViolatedPrecondition::SloppyQuorums.reason()]);
     let error = read("regular", 1, "").expect_err("R + W = N");
-    assert_terms(&error, &["`regular`", Threat::PartialQuorums.reason()]);
+    assert_terms(&error, &["`regular`", ViolatedPrecondition::PartialQuorums.reason()]);
     let notices = read("regular", 1, r#", "must": "break""#).expect("it may be asked to break");
     assert!(notices.is_empty(), "{notices:?}");
 }
@@ -528,7 +528,10 @@ fn result_files_record_properties_divergence_and_ineffective_faults() {
     assert_eq!((&named["asserted"], &named["violations"]), (&true.into(), &1.into()));
     assert!(named["because"].as_str().is_some_and(|because| because.contains("key K")), "{named}");
     let measured = property("replicas_never_go_back");
-    assert_eq!((&measured["asserted"], &measured["because"]), (&false.into(), &Threat::DisksLoseData.reason().into()));
+    assert_eq!(
+        (&measured["asserted"], &measured["because"]),
+        (&false.into(), &ViolatedPrecondition::DisksLoseData.reason().into())
+    );
 
     assert_one_with_terms(summary_notices_of_kind(&summary, "ineffective_faults"), &["idle"]);
     assert_one_with_terms(summary_notices_of_kind(&summary, "unguaranteed"), &["convergence"]);

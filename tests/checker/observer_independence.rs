@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::check::Property;
-use dynamo_sim::check::judge::{Judge, Wants};
+use dynamo_sim::check::checker::{Checker, CheckerOptions};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::inspector::Inspector;
@@ -46,15 +46,15 @@ const CHAOS: &str = r#"{ "version": 1, "duration": "4s", "settle": "1s",
 #[test]
 fn online_checker_neither_changes_run_nor_depends_on_observers() {
     let loaded = load(&Memory::new("x.json", CHAOS), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    let wants = Wants { messages: true, histories: true, widening: true, answers: true };
+    let wants = CheckerOptions { messages: true, histories: true, widening: true, answers: true };
     let mut violated = 0;
     for seed in 1..=30 {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
         let alone = cluster::run(&config, &mut []);
-        let mut judge = Judge::new(&config, wants);
+        let mut judge = Checker::new(&config, wants);
         let with_checker = cluster::run(&config, &mut [&mut judge]);
         let (mut other, mut recorder, mut noop) =
-            (Judge::new(&config, wants).unbatched(), Recorder::new(&config), NoopObserver);
+            (Checker::new(&config, wants).unbatched(), Recorder::new(&config), NoopObserver);
         let with_all = cluster::run(&config, &mut [&mut noop, &mut other, &mut recorder]);
         assert_eq!((alone.digest, alone.digest), (with_checker.digest, with_all.digest), "seed {seed}");
         let ((violations, metrics), (other_violations, other_metrics)) = (judge.finish(), other.finish());
@@ -220,7 +220,7 @@ pub fn check_against_full_history(set: &[(&str, &str)], seeds: std::ops::RangeIn
     let (mut lost, mut overwritten) = (0, 0);
     for seed in seeds {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
-        let judge = || Judge::new(&config, Wants::default());
+        let judge = || Checker::new(&config, CheckerOptions::default());
         let (mut batched, mut unbatched, mut oracle) = (judge(), judge().unbatched(), FullHistoryOracle::new(&config));
         cluster::run(&config, &mut [&mut batched]);
         cluster::run(&config, &mut [&mut oracle, &mut unbatched]);

@@ -1,6 +1,6 @@
 //! Tests which writes count as overwritten and which as lost under last write wins.
 
-use dynamo_sim::check::assumptions::Threat;
+use dynamo_sim::check::assumptions::ViolatedPrecondition;
 
 use crate::checker::observer_independence::check_against_full_history;
 use crate::common::{
@@ -107,13 +107,13 @@ fn lww_durability_is_not_guaranteed_with_updates_skew_ties_lamport_or_retries() 
         assert!(notices.is_empty(), "{notices:?}");
     }
     for (set, threat) in [
-        ("clients.u.mix.update=1", Threat::TimestampsDiscard),
-        (skew, Threat::TimestampsSkewed),
-        ("cluster.versioning.last_write_wins.tick=10ms", Threat::TimestampsTie),
-        ("network.client=0s", Threat::TimestampsTie),
-        ("cluster.versioning.last_write_wins.clock=lamport", Threat::TimestampsCount),
-        ("clients.u.retries=1", Threat::TimestampsRenewed),
-        ("network.duplicate=0.1", Threat::TimestampsRenewed),
+        ("clients.u.mix.update=1", ViolatedPrecondition::TimestampsDiscard),
+        (skew, ViolatedPrecondition::TimestampsSkewed),
+        ("cluster.versioning.last_write_wins.tick=10ms", ViolatedPrecondition::TimestampsTie),
+        ("network.client=0s", ViolatedPrecondition::TimestampsTie),
+        ("cluster.versioning.last_write_wins.clock=lamport", ViolatedPrecondition::TimestampsCount),
+        ("clients.u.retries=1", ViolatedPrecondition::TimestampsRenewed),
+        ("network.duplicate=0.1", ViolatedPrecondition::TimestampsRenewed),
     ] {
         let run = run_text(scenario, &[set]);
         let notice = assert_one_with_terms(unguaranteed(&run), &[threat.reason()]);

@@ -33,7 +33,10 @@ fn journal_stores_step_facts_under_their_own_names() {
 fn released_run_types_preserve_step_of_fact() {
     let campaign = Campaign::from_scenario(load_file(FILE, &[]), Some((3, 3))).unwrap();
     let run = simulate(&campaign.config(0, 3).unwrap().0, 0, &campaign.checks, false);
-    assert_eq!(campaign.evaluate(&RunSummaries::from_runs(&campaign.checks, [run.summary()]))[0].verdict, Verdict::NotJudged);
+    assert_eq!(
+        campaign.evaluate(&RunSummaries::from_runs(&campaign.checks, [run.summary()]))[0].verdict,
+        Verdict::NotJudged
+    );
 }
 
 /// The one-second crash leaves about 1,000 hints, of which 20 are simulated. The long crash leaves 2,400 simulated

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use dynamo_sim::check::assumptions::Threat;
+use dynamo_sim::check::assumptions::ViolatedPrecondition;
 use serde_json::{Value as Json, json};
 
 use super::browser::{embedded_data, eval_in_page};
@@ -275,7 +275,7 @@ fn report_claims_no_freshness_for_overlapping_quorums_under_lww() {
             &[],
         );
         let text = seen.as_str().expect("a text");
-        assert!(text.contains(Threat::TimestampsDecide.reason()), "{text}");
+        assert!(text.contains(ViolatedPrecondition::TimestampsDecide.reason()), "{text}");
         assert!(!text.contains("regular") && !text.contains("guaranteed by"), "{text}");
     }
 }

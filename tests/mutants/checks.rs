@@ -7,12 +7,12 @@ use dynamo_sim::check::linear::models::{Register, RegisterCall};
 use dynamo_sim::check::linear::search::check;
 use dynamo_sim::check::linear::{HistoryVerdict, Operation};
 use dynamo_sim::check::properties::{Rings, judge};
-use dynamo_sim::check::{Finding, Property};
+use dynamo_sim::check::{Property, PropertyResult};
 use dynamo_sim::kernel::dist::Dist;
 use dynamo_sim::kernel::ids::{ActorId, Endpoint, GroupId, KeyId, NodeId, SegmentId};
 use dynamo_sim::kernel::mutant::Mutant;
 use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::network::faults::{CutSpec, FaultId};
+use dynamo_sim::network::faults::{FaultId, PartitionSpec};
 use dynamo_sim::network::{Config as NetworkConfig, EndpointSet, Envelope, Leg, MessageFate, Network};
 use dynamo_sim::node::Slots;
 use dynamo_sim::ring::{Assignment, Boundary, Config, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
@@ -287,7 +287,9 @@ fn placement_stays_fair() -> CheckResult {
         let loaded = load(&Memory::new("fair.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
         let built =
             run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|messages| panic!("{messages:?}"));
-        if let Finding::Violated { example, .. } = judge(Property::PlacementIsFair, &Rings::of(&built.config), None) {
+        if let PropertyResult::Violated { example, .. } =
+            judge(Property::PlacementIsFair, &Rings::of(&built.config), None)
+        {
             return Err(format!("{ring}: {example}"));
         }
     }
@@ -317,7 +319,7 @@ fn key_hash_depends_on_version() -> CheckResult {
 fn one_way_cut_keeps_reverse_direction() -> CheckResult {
     let mut network = Network::new(&NetworkConfig::simple(3, Dist::Constant(1_000_000)), 1);
     let (from, to) = (EndpointSet::of_nodes([0]), EndpointSet::of_nodes([1, 2]));
-    network.add_cut(FaultId(0), &CutSpec::OneWay { from, to });
+    network.add_cut(FaultId(0), &PartitionSpec::OneWay { from, to });
     let mut passes = |from: u32, to: u32| {
         let (from, to) = (Endpoint::node(NodeId(from)), Endpoint::node(NodeId(to)));
         let (group, leg) = (GroupId(0), Leg::WriteRequest);

@@ -16,7 +16,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use rayon::prelude::*;
 
 use dynamo_sim::campaign::{Checks, simulate};
-use dynamo_sim::check::{Finding, Property};
+use dynamo_sim::check::{Property, PropertyResult};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
 use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
@@ -113,7 +113,7 @@ impl Drop for MutantGuard {
     }
 }
 
-fn check_property(config: &RunConfig, property: Property) -> Finding {
+fn check_property(config: &RunConfig, property: Property) -> PropertyResult {
     let checks = Checks { properties: [property].into(), ..Checks::default() };
     simulate(config, 0, &checks.into(), false).findings.remove(&property).expect("it was asked for")
 }
@@ -123,7 +123,7 @@ fn check_property(config: &RunConfig, property: Property) -> Finding {
 fn search_for_violation(guard: &MutantGuard, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
     let configs = configs(overrides_for(mutant), seeds);
-    let is_violated = |finding: &Finding| matches!(finding, Finding::Violated { .. });
+    let is_violated = |finding: &PropertyResult| matches!(finding, PropertyResult::Violated { .. });
     let evaluate = |config: &RunConfig| (config.seed, check_property(config, property));
     let clean_runs = configs.par_iter().take(search_size(16, configs.len()));
     let false_alarm = clean_runs.map(evaluate).find_any(|(_, finding)| is_violated(finding));
@@ -131,7 +131,7 @@ fn search_for_violation(guard: &MutantGuard, mutant: Mutant, name: &'static str,
 
     guard.plant(mutant);
     let first = configs.iter().map(evaluate).find(|(_, finding)| is_violated(finding));
-    let Some((seed, Finding::Violated { example, .. })) = first else {
+    let Some((seed, PropertyResult::Violated { example, .. })) = first else {
         panic!("{mutant:?} is not caught by {name} in {seeds} seeds");
     };
     mutant::plant(None);
@@ -147,7 +147,7 @@ fn search_in_built_in_profile(guard: &MutantGuard, mutant: Mutant, name: &'stati
         let source = built_in();
         let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
         match check_property(&build_run_config(&swarm.loaded(seed).expect("each seed is valid"), 0, seed), property) {
-            Finding::Violated { example, .. } => Some((seed, example)),
+            PropertyResult::Violated { example, .. } => Some((seed, example)),
             _ => None,
         }
     };
@@ -295,10 +295,10 @@ fn duplicate_node_in_preference_list_is_reported_as_violation() {
     let guard = MutantGuard::acquire();
     // With racks, the first N nodes would be distinct despite the bug.
     let config = || configs(&[("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#)], 1).remove(0);
-    assert_eq!(check_property(&config(), Property::ListsAreDistinct), Finding::Held);
+    assert_eq!(check_property(&config(), Property::ListsAreDistinct), PropertyResult::Held);
     guard.plant(Mutant::LIST_REPEATS_NODE);
     let found = check_property(&config(), Property::ListsAreDistinct);
-    assert!(matches!(found, Finding::Violated { violations: 1.., .. }), "{found:?}");
+    assert!(matches!(found, PropertyResult::Violated { violations: 1.., .. }), "{found:?}");
 }
 
 /// Neither bug needs a fault: a delayed write is enough to expose it.

@@ -2,7 +2,7 @@
 
 use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::check::audit::Auditor;
-use dynamo_sim::check::{Finding, Property};
+use dynamo_sim::check::{Property, PropertyResult};
 
 use crate::common::{build_run_config, load_text};
 
@@ -14,7 +14,7 @@ fn assert_contracts_hold(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
     for seed in seeds {
         let run = simulate(&build_run_config(&loaded, 0, seed), 0, &checks, false);
         for (property, finding) in &run.findings {
-            assert_eq!(*finding, Finding::Held, "seed {seed}: {}", property.name());
+            assert_eq!(*finding, PropertyResult::Held, "seed {seed}: {}", property.name());
         }
         for step in &run.end.steps {
             assert!(

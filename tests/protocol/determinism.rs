@@ -8,11 +8,11 @@ use std::path::Path;
 use std::process::Command;
 
 use dynamo_sim::campaign::aggregate::{Record, Row};
-use dynamo_sim::campaign::{simulate};
+use dynamo_sim::campaign::simulate;
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::cluster::outcome::RunEnd;
+use dynamo_sim::cluster::outcome::RunOutcome;
 use dynamo_sim::cluster::precomputed::Precomputed;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::measure::Recorder;
@@ -84,7 +84,7 @@ fn config_from_text(text: &str) -> RunConfig {
     common::config(text, &[], 1)
 }
 
-fn run_unobserved(config: &RunConfig) -> RunEnd {
+fn run_unobserved(config: &RunConfig) -> RunOutcome {
     cluster::run(config, &mut [])
 }
 
@@ -170,7 +170,8 @@ fn digests_match_golden_file() {
 fn metrics_match_golden_file() {
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
         let config = config(file, *setting, *seed, changes);
-        let Row { columns, windows, .. } = Record::from_run(&config, &simulate(&config, 0, &Default::default(), true)).row;
+        let Row { columns, windows, .. } =
+            Record::from_run(&config, &simulate(&config, 0, &Default::default(), true)).row;
         let values = columns.iter().chain(windows.iter().flat_map(|(_, values)| values));
         let text: String = values.map(|(metric, value)| format!("{metric} {:?}\n", value.number())).collect();
         format!("{:016x}  {file} setting {setting} seed {seed}\n", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-use dynamo_sim::cluster::{self, outcome::RunEnd};
+use dynamo_sim::cluster::{self, outcome::RunOutcome};
 use dynamo_sim::kernel::time::{SimTime, Span};
 use dynamo_sim::network::Leg;
 use dynamo_sim::{CheckOptions, Error, Host, Progress, Run, Scenario, ShrinkOptions};
@@ -29,7 +29,7 @@ fn run(set: Set<'_>) -> Run {
     scenario(set).run().unwrap()
 }
 
-fn run_to_end(set: Set<'_>) -> RunEnd {
+fn run_to_end(set: Set<'_>) -> RunOutcome {
     cluster::run(&config(IDLE_SCENARIO, set, 1), &mut [])
 }
 

@@ -1,6 +1,6 @@
 //! Tests the errors for invalid scenarios: their locations, and the values and suggestions that they contain.
 
-use dynamo_sim::check::assumptions::Threat;
+use dynamo_sim::check::assumptions::ViolatedPrecondition;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory};
 
@@ -467,12 +467,12 @@ fn impossible_property_is_rejected() {
     assert_only_error(
         &expect(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, r#"{ "property": "linearizable" }"#),
         "x.json:5:15: expect.0.property",
-        &["`linearizable`", Threat::PartialQuorums.reason(), "`must`", r#""break""#],
+        &["`linearizable`", ViolatedPrecondition::PartialQuorums.reason(), "`must`", r#""break""#],
     );
     assert_only_error(
         &expect(r#""nodes": 5, "versioning": "last_write_wins""#, r#"{ "property": "causality_tracked" }"#),
         "x.json:5:15: expect.0.property",
-        &["`causality_tracked`", Threat::TimestampsTrackNothing.reason(), "`must`", r#""break""#],
+        &["`causality_tracked`", ViolatedPrecondition::TimestampsTrackNothing.reason(), "`must`", r#""break""#],
     );
     assert_eq!(
         expect(

@@ -13,7 +13,7 @@ use dynamo_sim::campaign::{Campaign, Checks, simulate};
 use dynamo_sim::check::Property;
 use dynamo_sim::history;
 use dynamo_sim::results::journal::{self, Codec, DamagePolicy, Journal};
-use dynamo_sim::results::provenance::{Header};
+use dynamo_sim::results::provenance::Header;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{Loaded, load, schema};
@@ -498,7 +498,9 @@ fn sample_journal() -> String {
     let mut written = Journal::begin(&path, &Header::new("00ff".into(), (1, 2), None)).expect("it can be written");
     for seed in 1..=2 {
         let run = crate::common::simulate_record(&campaign, 0, seed);
-        written.append(run.summary.setting, run.summary.seed, &Codec::for_campaign(&campaign).encode(&run)).expect("it can be written");
+        written
+            .append(run.summary.setting, run.summary.seed, &Codec::for_campaign(&campaign).encode(&run))
+            .expect("it can be written");
     }
     let text = std::fs::read_to_string(&path).expect("it is there");
     text.lines().map(|line| format!("{}}}\n", line.split(",\"xxh3\"").next().unwrap_or(line))).collect()

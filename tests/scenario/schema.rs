@@ -45,9 +45,11 @@ fn every_example_loads_and_fits_memory_limit() {
         match load(&disk, &[]) {
             Ok(loaded) => {
                 assert!(!loaded.settings.is_empty(), "{file:?} has a setting");
-                loaded.settings.iter().filter(|setting| setting.needs.bytes > memory_estimate::ALLOWED).for_each(|setting| {
-                    problems.push_str(&setting.needs.said);
-                });
+                loaded.settings.iter().filter(|setting| setting.needs.bytes > memory_estimate::ALLOWED).for_each(
+                    |setting| {
+                        problems.push_str(&setting.needs.said);
+                    },
+                );
             }
             Err(errors) => problems.push_str(&errors.to_string()),
         }

@@ -14,7 +14,7 @@ use dynamo_sim::campaign::advice::sampling::Sampling;
 use dynamo_sim::campaign::advice::sequential_test::SequentialTest;
 use dynamo_sim::campaign::aggregate::{Aggregate, Distributions};
 use dynamo_sim::campaign::statistics::estimate::{EventCount, TAIL_95};
-use dynamo_sim::check::expectation::{BoundKind, Narrow, Query};
+use dynamo_sim::check::expectation::{BoundKind, Query, QueryFilter};
 use dynamo_sim::kernel::math::{exp, normal_quantile, sqrt};
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 use dynamo_sim::measure::Metric;
@@ -168,8 +168,8 @@ fn simulate_pool(name: &str, set: OverrideList<'_>, seeds: u64) -> Pool {
 
 /// Returns the latencies of each run of a single-setting scenario in `tests/data`.
 fn simulate_latencies(name: &str, set: OverrideList<'_>, seeds: u64) -> Vec<Distributions> {
-    let campaign =
-        Campaign::from_scenario(load_file(format!("tests/data/{name}.json"), set), Some((1, seeds))).expect("it is valid");
+    let campaign = Campaign::from_scenario(load_file(format!("tests/data/{name}.json"), set), Some((1, seeds)))
+        .expect("it is valid");
     let run = |(setting, seed)| crate::common::simulate_record(&campaign, setting, seed).distributions;
     campaign.jobs().into_par_iter().map(run).map(|run| Distributions { freshness: Default::default(), ..run }).collect()
 }
@@ -213,7 +213,7 @@ fn log_normal(sigma: f64, rng: &mut Stream) -> f64 {
 
 /// Returns an upper bound on a metric, optionally restricted to a window.
 fn upper_bound((path, window): (&str, Option<&str>), limit: f64) -> Requirement {
-    let narrow = Narrow { window: window.map(String::from), ..Narrow::default() };
+    let narrow = QueryFilter { window: window.map(String::from), ..QueryFilter::default() };
     let query = Query { metric: Metric::from_path(path).expect("it is a metric"), narrow };
     Requirement::new(0, &query, BoundKind::Below, limit).expect("it has a good side")
 }

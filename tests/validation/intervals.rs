@@ -7,8 +7,8 @@
 
 use std::fmt::Write;
 
+use dynamo_sim::campaign::simulate;
 use dynamo_sim::campaign::statistics::{MedianInterval, level, median_interval, paired};
-use dynamo_sim::campaign::{simulate};
 use dynamo_sim::kernel::math::{beta_p_inverse, ln, pow};
 use dynamo_sim::measure::share::percent;
 use dynamo_sim::measure::{Metric, Scope};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::LEVEL_SEPARATOR;
 use crate::measure::humanize::{pluralize, round_significant};
-use crate::plot::figure::{Axis, Form};
+use crate::plot::figure::{Axis, NumberFormat};
 use crate::plot::{Drawing, ReferencePanels};
 use crate::results::summary::SettingSummary;
 use crate::scenario::files::reference_curves::{Amount, Curves, Prediction, Reference, ReferencePoint};
@@ -90,7 +90,7 @@ fn add_curves(
             "the reference is repeated in every panel; to select a panel, add a column named after a sweep axis".into(),
         );
     }
-    if area.y.form == Form::Percent && points.iter().any(|(_, (_, y))| *y > 1.0) {
+    if area.y.form == NumberFormat::Percent && points.iter().any(|(_, (_, y))| *y > 1.0) {
         notices.push("y exceeds 100%; if the values are percentages, name the column `y (%)`".into());
     }
     Ok(notices)

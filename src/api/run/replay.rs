@@ -5,7 +5,7 @@ use crate::api::scenario::selection::Selection;
 use crate::api::{Error, Scenario, Status};
 use crate::campaign::RunSummaries;
 use crate::campaign::runs::result::RunResult;
-use crate::check::Judgement;
+use crate::check::ExpectationResult;
 #[cfg(feature = "cli")]
 use crate::cluster::notice::{HasNotices, NoticeKind};
 #[cfg(feature = "cli")]
@@ -40,7 +40,7 @@ use crate::view::terminal;
 pub struct Replay {
     selection: Selection,
     run: RunResult,
-    judgements: Vec<Judgement>,
+    judgements: Vec<ExpectationResult>,
     stored_digest: Option<u128>,
 }
 

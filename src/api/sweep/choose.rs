@@ -347,7 +347,7 @@ impl Scenario {
             // The windows `before`, `during`, `after` and `recovery` exist only if there are faults, but are accepted
             // regardless. Without faults they give no ranking, and the recommendation says so.
             let window = query.narrow.window.clone().filter(|name| !FAULT_PHASES.contains(&name.as_str()));
-            let narrow = crate::check::expectation::Narrow { window, ..query.narrow.clone() };
+            let narrow = crate::check::expectation::QueryFilter { window, ..query.narrow.clone() };
             parts
                 .check_query(&crate::api::Query { narrow, ..query.clone() })
                 .map_err(|reason| Error::input(format!("cannot rank by \"{query}\": {reason}")))?;

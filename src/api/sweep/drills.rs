@@ -192,7 +192,7 @@ fn is_bound(expectation: &Expectation) -> bool {
     {
         return false;
     }
-    let is_general = !matches!(expectation.over, Some(crate::check::expectation::Over::Some));
+    let is_general = !matches!(expectation.over, Some(crate::check::expectation::SeedAggregation::Some));
     let Some(metric) = expectation.metric.as_deref().and_then(|path| metrics::parse(path).ok()) else {
         return is_general && expectation.must != Some(Must::Break);
     };

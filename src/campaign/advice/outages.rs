@@ -7,7 +7,7 @@ use super::Advice;
 use super::bounds::Requirement;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::names::is_unnamed;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::MetricOp;
@@ -48,7 +48,7 @@ pub(super) fn add_warning(advice: &mut Advice, aggregate: &Aggregate) -> io::Res
     answer.statement += &format!("; however, {} of {op}s fail{when} with {name}", precise_percent(outage.failure_rate));
 
     let window = outage.window;
-    let query = Query { metric: Metric::Success(outage.op), narrow: Narrow { window, ..Narrow::default() } };
+    let query = Query { metric: Metric::Success(outage.op), narrow: QueryFilter { window, ..QueryFilter::default() } };
     answer.warnings.insert(0, format!("no bound covers {op} failures{when}; add a bound such as '{query}>=99%'"));
     Ok(())
 }

@@ -7,7 +7,7 @@ use super::saturation::{high_utilization_note, non_steady_state_reason};
 use crate::campaign::statistics::estimate::{MIN_SEEDS, TAIL_95};
 use crate::campaign::verdicts::bound_rule;
 use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
-use crate::measure::metrics::Narrowing;
+use crate::measure::metrics::FilterDimension;
 
 /// A value of at least this fraction of its limit is described as close to the limit.
 const CLOSE_TO_LIMIT: f64 = 0.9;
@@ -83,7 +83,7 @@ impl<'a> SequentialTest<'a> {
             // becomes undecided. A value beyond the limit would only get worse, so its verdict stands.
             let is_within = overall.verdict.value.is_some_and(|value| requirement.allows_reading(value));
             let is_client_metric =
-                requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
+                requirement.query().is_some_and(|query| query.metric.narrowing() == FilterDimension::Client);
             if let Some(note) = unsettled.as_ref()
                 && is_client_metric
                 && is_within

@@ -1,10 +1,10 @@
 //! Counts each client group's outcomes in a run, because totals would hide a small group whose operations all fail.
 
 use crate::campaign::runs::names::scope;
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
-use crate::measure::Measured;
+use crate::measure::RunMetrics;
 use crate::measure::metrics::MetricOp;
 
 record! {
@@ -24,14 +24,17 @@ record! {
 }
 
 /// Returns the counts of each group. Empty if there is only one, since its counts equal the run's.
-pub(super) fn group_counts(config: &RunConfig, measured: &Measured) -> Vec<GroupCounts> {
+pub(super) fn group_counts(config: &RunConfig, measured: &RunMetrics) -> Vec<GroupCounts> {
     let is_drill = config.after_recovery.is_some() && config.has_faults();
     let window = is_drill.then(|| "during".to_string());
     let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };
     let counts = groups.iter().filter_map(|group| {
         let name = group.name.clone();
         let window = window.clone();
-        let scope = scope(config, &Narrow { window: window.clone(), client: Some(name.clone()), ..Narrow::default() })?;
+        let scope = scope(
+            config,
+            &QueryFilter { window: window.clone(), client: Some(name.clone()), ..QueryFilter::default() },
+        )?;
         let tally = measured.tally(scope.window, scope.client);
         let [operations, ok] = tally.started_and_ok(MetricOp::Ops as usize);
         let reads = tally.missed.count();

@@ -374,7 +374,6 @@ impl Aggregate {
         };
         RunSummaries::from_runs(checks, self.runs.values().map(complete))
     }
-
 }
 
 /// Fills in the `Fact::ValueForBound` facts that an earlier build did not store, by deriving them from the run's

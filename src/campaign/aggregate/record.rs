@@ -19,11 +19,11 @@ use crate::campaign::runs::result::{RunResult, RunSummary};
 use crate::campaign::runs::series::{RunSeries, resolve_queries};
 use crate::campaign::runs::unfinished::{UnfinishedTime, unfinished_times};
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
-use crate::measure::{Measured, Metric, MetricValue, Scope};
+use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 
 /// The metrics of one run.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -62,7 +62,7 @@ pub struct Row {
 
 impl Row {
     /// Creates a row with the metrics of a run's client groups and regions, and those it was asked to record.
-    pub(crate) fn from_client_metrics(config: &RunConfig, measured: &Measured) -> Row {
+    pub(crate) fn from_client_metrics(config: &RunConfig, measured: &RunMetrics) -> Row {
         let mut row = Row { series: RunSeries::from_run(config, measured).map(Box::new), ..Row::default() };
         subsets::add_clients(&mut row, config, measured);
         for (query, scope) in resolve_queries(config, &config.numbers) {
@@ -73,7 +73,7 @@ impl Row {
     }
 
     /// Stores the weight and samples needed to pool a query across runs, and returns its value.
-    fn add_pooling_inputs(&mut self, query: &Query, scope: &Scope, measured: &Measured) -> MetricValue {
+    fn add_pooling_inputs(&mut self, query: &Query, scope: &Scope, measured: &RunMetrics) -> MetricValue {
         let weighted = measured.weighted(&query.metric, scope);
         if weighted.weight > 0.0 {
             self.single_weights.push((query.clone(), MetricValue::Number(weighted.weight)));
@@ -89,13 +89,14 @@ impl Row {
         weighted.value
     }
 
-    fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
+    fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &RunMetrics) {
         for (query, value) in &result.values {
             self.expected.push((query.clone(), *value));
             // Don't store samples twice: the run's `Distributions` already hold the latencies that expectations need,
             // and the read freshness of the whole run.
             let is_stored = Percentile::from_query(query).is_some()
-                || query.metric.pooled_from() == Some(Distribution::Visibility) && query.narrow == Narrow::default();
+                || query.metric.pooled_from() == Some(Distribution::Visibility)
+                    && query.narrow == QueryFilter::default();
             let is_pooled =
                 matches!(query.metric.kind(), Kind::Share | Kind::Distribution) && *value != MetricValue::NotJudged;
             if is_pooled
@@ -107,7 +108,7 @@ impl Row {
         }
     }
 
-    pub(crate) fn weight(&self, metric: &Metric, narrow: &Narrow) -> Option<f64> {
+    pub(crate) fn weight(&self, metric: &Metric, narrow: &QueryFilter) -> Option<f64> {
         let lists =
             self.weights.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         find_in_lists(lists, metric, narrow)
@@ -115,7 +116,7 @@ impl Row {
             .number()
     }
 
-    pub(crate) fn packed_samples(&self, distribution: Distribution, narrow: &Narrow) -> Option<&String> {
+    pub(crate) fn packed_samples(&self, distribution: Distribution, narrow: &QueryFilter) -> Option<&String> {
         find_by_query(&self.samples, &distribution.p99(), narrow)
     }
 
@@ -132,7 +133,7 @@ impl Row {
     }
 
     /// Looks up a metric for a window, clients, nodes or step among all values of the row.
-    pub(crate) fn value(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
+    pub(crate) fn value(&self, metric: &Metric, narrow: &QueryFilter) -> Option<MetricValue> {
         find_in_lists(self.value_lists(), metric, narrow)
             .or_else(|| find_by_query(self.requested_values(), metric, narrow).copied())
     }
@@ -158,10 +159,10 @@ impl Row {
     }
 
     /// Returns all values grouped by scope, without duplicates.
-    pub(crate) fn slices(&self) -> BTreeMap<Narrow, Values> {
-        let mut by_scope: BTreeMap<Narrow, Values> = BTreeMap::new();
+    pub(crate) fn slices(&self) -> BTreeMap<QueryFilter, Values> {
+        let mut by_scope: BTreeMap<QueryFilter, Values> = BTreeMap::new();
         for (window, clients, values) in self.value_lists() {
-            let narrow = Narrow { window: window.cloned(), client: clients.cloned(), ..Narrow::default() };
+            let narrow = QueryFilter { window: window.cloned(), client: clients.cloned(), ..QueryFilter::default() };
             add_missing_values(by_scope.entry(narrow).or_default(), values);
         }
         for (query, value) in self.requested_values() {
@@ -214,7 +215,7 @@ impl Row {
     }
 }
 
-fn window_name(narrow: &Narrow) -> Option<&String> {
+fn window_name(narrow: &QueryFilter) -> Option<&String> {
     narrow.window.as_ref().filter(|name| *name != "all")
 }
 
@@ -222,7 +223,7 @@ fn window_name(narrow: &Narrow) -> Option<&String> {
 fn find_in_lists<'a>(
     lists: impl Iterator<Item = (Option<&'a String>, Option<&'a String>, &'a Values)>,
     metric: &Metric,
-    narrow: &Narrow,
+    narrow: &QueryFilter,
 ) -> Option<MetricValue> {
     let wanted =
         (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_name(narrow), narrow.client.as_ref()))?;
@@ -234,7 +235,7 @@ fn find_in_lists<'a>(
 fn find_by_query<'a, T: 'a>(
     entries: impl IntoIterator<Item = &'a (Query, T)>,
     metric: &Metric,
-    narrow: &Narrow,
+    narrow: &QueryFilter,
 ) -> Option<&'a T> {
     entries
         .into_iter()
@@ -242,7 +243,7 @@ fn find_by_query<'a, T: 'a>(
         .map(|(_, entry)| entry)
 }
 
-fn is_same_selection(narrow: &Narrow, stored: &Narrow) -> bool {
+fn is_same_selection(narrow: &QueryFilter, stored: &QueryFilter) -> bool {
     (window_name(stored), &stored.client, &stored.step) == (window_name(narrow), &narrow.client, &narrow.step)
         && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
 }
@@ -323,7 +324,7 @@ impl Record {
 fn latency_pools(
     config: &RunConfig,
     result: &RunResult,
-    measured: &Measured,
+    measured: &RunMetrics,
     groups: &[GroupCounts],
 ) -> BTreeMap<Population, LatencyPool> {
     if !measured.has_full_load() {
@@ -380,7 +381,7 @@ fn latency_pools(
 }
 
 /// Returns the failure rate in the worst fault window, falling back to `during` and then to the whole run.
-fn unavailability(config: &RunConfig, measured: &Measured) -> Option<f64> {
+fn unavailability(config: &RunConfig, measured: &RunMetrics) -> Option<f64> {
     let mut fault_failure_rates = Vec::new();
     let mut during = None;
     for (index, window) in config.windows.iter().enumerate() {
@@ -395,7 +396,7 @@ fn unavailability(config: &RunConfig, measured: &Measured) -> Option<f64> {
     fault_failure_rates.into_iter().max_by(f64::total_cmp).or(during).or_else(|| window_failure_rate(measured, 0))
 }
 
-fn window_failure_rate(measured: &Measured, index: usize) -> Option<f64> {
+fn window_failure_rate(measured: &RunMetrics, index: usize) -> Option<f64> {
     let scope = Scope { window: index as u32, ..Scope::default() };
     measured.value(&Metric::Success(MetricOp::Ops), &scope).number().map(|success| 1.0 - success)
 }

@@ -13,7 +13,7 @@ use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
 use crate::campaign::statistics::latencies::{Percentile, Population};
 use crate::campaign::statistics::ratio::ratio;
 use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
@@ -78,7 +78,7 @@ impl MetricSlice {
         slice.runs.push(RunContribution::with_samples(&self.stored, seed, row, samples));
         slice.sample_factor = row.sample_factor();
         if metric.is_additive() && narrow.window.is_none() {
-            let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
+            let settle = QueryFilter { window: Some("settle".into()), ..narrow.clone() };
             slice.settle_events += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
         }
     }
@@ -244,7 +244,8 @@ pub(crate) fn stored_samples(
     if let Some(packed) = row.packed_samples(distribution, narrow) {
         return unpack_samples(packed);
     }
-    if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
+    if distribution == Distribution::Visibility && *narrow == QueryFilter::default() && latencies.freshness.reads() > 0
+    {
         // Packing rounds the samples, and a run must give the same result before and after it is stored.
         return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
     }

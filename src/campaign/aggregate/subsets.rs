@@ -4,7 +4,7 @@ use super::{Row, Values};
 use crate::campaign::runs::names::{REGION_PREFIX, region_group_id};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::scenario::show::catalog::MAX_STORED_REGIONS;
 
 /// A subset of a run's operations, selected by window and by clients.
@@ -41,7 +41,7 @@ fn push_subset(row: &mut Row, subset: OperationSubset, [values, weights]: [Value
 }
 
 /// Adds, for each window, the metrics that a row's `windows` lack.
-pub(super) fn add_windows(row: &mut Row, config: &RunConfig, measured: &Measured) {
+pub(super) fn add_windows(row: &mut Row, config: &RunConfig, measured: &RunMetrics) {
     let mut missing_metrics = None;
     for (window, number) in config.windows.iter().zip(0..).skip(1).filter(|(_, number)| measured.was_open(*number)) {
         let metrics = match window.span {
@@ -55,7 +55,7 @@ pub(super) fn add_windows(row: &mut Row, config: &RunConfig, measured: &Measured
 }
 
 /// Adds the metrics of each group and region, in each window in which clients run.
-pub(super) fn add_clients(row: &mut Row, config: &RunConfig, measured: &Measured) {
+pub(super) fn add_clients(row: &mut Row, config: &RunConfig, measured: &RunMetrics) {
     let mut metrics = None;
     for (name, id) in stored_client_subsets(config) {
         let metrics = metrics.get_or_insert_with(|| Metric::all_where(Metric::is_sliced_by_clients));

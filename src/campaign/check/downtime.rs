@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::faults::step_fault;
-use crate::cluster::config::{Action, RunConfig, When};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::config::{Action, RunConfig, StepTrigger};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::protocol::admin::Admin;
@@ -39,7 +39,7 @@ enum StateChange {
 }
 
 impl Downtime {
-    pub fn from_run(name_table: &NameTable, config: &RunConfig, end: &RunEnd) -> Downtime {
+    pub fn from_run(name_table: &NameTable, config: &RunConfig, end: &RunOutcome) -> Downtime {
         let mut downtime = Downtime::default();
         // Per node: whether it is a member, and how many faults stop it. Per domain: how many members it has, and how
         // many of them are down.
@@ -87,7 +87,7 @@ fn failure_domains(name_table: &NameTable, node: NodeId) -> impl Iterator<Item =
 }
 
 /// Returns all node state changes in a run, in time order.
-fn state_changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, StateChange, NodeId)> {
+fn state_changes(config: &RunConfig, end: &RunOutcome) -> Vec<(SimTime, StateChange, NodeId)> {
     let mut changes: Vec<_> =
         config.ring.initial_members.iter().map(|&node| (SimTime::ZERO, StateChange::Join, node)).collect();
     for (time, step) in end.moves.iter().filter_map(|result| Some((result.to?, result.step))) {
@@ -101,7 +101,7 @@ fn state_changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, StateChange,
         }
     }
     let restarts = config.steps.iter().filter_map(|step| match (&step.action, &step.when) {
-        (Action::Restart(nodes), When::At(time)) => Some((*time, nodes)),
+        (Action::Restart(nodes), StepTrigger::At(time)) => Some((*time, nodes)),
         _ => None,
     });
     let restarts: Vec<(SimTime, &Vec<NodeId>)> = restarts.collect();

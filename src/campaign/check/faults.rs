@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::downtime::{Downtime, FailureDomain};
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::{FaultResult, RunEnd};
+use crate::cluster::outcome::{FaultResult, RunOutcome};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::Measured;
+use crate::measure::RunMetrics;
 use crate::measure::humanize::span;
 use crate::scenario::generate::swarm::{FaultKind, Remedy, Swarm};
 use crate::scenario::name_table::NameTable;
@@ -65,7 +65,7 @@ pub(super) fn is_fault(action: &Action) -> bool {
 }
 
 impl TriedFaults {
-    pub fn from_run(spec: &Spec, config: &RunConfig, end: &RunEnd, measured: &Measured) -> TriedFaults {
+    pub fn from_run(spec: &Spec, config: &RunConfig, end: &RunOutcome, measured: &RunMetrics) -> TriedFaults {
         let faults = end.faults.iter().filter_map(|result| {
             let fault = step_fault(config, result)?;
             Some((FaultKind::from_fault(fault)?, fault, result))
@@ -195,8 +195,8 @@ fn could_harm(
     kind: FaultKind,
     fault: &Fault,
     result: &FaultResult,
-    end: &RunEnd,
-    measured: &Measured,
+    end: &RunOutcome,
+    measured: &RunMetrics,
     work_ends: Option<SimTime>,
 ) -> bool {
     match work_ends {
@@ -218,7 +218,7 @@ fn could_harm(
     }
 }
 
-fn is_node_used(end: &RunEnd, node: &NodeId) -> bool {
+fn is_node_used(end: &RunOutcome, node: &NodeId) -> bool {
     let stats = &end.nodes[node.index()];
     stats.reads + stats.writes + stats.gets_coordinated + stats.puts_coordinated + end.stored_keys[node.index()] > 0
 }

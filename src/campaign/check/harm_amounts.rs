@@ -10,7 +10,7 @@ use crate::campaign::runs::result::RunResult;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::cluster::config::{Action as Step, RunConfig};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::spec::{Action, Data, Spec};
 use crate::version::MergeRule;
@@ -58,7 +58,7 @@ pub(super) struct MeasuredRun<'a> {
     pub spec: &'a Spec,
     pub config: &'a RunConfig,
     pub result: &'a RunResult,
-    pub measured: &'a Measured,
+    pub measured: &'a RunMetrics,
 }
 
 impl MeasuredRun<'_> {

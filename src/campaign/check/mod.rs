@@ -26,7 +26,7 @@ use super::harms::forbidden::ForbiddenHarm;
 use super::plan::Campaign;
 use super::runs::result::{Checks, RunResult};
 use crate::check::Property;
-use crate::check::assumptions::{Guarantee, Threat};
+use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
 use crate::check::expectation::Subject;
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
@@ -221,7 +221,8 @@ impl<'a> Check<'a> {
                 let Some((name, property)) = named else { continue };
                 let spec = &self.campaign.loaded.settings[*setting as usize].spec;
                 // Whether a policy is correct is what the check tests, so that doubt needs no warning.
-                let is_doubted = |threat| !Threat::OF_POLICIES.contains(&threat) && spec.threats().has(threat);
+                let is_doubted =
+                    |threat| !ViolatedPrecondition::OF_POLICIES.contains(&threat) && spec.threats().has(threat);
                 if found.iter().all(|(known, _)| *known != name)
                     && let Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason) =
                         property.standing_under(is_doubted)

@@ -15,11 +15,11 @@ use crate::campaign::verdicts::expect::asserted_properties;
 use crate::campaign::verdicts::missing_values::is_excluded;
 use crate::campaign::verdicts::sampling_caveats::unconfirmed_properties;
 use crate::campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
-use crate::check::expectation::{Expectation, Over, Query, Subject};
+use crate::check::expectation::{Expectation, Query, SeedAggregation, Subject};
 use crate::check::opportunities::Opportunities;
-use crate::check::{Finding, Judgement, Property, Verdict, evaluate};
+use crate::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::Span;
 use crate::measure::MetricValue;
@@ -45,7 +45,7 @@ pub struct Violation {
 }
 
 impl Violation {
-    fn of_bound(expectation: &Expectation, judgement: &Judgement) -> Violation {
+    fn of_bound(expectation: &Expectation, judgement: &ExpectationResult) -> Violation {
         let position = expectation.settings.iter().position(|setting| *setting == judgement.setting);
         let harm = position.and_then(|position| ForbiddenHarm::of(expectation, position)?.counted_kind());
         let example = match (harm, judgement.value) {
@@ -76,7 +76,7 @@ pub struct SeedResult {
     /// Whether the simulator also tested itself in this run.
     pub(super) is_audited: bool,
     pub(super) setting_number: u32,
-    pub(super) properties: Vec<(Property, bool, Finding)>,
+    pub(super) properties: Vec<(Property, bool, PropertyResult)>,
     pub(super) inconclusive: Vec<(String, String)>,
     /// The bounds from which the run is excluded because it had no fault.
     pub(super) excluded_bounds: Vec<String>,
@@ -84,7 +84,7 @@ pub struct SeedResult {
     /// The run's values for the expectations that are evaluated across seeds.
     pub(super) values: BTreeMap<Query, MetricValue>,
     pub(super) facts: BTreeMap<Fact, FactValue>,
-    pub(super) findings: BTreeMap<Property, Finding>,
+    pub(super) findings: BTreeMap<Property, PropertyResult>,
     /// The opportunities that the run had to violate a property which an expectation names.
     pub(super) opportunities: Opportunities,
     pub(super) survey: Option<Survey>,
@@ -95,7 +95,8 @@ pub struct SeedResult {
 /// Returns whether an expectation is evaluated across seeds rather than per run.
 pub(crate) fn is_cross_seed(expectation: &Expectation) -> bool {
     let must_break = matches!(expectation.subject, Subject::Property { must_break: true, .. });
-    let spans_seeds = !matches!(expectation.over, None | Some(Over::Each)) || must_break && expectation.over.is_none();
+    let spans_seeds =
+        !matches!(expectation.over, None | Some(SeedAggregation::Each)) || must_break && expectation.over.is_none();
     spans_seeds && !refers_to_nines(expectation)
 }
 
@@ -180,7 +181,7 @@ pub(super) fn evaluate_seed(
         .collect()
 }
 
-fn violated_keys(end: &RunEnd) -> BTreeMap<Property, KeyId> {
+fn violated_keys(end: &RunOutcome) -> BTreeMap<Property, KeyId> {
     end.violations.iter().filter_map(|(name, site)| Some((Property::from_name(name)?, *site.keys.first()?))).collect()
 }
 
@@ -223,19 +224,19 @@ impl SeedResult {
         for (&property, finding) in &run.findings {
             let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             let finding = match finding {
-                _ if !has_quorum && is_liveness(property) => Finding::NotJudged(NO_QUORUM_REASON),
-                Finding::Violated { .. } if is_asserted && is_settle_too_short(spec, property, run) => {
-                    Finding::NotJudged(UNSETTLED_REASON)
+                _ if !has_quorum && is_liveness(property) => PropertyResult::NotJudged(NO_QUORUM_REASON),
+                PropertyResult::Violated { .. } if is_asserted && is_settle_too_short(spec, property, run) => {
+                    PropertyResult::NotJudged(UNSETTLED_REASON)
                 }
                 other => other.clone(),
             };
             match &finding {
-                Finding::Violated { violations, example } if is_asserted => self.broken.push(Violation {
+                PropertyResult::Violated { violations, example } if is_asserted => self.broken.push(Violation {
                     what: property.name().into(),
                     example: example.clone(),
                     violations: Some(*violations),
                 }),
-                Finding::NotJudged(reason) if is_asserted => {
+                PropertyResult::NotJudged(reason) if is_asserted => {
                     self.inconclusive.push((property.name().into(), reason.to_string()));
                 }
                 _ => {}
@@ -283,7 +284,7 @@ fn applies_to_run(property: Property, config: &RunConfig) -> bool {
 }
 
 /// Returns whether enough nodes are running at the end for a read and a write.
-pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
+pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunOutcome) -> bool {
     let mut stopped: Vec<NodeId> = Vec::new();
     for fault in end.faults.iter().filter(|fault| fault.to.is_none()) {
         if let Action::Fault(fault) = &config.steps[fault.step as usize].action

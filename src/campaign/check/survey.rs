@@ -8,7 +8,7 @@ use super::harms::{CheckHarm, HarmTotals, HarmedRun};
 use super::result::{has_quorum_at_end, is_liveness};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::RunResult;
-use crate::check::{Finding, Property};
+use crate::check::{Property, PropertyResult};
 use crate::cluster::config::RunConfig;
 use crate::scenario::Setting;
 use crate::scenario::sweep::describe;
@@ -49,10 +49,10 @@ impl Survey {
         let has_quorum = has_quorum_at_end(config, &run.end);
         for (&property, finding) in run.findings.iter().filter(|(property, _)| has_quorum || !is_liveness(**property)) {
             let is_guaranteed = guaranteed[property as usize];
-            let is_violated = matches!(finding, Finding::Violated { .. });
+            let is_violated = matches!(finding, PropertyResult::Violated { .. });
             if is_relevant(property, config, run) || is_guaranteed && is_violated {
                 survey.relevant |= bit(property);
-                if is_guaranteed && !matches!(finding, Finding::NotJudged(_)) {
+                if is_guaranteed && !matches!(finding, PropertyResult::NotJudged(_)) {
                     survey.guaranteed |= bit(property);
                     if is_violated {
                         survey.violated.insert(property, run.seed);

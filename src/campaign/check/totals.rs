@@ -16,7 +16,7 @@ use crate::campaign::verdicts::untested;
 use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::check::expectation::{Expectation, Query};
 use crate::check::opportunities::Opportunities;
-use crate::check::{Finding, Judgement, Property, Runs, evaluate};
+use crate::check::{ExpectationResult, Property, PropertyResult, Runs, evaluate};
 use crate::kernel::ids::KeyId;
 use crate::measure::MetricValue;
 use crate::protocol::coverage::CoveragePoint;
@@ -86,7 +86,7 @@ pub struct Seeds {
 }
 
 /// The values and findings of one run that expectations over several seeds need.
-type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTreeMap<Property, Finding>);
+type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTreeMap<Property, PropertyResult>);
 
 /// The overall verdict of a check.
 #[derive(Debug)]
@@ -122,18 +122,18 @@ impl Seeds {
             self.last_digest = run.digest;
             self.hasher.update(&run.digest.to_le_bytes());
             for (property, is_asserted, finding) in &run.properties {
-                let changes_row = *is_asserted || matches!(finding, Finding::Violated { .. });
+                let changes_row = *is_asserted || matches!(finding, PropertyResult::Violated { .. });
                 if !changes_row && self.rows.len() == Property::ALL.len() {
                     continue;
                 }
                 let row = self.rows.entry(*property).or_default();
                 row.asserted += u64::from(*is_asserted);
                 let column = match (is_asserted, finding) {
-                    (true, Finding::Held) => &mut row.held,
-                    (true, Finding::Violated { .. }) => &mut row.violated,
-                    (true, Finding::NotJudged(_)) => &mut row.unjudged,
-                    (false, Finding::Violated { .. }) => &mut row.measured,
-                    (false, Finding::Held | Finding::NotJudged(_)) => continue,
+                    (true, PropertyResult::Held) => &mut row.held,
+                    (true, PropertyResult::Violated { .. }) => &mut row.violated,
+                    (true, PropertyResult::NotJudged(_)) => &mut row.unjudged,
+                    (false, PropertyResult::Violated { .. }) => &mut row.measured,
+                    (false, PropertyResult::Held | PropertyResult::NotJudged(_)) => continue,
                 };
                 *column += 1;
             }
@@ -266,7 +266,7 @@ impl Seeds {
         &self,
         campaign: &Campaign,
         expectations: &[Expectation],
-        mut judgements: Vec<Judgement>,
+        mut judgements: Vec<ExpectationResult>,
     ) -> Vec<ExpectationDecision> {
         let opportunities = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
         let opportunity_check = OpportunityCheck { expectations, opportunities: &opportunities };
@@ -340,11 +340,11 @@ impl Runs for Seeds {
         run.and_then(|(values, ..)| values.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         let run = self.run_values.get(&setting).and_then(|runs| runs.get(seed as usize));
         run.and_then(|(.., findings)| findings.get(&property))
             .cloned()
-            .unwrap_or(Finding::NotJudged("no run was recorded, so it could not be checked"))
+            .unwrap_or(PropertyResult::NotJudged("no run was recorded, so it could not be checked"))
     }
 }
 
@@ -367,12 +367,12 @@ impl Runs for MergedFindings<'_> {
         MetricValue::NothingToMeasure
     }
 
-    fn finding(&self, setting: u32, _: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, _: u32, property: Property) -> PropertyResult {
         let failures = self.0.failures.iter().filter(|failure| failure.setting_number == setting);
         let violations = failures.flat_map(|failure| &failure.violations);
         match violations.filter(|violation| violation.what == property.name()).count() as u64 {
-            0 => Finding::Held,
-            violations => Finding::Violated { violations, example: String::new() },
+            0 => PropertyResult::Held,
+            violations => PropertyResult::Violated { violations, example: String::new() },
         }
     }
 }

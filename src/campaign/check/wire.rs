@@ -9,9 +9,9 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::late_writes::LateWrite;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::check::opportunities::Opportunities;
-use crate::check::{Finding, Property};
+use crate::check::{Property, PropertyResult};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, LossCause};
 use crate::measure::{Metric, MetricValue};
@@ -112,7 +112,7 @@ macro_rules! wire_via {
 
 wire_via!(Opportunities, u32, |opportunities| opportunities.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
 wire!(Query { metric, narrow });
-wire!(Narrow { window, client, nodes, step });
+wire!(QueryFilter { window, client, nodes, step });
 wire!(Span { 0 });
 wire!(Fact: Opportunities | LateWrite | Backlog | IsImprecise(query) | ValueForBound(query) | Reads(query));
 wire! { FactValue:
@@ -121,7 +121,7 @@ wire! { FactValue:
 }
 wire!(LateWrite: None | Some | WithVectorClocks);
 wire!(Backlog: Grew(requests) | ClosedLoop | Unknown);
-wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
+wire!(PropertyResult: Held | Violated { violations, example } | NotJudged(reason));
 wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));
 wire!(Option<T>: None | Some(value));
 wire!(Result<T, E>: Ok(value) | Err(error));

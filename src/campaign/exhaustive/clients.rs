@@ -3,7 +3,7 @@
 use super::schedules::Session;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Among, CandidateLevel, ClientGroup, Data, Location, Reach, Routing, Spec};
-use crate::workload::config::{Failover, Pick, ReplicaOrder};
+use crate::workload::config::{Failover, LoadBalancingStrategy, ReplicaOrder};
 
 /// The sessions of a group that are in one region and use one pair of levels.
 #[derive(Clone, PartialEq, Debug)]
@@ -38,7 +38,7 @@ impl Role {
     /// Returns whether a session switches to another node only if its usual one is down.
     pub fn is_sticky(&self) -> bool {
         match &self.group.routing {
-            Routing::LoadBalancer(balancer) => balancer.pick == Pick::Sticky,
+            Routing::LoadBalancer(balancer) => balancer.pick == LoadBalancingStrategy::Sticky,
             Routing::RingAware(polling) => polling.order == ReplicaOrder::List,
             Routing::ClientDriven(_) => false,
         }

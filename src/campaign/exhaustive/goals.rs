@@ -6,7 +6,7 @@ use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::verdicts::checklist::Handling;
 use crate::check::expectation::{Expectation, Query, Subject};
-use crate::check::{Finding, Property};
+use crate::check::{Property, PropertyResult};
 use crate::scenario::spec::Spec;
 
 /// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
@@ -169,7 +169,7 @@ impl Goal {
     /// Returns the checker's description of a violation, if the run has one.
     pub(super) fn find_violation(&self, run: &RunResult) -> Option<String> {
         let example = match run.findings.get(&self.property) {
-            Some(Finding::Violated { example, .. }) => Some(example.clone()),
+            Some(PropertyResult::Violated { example, .. }) => Some(example.clone()),
             _ => None,
         };
         let Some(query) = &self.metric else {

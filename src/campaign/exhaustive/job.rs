@@ -12,7 +12,7 @@ use super::traffic::{Traffic, TrafficObserver};
 use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::check::Finding;
+use crate::check::PropertyResult;
 use crate::check::opportunities::Opportunities;
 use crate::check::probe::{Probe, ProbeReport};
 use crate::kernel::time::Span;
@@ -80,7 +80,8 @@ impl JobResult {
 
 /// Returns the open goals that a run violates, with their indices.
 fn violated_goals<'a>(tracker: &'a GoalTracker<'_>, run: &RunResult) -> Vec<(usize, &'a Goal)> {
-    if run.values.is_empty() && !run.findings.values().any(|finding| matches!(finding, Finding::Violated { .. })) {
+    if run.values.is_empty() && !run.findings.values().any(|finding| matches!(finding, PropertyResult::Violated { .. }))
+    {
         return Vec::new();
     }
     tracker.open_goals().filter(|(_, goal)| goal.find_violation(run).is_some()).collect()

@@ -12,7 +12,7 @@ use super::timing::{MAX_EXPIRY_WAIT, Timing};
 use crate::campaign::plan::Campaign;
 use crate::campaign::verdicts::checklist::Handling;
 use crate::check::Property;
-use crate::check::assumptions::Threat;
+use crate::check::assumptions::ViolatedPrecondition;
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::time::Span;
@@ -96,7 +96,7 @@ impl ClusterTraits {
             has_contexts,
             has_inexact_clocks: may_hide_writes && has_contexts || has_counting_timestamps,
             has_counting_timestamps,
-            may_repeat_clocks: spec.threats().has(Threat::OldIdentity),
+            may_repeat_clocks: spec.threats().has(ViolatedPrecondition::OldIdentity),
             relays_writes: coordination.remote_writes == RemoteWriteMode::Relayed && names.regions.len() > 1,
             has_random_read_order: cluster.reads.ask != Fanout::All && cluster.reads.order.is_unpredictable(),
             has_random_read_repair: cluster
@@ -252,7 +252,7 @@ fn uncovered_behaviours(spec: &Spec, timing: Timing, kinds: FaultKindSet, joiner
         (kinds.contains(FaultKind::Cut), "clients that are cut off"),
         (kinds.contains(FaultKind::Link), "duplicated messages"),
         (kinds != FaultKindSet::default(), "faults that begin during a request"),
-        (!timing.has_ties && spec.threats().has(Threat::TimestampsTie), "equal timestamps"),
+        (!timing.has_ties && spec.threats().has(ViolatedPrecondition::TimestampsTie), "equal timestamps"),
         (joiners > 1, "a second join"),
         (joiners > 0, "nodes leaving, nodes learning of a join in a different order"),
         (any(|group| group.retries > 0), "client retries"),

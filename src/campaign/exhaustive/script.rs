@@ -11,7 +11,7 @@ use super::scope::Scope;
 use super::timing::FALLBACK_WAIT;
 use crate::check::assumptions::Guarantee;
 use crate::check::probe::NodeMask;
-use crate::cluster::config::LegFate;
+use crate::cluster::config::MessageOverride;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 use crate::network::Leg;
@@ -311,9 +311,11 @@ impl ScriptBuilder<'_> {
         let mut legs: Vec<(String, LegFates)> = Vec::new();
         for choice in choices {
             let (leg, node, fate) = match *choice {
-                Choice::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(timing.late_response_delay)),
-                Choice::Late(leg, node) => (leg, node, LegFate::Takes(timing.late_write_delay)),
-                Choice::Lost(leg, node) => (leg, node, LegFate::Lost),
+                Choice::Late(leg @ Leg::ReadResponse, node) => {
+                    (leg, node, MessageOverride::Takes(timing.late_response_delay))
+                }
+                Choice::Late(leg, node) => (leg, node, MessageOverride::Takes(timing.late_write_delay)),
+                Choice::Lost(leg, node) => (leg, node, MessageOverride::Lost),
                 _ => continue,
             };
             match legs.iter_mut().find(|(name, _)| name == leg.name()) {

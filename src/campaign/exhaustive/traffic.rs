@@ -2,7 +2,7 @@
 
 use super::quorums::mask_from_indices;
 use crate::check::probe::NodeMask;
-use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer};
+use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{DropReason, MessageFate};
@@ -53,7 +53,7 @@ impl<'a> TrafficObserver<'a> {
         self.traffic.lost.push(mask_from_indices(&ends));
     }
 
-    fn on_update_read(&mut self, get: &Finished<'_>) {
+    fn on_update_read(&mut self, get: &FinishedOperation<'_>) {
         let has_succeeded = get.outcome == Outcome::Ok;
         let is_prompt = get.ended_at.since(get.sent_at) <= self.prompt_latency;
         let is_stale = get.verdict.is_some_and(|verdict| verdict.is_stale());

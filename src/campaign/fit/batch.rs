@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use super::pauses::script_period;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer};
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
 use crate::kernel::ids::OpId;
 use crate::kernel::math::{exp, ln, sqrt};
 use crate::kernel::rng::derive;
 use crate::kernel::time::{SimTime, Span};
-use crate::network::{Leg, Place, Site};
+use crate::network::{ClientSite, Leg, NodePlace};
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::build_run_config;
 use crate::scenario::files::Files;
@@ -147,7 +147,7 @@ impl Observer for LatencyRecorder<'_> {
 }
 
 impl LatencyRecorder<'_> {
-    fn record_finished(&mut self, finished: &Finished<'_>) {
+    fn record_finished(&mut self, finished: &FinishedOperation<'_>) {
         let coordinator_latency = self.in_flight.remove(&finished.op).and_then(|(_, elapsed)| elapsed);
         let Batch { selections, size, spec, .. } = self.batch;
         let now = finished.ended_at.0;
@@ -196,18 +196,18 @@ impl LatencyRecorder<'_> {
     }
 
     /// Returns the region of a request's client, if there are several regions.
-    fn region(&self, finished: &Finished<'_>) -> Option<u32> {
+    fn region(&self, finished: &FinishedOperation<'_>) -> Option<u32> {
         let network = Some(&self.config.network).filter(|network| network.regions > 1)?;
         match network.groups[usize::from(finished.group.0)] {
-            Site::Region(region) | Site::Rack(Place { region, .. }) => Some(region),
-            Site::Spread => Some(finished.session.0 % network.regions),
-            Site::Nowhere => None,
+            ClientSite::Region(region) | ClientSite::Rack(NodePlace { region, .. }) => Some(region),
+            ClientSite::Spread => Some(finished.session.0 % network.regions),
+            ClientSite::Nowhere => None,
         }
     }
 
     /// Returns the utilization of the busiest storage or CPU, or 0 if all clients are closed-loop, since those cannot
     /// make a queue grow.
-    fn utilization(&self, finished: &Finished<'_>) -> f64 {
+    fn utilization(&self, finished: &FinishedOperation<'_>) -> f64 {
         if !self.batch.spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Open(_) | Arrival::Trace(_))) {
             return 0.0;
         }

@@ -2,7 +2,7 @@
 
 use super::{CheckHarmKind, ruled_out_by};
 use crate::check::Property;
-use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Query, Subject};
+use crate::check::expectation::{Bound, BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 
 /// A harm that an expectation requires to be zero over the whole run.
 pub(crate) struct ForbiddenHarm<'a> {
@@ -16,7 +16,8 @@ impl ForbiddenHarm<'_> {
     pub fn of(expectation: &Expectation, index: usize) -> Option<ForbiddenHarm<'_>> {
         let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
         // A mean below 1 still allows the harm in some runs.
-        let is_count_per_run = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
+        let is_count_per_run =
+            query.metric.is_whole() && matches!(expectation.over, None | Some(SeedAggregation::Each));
         let means_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
             (BoundKind::Equals | BoundKind::AtMost, Some(0.0)) => true,
             (BoundKind::AtMost, Some(limit)) => is_count_per_run && (0.0..1.0).contains(&limit),
@@ -31,7 +32,7 @@ impl ForbiddenHarm<'_> {
         let forbids =
             bounds.iter().any(means_zero) && bounds.iter().all(|bound| means_zero(bound) || allows_zero(bound));
         let property = ruled_out_by(&query.metric)?;
-        if !forbids || query.narrow != Narrow::default() {
+        if !forbids || query.narrow != QueryFilter::default() {
             return None;
         }
         Some(ForbiddenHarm { query, property })

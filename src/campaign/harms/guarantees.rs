@@ -1,7 +1,7 @@
 //! Derives a configuration's guarantees to its clients from the assumptions of the properties.
 
 use crate::check::Property;
-use crate::check::assumptions::Threat;
+use crate::check::assumptions::ViolatedPrecondition;
 use crate::encoding::{keyed, record};
 use crate::scenario::analysis::guarantees::Threats;
 use crate::scenario::spec::Spec;
@@ -85,9 +85,9 @@ pub(crate) fn guarantees_by_group(spec: &Spec, groups: &[Option<&str>]) -> Vec<V
 }
 
 fn group_guarantees(group: Option<&str>, threats: &Threats<'_>, when_healthy: &Threats<'_>) -> Vec<PropertyGuarantee> {
-    let reason = |threat: Threat| {
+    let reason = |threat: ViolatedPrecondition| {
         let origin = match threat {
-            Threat::FewRepairRounds | Threat::FewGossipRounds => Origin::Settle,
+            ViolatedPrecondition::FewRepairRounds | ViolatedPrecondition::FewGossipRounds => Origin::Settle,
             _ if when_healthy.affects_group(group, threat) => Origin::Configuration,
             _ => Origin::Faults,
         };

@@ -14,8 +14,8 @@ use crate::check::Property;
 use crate::encoding::keyed;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
+use crate::measure::checker_metrics::MIN_SETTLE;
 use crate::measure::humanize::{pluralize, with_commas};
-use crate::measure::judged::MIN_SETTLE;
 use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
 pub use headline::HarmKind;
 

@@ -7,7 +7,7 @@ use crate::campaign::statistics::cell::{Cell, Statistic, ZeroMeaning};
 use crate::campaign::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, TAIL_95, pooled_fraction};
 use crate::encoding::record;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
-use crate::measure::share::exact;
+use crate::measure::share::clopper_pearson;
 
 record! {
     /// The total of one kind of harm over all runs of a setting.
@@ -95,7 +95,7 @@ impl Harm {
 
 /// Returns the upper 95 % confidence limit for the fraction of runs with a problem that none of `runs` runs showed.
 pub fn unseen_upper_limit(runs: usize) -> f64 {
-    exact(0.0, runs as f64).1
+    clopper_pearson(0.0, runs as f64).1
 }
 
 /// Returns a warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.

@@ -10,7 +10,7 @@ use super::setting_risks::{
 use super::{Episode, RepairTimeCache, RiskAnalysis};
 use crate::campaign::runs::abort::Abort;
 use crate::check::expectation::{Query, Subject};
-use crate::check::{self, Expectation, Judgement, Property, Runs, Verdict};
+use crate::check::{self, Expectation, ExpectationResult, Property, Runs, Verdict};
 use crate::measure::metrics::RiskKind;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
@@ -90,7 +90,7 @@ impl Risks {
     }
 
     /// Evaluates both kinds of expectation: those about runs and those about nines.
-    pub fn evaluate(&self, expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement> {
+    pub fn evaluate(&self, expectations: &[Expectation], runs: &dyn Runs) -> Vec<ExpectationResult> {
         let evaluate_with = |has_margin| {
             check::evaluate(expectations, &RunsWithRisks { runs, risks: self, apply_safety_factor: has_margin })
         };
@@ -153,7 +153,7 @@ impl Runs for RunsWithRisks<'_> {
         }
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> check::Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> check::PropertyResult {
         self.runs.finding(setting, seed, property)
     }
 }

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::known_keys::{FirstValue, KnownKeys, Literal, Place};
+use crate::cluster::known_keys::{InitialValue, KeyPosition, KnownKeys, Literal};
 use crate::kernel::ids::{KeyId, SegmentId};
 use crate::kernel::map::Map;
 use crate::ring::Layout;
@@ -171,12 +171,12 @@ impl RangeTable {
         let mut by_size = BTreeMap::<usize, Vec<KeyId>>::new();
         keys.add_counted("k", self.sample_keys.len() as u32);
         for (sample, key) in self.sample_keys.iter().zip((0..).map(KeyId)) {
-            keys.put(key, Place::At(self.all[sample.range].position));
+            keys.put(key, KeyPosition::At(self.all[sample.range].position));
             by_size.entry(sample.bytes).or_default().push(key);
         }
         let mut texts = Vec::new();
         for (bytes, key_ids) in by_size {
-            keys.preload(key_ids, FirstValue::Literal(Literal::Text(texts.len() as u32)));
+            keys.preload(key_ids, InitialValue::Literal(Literal::Text(texts.len() as u32)));
             texts.push("x".repeat(bytes));
         }
         (keys, texts)

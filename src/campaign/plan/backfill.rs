@@ -17,7 +17,7 @@ use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
 use crate::campaign::statistics::reduction::RunContribution;
 use crate::campaign::verdicts::bound_rule::counted_op;
 use crate::check::Property;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::metrics::{Distribution, Kind, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
@@ -137,7 +137,7 @@ impl<'a> Backfill<'a> {
     }
 
     /// Returns the latencies of the same operations stored under another name, such as `during` for the only fault.
-    fn equivalent_pool(&self, percentile: &Percentile, narrow: &Narrow, record: &Record) -> Option<LatencyPool> {
+    fn equivalent_pool(&self, percentile: &Percentile, narrow: &QueryFilter, record: &Record) -> Option<LatencyPool> {
         let distribution = match percentile.metric.distribution()? {
             // A `LatencyPool` also counts the failures, so look up the distribution that includes them.
             Distribution::LatencyOk(_) => Distribution::Latency(percentile.population.class()),
@@ -160,7 +160,7 @@ impl<'a> Backfill<'a> {
                 let are_closed = clients.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. }));
                 Ok(if are_closed { FactValue::Backlog(Backlog::ClosedLoop) } else { FactValue::NotStored })
             }
-            Fact::Reads(Query { metric: Metric::FreshAt(after), narrow }) if *narrow == Narrow::default() => {
+            Fact::Reads(Query { metric: Metric::FreshAt(after), narrow }) if *narrow == QueryFilter::default() => {
                 let [_, reads] = record.distributions.freshness.around(after.0);
                 Ok(FactValue::Reads(reads))
             }

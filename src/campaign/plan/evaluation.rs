@@ -19,15 +19,15 @@ use crate::campaign::verdicts::decision::Decision;
 use crate::campaign::verdicts::missing_values::is_excluded;
 use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::campaign::verdicts::{bound_rule, sampling_caveats, untested};
-use crate::check::{Judgement, Verdict};
-use crate::cluster::outcome::RunEnd;
+use crate::check::{ExpectationResult, Verdict};
+use crate::cluster::outcome::RunOutcome;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
     /// Evaluates the expectations. If the scenario was written by `shrink` and this run may have different random draws
     /// than the shrunk one, a verdict other than a pass says so.
-    pub fn evaluate(&self, summaries: &RunSummaries) -> Vec<Judgement> {
+    pub fn evaluate(&self, summaries: &RunSummaries) -> Vec<ExpectationResult> {
         let mut judgements = self.risks.evaluate(&self.expectations, summaries);
         bound_rule::apply(&self.loaded, &self.expectations, summaries, &mut judgements);
         let opportunities = &|setting| untested::opportunities(summaries, setting);
@@ -52,7 +52,7 @@ impl Campaign {
     /// the setting together meet it.
     pub(super) fn pass_by_pooled_runs(
         &self,
-        judgements: &mut [Judgement],
+        judgements: &mut [ExpectationResult],
         summaries: &RunSummaries,
         contenders: &[Contender],
         evidence: &Evidence,
@@ -79,14 +79,16 @@ impl Campaign {
     }
 
     /// Appends the seeds that leave an expectation inconclusive to its reason, unless all seeds do.
-    pub(super) fn name_inconclusive_seeds(&self, judgements: &mut [Judgement], summaries: &RunSummaries) {
-        let is_inconclusive = |judgement: &Judgement| judgement.verdict == Verdict::NotJudged;
+    pub(super) fn name_inconclusive_seeds(&self, judgements: &mut [ExpectationResult], summaries: &RunSummaries) {
+        let is_inconclusive = |judgement: &ExpectationResult| judgement.verdict == Verdict::NotJudged;
         if !judgements.iter().any(is_inconclusive) {
             return;
         }
         let mut inconclusive_seeds: BTreeMap<(u32, u32), Vec<String>> = BTreeMap::new();
         for runs in summaries.split_by_seed() {
-            for Judgement { expectation, setting, .. } in self.evaluate(&runs).into_iter().filter(is_inconclusive) {
+            for ExpectationResult { expectation, setting, .. } in
+                self.evaluate(&runs).into_iter().filter(is_inconclusive)
+            {
                 let Some(summary) = runs.for_setting(setting).first() else { continue };
                 let run = RunRef { runs: &runs, setting, seed: 0 };
                 if !is_excluded(&self.loaded, &self.expectations[expectation as usize], &run) {
@@ -104,7 +106,7 @@ impl Campaign {
     }
 
     /// Builds the checklist for the runs that produced these judgements.
-    pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
+    pub(crate) fn checklist(&self, judgements: &[ExpectationResult]) -> Checklist {
         const NO_BOUND: &str = "`choose` supports only bounds and properties that apply to every setting and seed; use `sweep` to \
              check this expectation";
         let is_choice = self.sampling == Sampling::Choice;
@@ -134,15 +136,16 @@ impl Campaign {
     }
 
     /// Returns the decision for one judgement of these runs.
-    pub(crate) fn decision(&self, judgement: &Judgement, summaries: &RunSummaries) -> Decision {
+    pub(crate) fn decision(&self, judgement: &ExpectationResult, summaries: &RunSummaries) -> Decision {
         let opportunities = &|setting| untested::opportunities(summaries, setting);
         OpportunityCheck { expectations: &self.expectations, opportunities }.decision(judgement)
     }
 
     /// Records in `summaries.violating` every run that violates an expectation on its own. A judgement names only the
     /// first such run of its setting, so the expectations are evaluated again seed by seed.
-    pub(crate) fn mark_violating(&self, summaries: &mut RunSummaries, judgements: &[Judgement]) {
-        let blamed = |judgement: &Judgement| judgement.broken_by.map(|_| (judgement.expectation, judgement.setting));
+    pub(crate) fn mark_violating(&self, summaries: &mut RunSummaries, judgements: &[ExpectationResult]) {
+        let blamed =
+            |judgement: &ExpectationResult| judgement.broken_by.map(|_| (judgement.expectation, judgement.setting));
         let violated = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
         if violated.is_empty() {
             return;
@@ -158,7 +161,7 @@ impl Campaign {
     }
 
     /// Adds the caveat about shrinking to each step of a run that had an unexpected result.
-    pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunEnd) {
+    pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunOutcome) {
         let Some(caveat) = self.shrink_caveat(seed, end.digest) else { return };
         let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
         for reasons in broken.filter(|reasons| !reasons.is_empty()) {

@@ -32,7 +32,7 @@ use super::runs::summaries::RunSummaries;
 use super::verdicts::{bound_rule, expect, in_flight, sampling_caveats};
 use super::{advice, aggregate};
 use crate::check::expectation::Subject;
-use crate::check::{Expectation, Judgement, Property};
+use crate::check::{Expectation, ExpectationResult, Property};
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
@@ -95,7 +95,7 @@ pub struct Results {
     /// Each run with its digest and its verdicts.
     pub kept: RunSummaries,
     /// The verdicts on the expectations.
-    pub judgements: Vec<Judgement>,
+    pub judgements: Vec<ExpectationResult>,
     /// The settings that no other dominates, if any compete.
     pub frontier: Option<Frontier>,
     /// The harms of each setting, and which settings meet the bounds.

@@ -2,7 +2,7 @@
 
 use super::Campaign;
 use crate::check::expectation::{Expectation, Query, Subject};
-use crate::cluster::config::{RunConfig, When, WindowSpan};
+use crate::cluster::config::{RunConfig, StepTrigger, WindowSpan};
 use crate::kernel::dist::Dist;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::{round_significant, with_commas};
@@ -71,7 +71,7 @@ fn window_span(config: &RunConfig, name: &str) -> Option<(SimTime, SimTime)> {
     let end = config.duration.filter(|_| config.after_recovery.is_none())?;
     let mut faults = Vec::new();
     for step in config.steps.iter().filter(|step| step.action.disturbs()) {
-        let start = if let When::At(at) = step.when { Some(at) } else { None };
+        let start = if let StepTrigger::At(at) = step.when { Some(at) } else { None };
         let length =
             if let (Some(Dist::Constant(ns)), None) = (&step.lasts, step.repeat) { Some(Span(*ns)) } else { None };
         faults.push((start, start.zip(length).map(|(start, length)| start + length)));

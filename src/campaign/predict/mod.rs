@@ -12,13 +12,13 @@ use std::sync::Arc;
 use super::plan::Campaign;
 use super::runs::names::group_names;
 use super::runs::result::{Checks, RunResult};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
 use crate::measure::models::scene::{Question, questions, trial_setup};
-use crate::measure::models::wars::{Estimate, Prediction, all_pairs, self as wars};
+use crate::measure::models::wars::{self as wars, Estimate, Prediction, all_pairs};
 use crate::measure::number::plain;
 use crate::protocol::config::Quorum;
 use crate::scenario::build::run_config;
@@ -268,7 +268,7 @@ impl Row {
 
     /// Returns the queries that runs must evaluate for this row.
     pub fn queries(&self, options: &PredictionOptions) -> Vec<Query> {
-        let narrow = Narrow { client: self.client.clone(), ..Narrow::default() };
+        let narrow = QueryFilter { client: self.client.clone(), ..QueryFilter::default() };
         options.metrics.iter().map(|metric| Query { metric: metric.clone(), narrow: narrow.clone() }).collect()
     }
 

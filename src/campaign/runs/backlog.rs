@@ -5,7 +5,7 @@
 
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
-use crate::measure::Measured;
+use crate::measure::RunMetrics;
 use crate::protocol::config::Conflicts;
 use crate::protocol::operation::Outcome;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
@@ -24,7 +24,7 @@ pub enum Backlog {
 
 /// Returns by how much the number of in-flight gets and puts grew toward the end of the load. The measurement covers
 /// the last third of the time between the last fault or load change and the end of the load.
-pub(super) fn measure_growth(config: &RunConfig, measured: &Measured) -> Backlog {
+pub(super) fn measure_growth(config: &RunConfig, measured: &RunMetrics) -> Backlog {
     if config.groups.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. })) {
         return Backlog::ClosedLoop;
     }
@@ -44,7 +44,7 @@ pub(super) fn measure_growth(config: &RunConfig, measured: &Measured) -> Backlog
 }
 
 /// Returns the last time before `load_ends` at which a fault, a membership change or a client rate started or ended.
-fn last_change_time(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> SimTime {
+fn last_change_time(config: &RunConfig, measured: &RunMetrics, load_ends: SimTime) -> SimTime {
     let end = measured.end();
     let faults = end.faults.iter().flat_map(|fault| [Some(fault.from), fault.to]);
     let changes = end.moves.iter().flat_map(|change| [Some(change.from), change.to]);

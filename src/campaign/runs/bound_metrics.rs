@@ -6,10 +6,10 @@ use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLate
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::Distribution;
-use crate::measure::{Measured, Metric, MetricValue};
+use crate::measure::{Metric, MetricValue, RunMetrics};
 
 /// Returns the value to compare with a bound, or `None` if the run lacks the query's window or clients.
-pub(super) fn compute(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
+pub(super) fn compute(config: &RunConfig, measured: &RunMetrics, query: &Query) -> Option<MetricValue> {
     let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
     let Some(percentile) = Percentile::from_query(query) else {

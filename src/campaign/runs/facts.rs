@@ -5,11 +5,11 @@ use super::late_writes::LateWrite;
 use super::names::scope;
 use super::{bound_metrics, sampling_error};
 use crate::check::Runs;
-use crate::check::expectation::{Narrow, Query};
-use crate::check::judge::Violations;
+use crate::check::checker::Violations;
+use crate::check::expectation::{Query, QueryFilter};
 use crate::check::opportunities::Opportunities;
 use crate::cluster::config::RunConfig;
-use crate::measure::{Measured, Metric, MetricValue};
+use crate::measure::{Metric, MetricValue, RunMetrics};
 
 /// A fact that runs can be asked to record. The corresponding method of [`RunFacts`] describes each one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -42,7 +42,7 @@ impl Fact {
     pub(super) fn compute(
         &self,
         config: &RunConfig,
-        measured: Option<&Measured>,
+        measured: Option<&RunMetrics>,
         violations: Option<&Violations>,
     ) -> FactValue {
         let in_scope = |query: &Query| measured.zip(scope(config, &query.narrow));
@@ -77,7 +77,7 @@ pub(crate) trait RunFacts {
     fn fact(&self, fact: &Fact) -> Option<FactValue>;
 
     /// Returns a metric's value for comparison with a bound, with failed operations ranked slowest.
-    fn value_for_bound(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
+    fn value_for_bound(&self, metric: &Metric, narrow: &QueryFilter) -> Option<MetricValue> {
         Some(match self.fact(&Fact::ValueForBound(Query { metric: metric.clone(), narrow: narrow.clone() }))? {
             FactValue::ValueForBound(value) => value,
             FactValue::NotStored => MetricValue::NotJudged,

@@ -1,12 +1,12 @@
-//! Exempts runs with [late writes](Threat::OF_LATE_WRITES) from the properties that such writes can violate.
+//! Exempts runs with [late writes](ViolatedPrecondition::OF_LATE_WRITES) from the properties that such writes can violate.
 //!
 //! A late write is a version that its writer does not know about, for example from a write that timed out. Nearly every
 //! write can time out, so these properties are not guaranteed. But most runs have no late write, and `"all"` still
 //! asserts the properties in those runs.
 
 use crate::check::Property;
-use crate::check::assumptions::Threat;
-use crate::check::judge::Violations;
+use crate::check::assumptions::ViolatedPrecondition;
+use crate::check::checker::Violations;
 use crate::cluster::config::RunConfig;
 use crate::version::Scheme;
 
@@ -30,10 +30,10 @@ impl LateWrite {
 
     /// Returns whether `"all"` skips `property` in such a run.
     pub fn exempts(self, property: Property) -> bool {
-        let triggered: &[Threat] = match self {
+        let triggered: &[ViolatedPrecondition] = match self {
             LateWrite::None => return false,
-            LateWrite::Some => &[Threat::WritesAbandoned, Threat::CoordinatedTwice],
-            LateWrite::WithVectorClocks => &Threat::OF_LATE_WRITES,
+            LateWrite::Some => &[ViolatedPrecondition::WritesAbandoned, ViolatedPrecondition::CoordinatedTwice],
+            LateWrite::WithVectorClocks => &ViolatedPrecondition::OF_LATE_WRITES,
         };
         property.threats().any(|threat| triggered.contains(&threat))
     }

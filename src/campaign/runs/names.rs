@@ -2,8 +2,8 @@
 
 pub use dynamo_sim_data::narration::names::{group_names, step_name};
 
-use crate::check::expectation::Narrow;
-use crate::cluster::config::{Action, RunConfig, When};
+use crate::check::expectation::QueryFilter;
+use crate::cluster::config::{Action, RunConfig, StepTrigger};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::Scope;
 use crate::measure::humanize::timestamp;
@@ -30,7 +30,7 @@ pub(crate) fn describe_step(config: &RunConfig, step_index: u32) -> String {
     if !is_unnamed(&name) {
         return name;
     }
-    let suffix = if let When::At(time) = step.when { format!(" at {}", timestamp(time)) } else { String::new() };
+    let suffix = if let StepTrigger::At(time) = step.when { format!(" at {}", timestamp(time)) } else { String::new() };
     match &step.action {
         Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
             format!("the {} of {}", fault.facts().label, names.nodes(fault.nodes()))
@@ -51,7 +51,7 @@ fn matches_node(config: &RunConfig, selector: &str, node: usize) -> bool {
 
 /// Resolves the names in `narrow` to indices of this run. Returns `None` if the run lacks the window, clients or step,
 /// as some settings of a sweep may.
-pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
+pub fn scope(config: &RunConfig, narrow: &QueryFilter) -> Option<Scope> {
     let window = match narrow.window.as_deref() {
         None => 0,
         Some(name) => config.windows.iter().position(|window| window.name == name)?,

@@ -10,7 +10,7 @@ use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::notice::NoticeKinds;
 use crate::encoding::record;
 use crate::kernel::time::SimTime;
-use crate::measure::Measured;
+use crate::measure::RunMetrics;
 use crate::measure::metrics::MetricOp;
 use crate::measure::regions::RegionBucket;
 
@@ -146,7 +146,12 @@ fn has_equal_lengths(region: &RegionSeries) -> bool {
 }
 
 impl RegionSeries {
-    fn from_buckets(config: &RunConfig, measured: &Measured, region: usize, timeline: &[RegionBucket]) -> RegionSeries {
+    fn from_buckets(
+        config: &RunConfig,
+        measured: &RunMetrics,
+        region: usize,
+        timeline: &[RegionBucket],
+    ) -> RegionSeries {
         let client = Some(region_group_id(config, region));
         let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
         let windows = windows.filter(|(_, number)| measured.was_open(*number)).map(|(window, number)| {

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::facts::{Fact, FactValue, RunFacts};
 use crate::measure::tail::TailSums;
 
-use crate::check::expectation::{Expectation, Narrow, Query, Subject};
-use crate::check::judge::Loss;
-use crate::check::properties::{Finding, Property};
-use crate::cluster::outcome::RunEnd;
+use crate::check::checker::Loss;
+use crate::check::expectation::{Expectation, Query, QueryFilter, Subject};
+use crate::check::properties::{Property, PropertyResult};
+use crate::cluster::outcome::RunOutcome;
 use crate::measure::freshness::Freshness;
-use crate::measure::{Measured, Metric, MetricValue};
+use crate::measure::{Metric, MetricValue, RunMetrics};
 use crate::protocol::coverage::Coverage;
 
 /// The queries, facts and properties that each run must evaluate for the expectations.
@@ -30,7 +30,7 @@ pub struct Checks {
     /// Whether a lost write comes with the incidents that led to its loss.
     pub lists_incidents: bool,
     /// The scopes whose read freshness is recorded, so that it can be pooled over runs.
-    pub freshness: BTreeSet<Narrow>,
+    pub freshness: BTreeSet<QueryFilter>,
 }
 
 impl Checks {
@@ -68,7 +68,7 @@ pub struct RunResult {
     pub setting: u32,
     pub seed: u64,
     /// The final state of the simulation.
-    pub end: RunEnd,
+    pub end: RunOutcome,
     /// The checks that the run evaluated.
     pub checks: Arc<Checks>,
     /// The value of each query of `checks`.
@@ -76,15 +76,15 @@ pub struct RunResult {
     /// The value of each fact of `checks`.
     pub facts: BTreeMap<Fact, FactValue>,
     /// The read freshness for each scope in `checks`.
-    pub freshness: BTreeMap<Narrow, Freshness>,
+    pub freshness: BTreeMap<QueryFilter, Freshness>,
     /// The finding for each property of `checks`.
-    pub findings: BTreeMap<Property, Finding>,
+    pub findings: BTreeMap<Property, PropertyResult>,
     /// How the write was lost, for each property whose first violation is a lost write.
     pub first_losses: BTreeMap<Property, Loss>,
     /// The counts of coverage points, if they were requested.
     pub coverage: Option<Coverage>,
     /// All measurements, if they were requested.
-    pub measured: Option<Measured>,
+    pub measured: Option<RunMetrics>,
     /// The latency breakdown; empty unless it was requested.
     pub tail: TailSums,
     /// The name of the first script step whose own expectations were violated.
@@ -105,7 +105,7 @@ pub struct RunSummary {
     pub checks: Arc<Checks>,
     pub values: Vec<MetricValue>,
     pub facts: Vec<FactValue>,
-    pub findings: Vec<Finding>,
+    pub findings: Vec<PropertyResult>,
     /// The error message if the simulator failed in this run, which then has no other results.
     pub failed: Option<String>,
 }
@@ -114,7 +114,9 @@ impl RunSummary {
     /// Returns the properties that the run violated.
     pub(crate) fn violated_properties(&self) -> impl Iterator<Item = Property> {
         let findings = self.checks.properties.iter().zip(&self.findings);
-        findings.filter(|(_, finding)| matches!(finding, Finding::Violated { .. })).map(|(property, _)| *property)
+        findings
+            .filter(|(_, finding)| matches!(finding, PropertyResult::Violated { .. }))
+            .map(|(property, _)| *property)
     }
 
     /// Creates the summary of a run in which the simulator failed.
@@ -127,7 +129,7 @@ impl RunSummary {
             checks: Arc::clone(checks),
             values: vec![MetricValue::NothingToMeasure; checks.queries.len()],
             facts: vec![FactValue::Absent; checks.facts.len()],
-            findings: vec![Finding::NotJudged("the run failed"); checks.properties.len()],
+            findings: vec![PropertyResult::NotJudged("the run failed"); checks.properties.len()],
             failed: Some(message),
         }
     }

@@ -12,12 +12,12 @@ use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
 pub use crate::measure::metrics::SamplingErrorGroup;
 use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::protocol::config::{Deliver, HintHolder, HintRetention};
 use crate::protocol::stats::Stats;
 use crate::scenario::build::sample::has_keys_with_too_few_writes;
 use crate::version::Scheme;
-use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
+use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyDistribution, OperationKind};
 
 const TOLERANCE: f64 = 0.15;
 /// The error, in simulated keys, that each source node adds to a transfer. It arises because the throttle does not
@@ -26,7 +26,7 @@ const STREAM_ERROR_KEYS: f64 = 8.0;
 
 /// Returns the quantities that may be off by more than 15 % because the run is sampled. A harm that never occurred is
 /// not reported.
-pub fn imprecise_quantities(config: &RunConfig, measured: &Measured) -> Vec<SamplingErrorGroup> {
+pub fn imprecise_quantities(config: &RunConfig, measured: &RunMetrics) -> Vec<SamplingErrorGroup> {
     if measured.has_full_load() {
         return Vec::new();
     }
@@ -49,7 +49,7 @@ pub fn imprecise_quantities(config: &RunConfig, measured: &Measured) -> Vec<Samp
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
-pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
+pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
     let imprecise = imprecise_quantities(config, measured);
     let kind =
         if imprecise.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
@@ -63,7 +63,7 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
     )
 }
 
-pub(crate) fn is_imprecise(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
+pub(crate) fn is_imprecise(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope: &Scope) -> bool {
     let metric = &metric.row();
     if let SamplingError::Shared(quantity) = metric.sampling_error() {
         let imprecise = imprecise_quantities(config, measured);
@@ -90,7 +90,7 @@ pub(crate) fn is_imprecise(config: &RunConfig, measured: &Measured, metric: &Met
 
 struct SampledRun<'a> {
     config: &'a RunConfig,
-    measured: &'a Measured,
+    measured: &'a RunMetrics,
     /// The counters of all nodes, summed over the whole run.
     stats: Stats,
     sample_factor: f64,
@@ -101,7 +101,7 @@ struct SampledRun<'a> {
 }
 
 impl<'a> SampledRun<'a> {
-    fn new(config: &'a RunConfig, measured: &'a Measured) -> SampledRun<'a> {
+    fn new(config: &'a RunConfig, measured: &'a RunMetrics) -> SampledRun<'a> {
         let end = measured.end();
         let mut stats = Stats::default();
         for node_stats in &end.nodes {
@@ -209,7 +209,7 @@ impl<'a> SampledRun<'a> {
         // Even if all keys are written, they are spread unevenly over the nodes by about one simulated key. `one_key`
         // is the mean number of real keys that such a key represents.
         let one_key = squares / simulated;
-        let noise = if self.config.groups.iter().any(|group| group.keys == KeyChoice::New) {
+        let noise = if self.config.groups.iter().any(|group| group.keys == KeyDistribution::New) {
             self.count_error(count)
         } else {
             2.0 * sqrt(count * variance / simulated + one_key * one_key) / count
@@ -324,7 +324,7 @@ impl<'a> SampledRun<'a> {
         // A transfer assumes that every simulated key represents as many real keys as the average preloaded key does.
         // That is wrong for keys that the run adds.
         let adds_keys =
-            |group: &GroupConfig| write_fraction(group) > 0.0 && (!group.preload || group.keys == KeyChoice::New);
+            |group: &GroupConfig| write_fraction(group) > 0.0 && (!group.preload || group.keys == KeyDistribution::New);
         let weights = self.config.keys.strata().iter().map(|stratum| stratum.weight as f64);
         let mut weights = weights.chain(self.config.bulk.map(|bulk| bulk.weight));
         let are_unequal = weights.any(|weight| (weight / self.sample_factor - 1.0).abs() > TOLERANCE);

@@ -6,7 +6,7 @@ use crate::cluster::config::RunConfig;
 use crate::encoding::record;
 use crate::kernel::time::SimTime;
 use crate::measure::series::BucketValue;
-use crate::measure::{Measured, Scope};
+use crate::measure::{RunMetrics, Scope};
 
 record! {
     /// The time interval of a fault or a membership change.
@@ -39,7 +39,7 @@ pub(crate) fn resolve_queries<'a>(config: &'a RunConfig, names: &'a [String]) ->
 }
 
 impl FaultSpan {
-    pub(crate) fn collect_from_run(config: &RunConfig, measured: &Measured) -> Vec<FaultSpan> {
+    pub(crate) fn collect_from_run(config: &RunConfig, measured: &RunMetrics) -> Vec<FaultSpan> {
         let end = measured.end();
         let until = config.series_until().map_or(end.ended_at, |until| until.min(end.ended_at));
         let span = |step, from: SimTime, to: Option<SimTime>| FaultSpan {
@@ -53,7 +53,7 @@ impl FaultSpan {
 }
 
 impl RunSeries {
-    pub(crate) fn from_run(config: &RunConfig, measured: &Measured) -> Option<RunSeries> {
+    pub(crate) fn from_run(config: &RunConfig, measured: &RunMetrics) -> Option<RunSeries> {
         let end = measured.end();
         let until = config.series_until()?.min(end.ended_at);
         Some(RunSeries {

@@ -9,10 +9,10 @@ use super::notices::{load, recovery, throttles};
 use super::result::{Checks, RunResult};
 use super::sampling_error;
 use super::series::resolve_queries;
-use crate::check::Marker;
+use crate::check::CoverageTracker;
 use crate::check::audit::Auditor;
+use crate::check::checker::{Checker, CheckerOptions};
 use crate::check::expectation::Query;
-use crate::check::judge::{Judge, Wants};
 use crate::check::properties::{self, Property};
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
@@ -75,7 +75,7 @@ pub(crate) fn simulate_while(
     notices.extend(super::notices::ineffective_faults::late_faults_notice(config, &end));
     notices.extend(super::notices::ineffective_faults::notice(config, &end));
     end.add_notices(notices);
-    let (mut violations, judged) = judge.map(Judge::finish).unzip();
+    let (mut violations, judged) = judge.map(Checker::finish).unzip();
     let coverage = marker.map(|marker| marker.finish(&end));
     let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(coverage.clone()));
     if let (Some(violations), Some(auditor)) = (&mut violations, auditor) {
@@ -134,11 +134,7 @@ pub(crate) fn simulate_while(
 
 /// Simulates the start of a run as [`simulate`] would, until `should_stop` returns true. `should_stop` is called about
 /// every thousand events. Returns the simulated time reached.
-pub fn simulate_prefix(
-    config: &RunConfig,
-    checks: &Checks,
-    mut should_stop: impl FnMut(SimTime) -> bool,
-) -> SimTime {
+pub fn simulate_prefix(config: &RunConfig, checks: &Checks, mut should_stop: impl FnMut(SimTime) -> bool) -> SimTime {
     let mut built_in = Observers::new(config, checks, true);
     let mut observers = built_in.as_dyn_observers();
     let mut simulation = Simulation::new(config, &mut observers);
@@ -150,9 +146,9 @@ pub fn simulate_prefix(
 struct Observers<'a> {
     /// `None` if no metric is needed.
     recorder: Option<Recorder>,
-    judge: Option<Judge<'a>>,
+    judge: Option<Checker<'a>>,
     auditor: Option<Auditor<'a>>,
-    marker: Option<Marker<'a>>,
+    marker: Option<CoverageTracker<'a>>,
     tail: Option<TailRecorder>,
 }
 
@@ -179,7 +175,7 @@ impl<'a> Observers<'a> {
             observers.tail = Some(TailRecorder::new(config));
         }
         if counts_coverage {
-            observers.marker = Some(Marker::new(config));
+            observers.marker = Some(CoverageTracker::new(config));
         }
         observers
     }
@@ -230,17 +226,17 @@ impl<'a> MeasurementPlan<'a> {
 
     fn build_recorder(&self, config: &RunConfig) -> Recorder {
         let series = self.series.iter().map(|(query, scope)| (query.metric.clone(), scope.clone())).collect();
-        Recorder::new(config).with_series(config, series).with_levels(&self.windowed_metrics())
+        Recorder::new(config).with_series(config, series).with_gauges(&self.windowed_metrics())
     }
 
-    fn build_checker<'c>(&self, config: &'c RunConfig) -> Judge<'c> {
-        let wants = Wants {
+    fn build_checker<'c>(&self, config: &'c RunConfig) -> Checker<'c> {
+        let wants = CheckerOptions {
             messages: self.checks(Property::CutsHold) || self.checks(Property::CrashesHold),
             answers: self.checks(Property::AnswersCountOnce),
             histories: self.checks(Property::Linearizable) || self.scalar_queries().any(needs_histories),
             widening: self.scalar_queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
-        let mut judge = Judge::new(config, wants);
+        let mut judge = Checker::new(config, wants);
         if self.checks(Property::MergesKeepItems) {
             judge.watch_all_merges();
         }

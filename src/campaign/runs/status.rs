@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::check::{Judgement, Verdict};
+use crate::check::{ExpectationResult, Verdict};
 use crate::encoding::keyed;
 
 /// The overall verdict on the expectations.
@@ -26,7 +26,7 @@ impl Status {
 
     /// Returns the worst status among the expectations and the script steps.
     pub(crate) fn from_judgements<'a>(
-        judgements: impl IntoIterator<Item = &'a Judgement>,
+        judgements: impl IntoIterator<Item = &'a ExpectationResult>,
         has_violated_step: bool,
     ) -> Status {
         let step_status = if has_violated_step { Status::Violated } else { Status::Passed };

@@ -7,8 +7,8 @@ use super::facts::{Fact, FactValue, RunsWithFacts};
 use super::result::{Checks, RunSummary};
 use super::status::Status;
 use crate::check::expectation::Query;
-use crate::check::properties::{Finding, Property};
-use crate::check::{Judgement, Runs, Verdict};
+use crate::check::properties::{Property, PropertyResult};
+use crate::check::{ExpectationResult, Runs, Verdict};
 use crate::measure::MetricValue;
 
 /// The run summaries of one campaign, ordered by setting and then by seed.
@@ -25,10 +25,7 @@ pub struct RunSummaries {
 
 impl RunSummaries {
     /// Collects runs, given in any order, that all evaluated `checks`.
-    pub fn from_runs(
-        checks: &Checks,
-        runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>,
-    ) -> RunSummaries {
+    pub fn from_runs(checks: &Checks, runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>) -> RunSummaries {
         let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
         runs.sort_by_key(|run| (run.setting, run.seed));
         RunSummaries {
@@ -84,13 +81,13 @@ impl RunSummaries {
     }
 
     /// Returns the status of one run. An expectation that another seed violated does not count against it.
-    pub(crate) fn run_status(&self, run: &RunSummary, judgements: &[Judgement]) -> Status {
+    pub(crate) fn run_status(&self, run: &RunSummary, judgements: &[ExpectationResult]) -> Status {
         if run.failed.is_some() {
             return Status::Failed;
         }
         let index = self.for_setting(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
         let index = index.ok().map(|index| index as u32);
-        let applies_to_run = |judgement: &&Judgement| {
+        let applies_to_run = |judgement: &&ExpectationResult| {
             judgement.setting == run.setting
                 && (judgement.verdict != Verdict::Broken
                     || judgement.broken_by.is_none_or(|violator| Some(violator) == index))
@@ -113,10 +110,10 @@ impl Runs for RunSummaries {
         value.unwrap_or(MetricValue::NothingToMeasure)
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         let findings = self.for_setting(setting).get(seed as usize).map(|run| &run.findings);
         let finding = findings.zip(self.properties.binary_search(&property).ok());
-        finding.map_or(Finding::NotJudged("no run was recorded"), |(findings, index)| findings[index].clone())
+        finding.map_or(PropertyResult::NotJudged("no run was recorded"), |(findings, index)| findings[index].clone())
     }
 }
 

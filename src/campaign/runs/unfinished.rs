@@ -7,11 +7,11 @@ use super::notices::recovery::ended_during_recovery;
 use super::result::RunResult;
 use super::series::resolve_queries;
 use crate::campaign::statistics::cell::UnfinishedDuration;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
 use crate::measure::sync::SyncState;
-use crate::measure::{Measured, Metric};
+use crate::measure::{Metric, RunMetrics};
 
 const DURATION_METRICS: [Metric; 7] = [
     Metric::RecoveryTime,
@@ -37,7 +37,7 @@ record! {
 }
 
 /// Collects the unfinished durations of the whole run, and of each step that a query refers to.
-pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &Measured) -> Vec<UnfinishedTime> {
+pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &RunMetrics) -> Vec<UnfinishedTime> {
     let mut steps = BTreeSet::from([None]);
     steps.extend(run.values.keys().map(|query| query.narrow.step.clone()));
     for (query, _) in resolve_queries(config, &config.numbers) {
@@ -46,7 +46,9 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
 
     let mut times = Vec::new();
     for step in steps {
-        let Some(scope) = scope(config, &Narrow { step: step.clone(), ..Narrow::default() }) else { continue };
+        let Some(scope) = scope(config, &QueryFilter { step: step.clone(), ..QueryFilter::default() }) else {
+            continue;
+        };
         for metric in DURATION_METRICS {
             let Some(elapsed) = measured.lasted(&metric, &scope) else { continue };
             let is_stalled = match metric {

@@ -10,17 +10,17 @@ use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::{bound_rule, expect};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::Expectation;
-use crate::check::properties::{Finding, Property, PropertyGroup};
-use crate::check::{Judgement, Verdict as Judged, evaluate};
+use crate::check::properties::{Property, PropertyGroup, PropertyResult};
+use crate::check::{ExpectationResult, Verdict as Judged, evaluate};
 use crate::cluster::Simulation;
-use crate::cluster::config::{Action, RunConfig, When};
+use crate::cluster::config::{Action, RunConfig, StepTrigger};
 use crate::cluster::observation::Observer;
-use crate::cluster::outcome::{RunEnd, StepResult};
+use crate::cluster::outcome::{RunOutcome, StepResult};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::SessionId;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::build::{Built, run_config};
+use crate::scenario::build::{BuiltRun, run_config};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::source::{Edited, Source};
 use crate::scenario::spec::{self, Cluster, OneOrMany, Spec};
@@ -43,7 +43,7 @@ pub struct Candidate {
     /// The parsed scenario.
     pub loaded: Loaded,
     /// The configuration of the scenario's run.
-    pub built: Built,
+    pub built: BuiltRun,
 }
 
 /// A candidate with the outcome of its run.
@@ -51,10 +51,10 @@ pub(crate) struct CandidateResult {
     pub candidate: Candidate,
     pub outcome: RunResult,
     /// The verdicts on the candidate's expectations.
-    pub judgements: Vec<Judgement>,
+    pub judgements: Vec<ExpectationResult>,
 }
 
-type CauseCheck<'a> = dyn Fn(&RunConfig, &RunEnd) -> bool + Send + Sync + 'a;
+type CauseCheck<'a> = dyn Fn(&RunConfig, &RunOutcome) -> bool + Send + Sync + 'a;
 
 /// Parses a candidate; `None` if it is not a valid scenario or cannot be turned into a run.
 pub(crate) fn parse_candidate(files: &dyn Source, text: &str) -> Option<Candidate> {
@@ -90,7 +90,7 @@ pub(crate) fn observe<'o>(
     config: &'o RunConfig,
     observers: &'o mut [&'o mut dyn Observer],
     is_stopped: &StopCheck<'_>,
-) -> Option<RunEnd> {
+) -> Option<RunOutcome> {
     let mut simulation = Simulation::new(config, observers);
     let mut keep_running = stop_after_grace_period(is_stopped);
     while simulation.steps(EVENTS_PER_POLL) {
@@ -206,12 +206,12 @@ impl<'a> Case<'a> {
         &self,
         config: &'o RunConfig,
         observers: &'o mut [&'o mut dyn Observer],
-    ) -> Option<RunEnd> {
+    ) -> Option<RunOutcome> {
         observe(config, observers, self.is_stopped)
     }
 
     /// Simulates a candidate and records its requests; `None` if the run was cancelled.
-    pub(super) fn record_requests(&self, candidate: &Candidate) -> Option<(Recorder, RunEnd)> {
+    pub(super) fn record_requests(&self, candidate: &Candidate) -> Option<(Recorder, RunOutcome)> {
         let mut recorder = Recorder::default();
         let end = self.observe(&candidate.built.config, &mut [&mut recorder])?;
         Some((recorder, end))
@@ -310,7 +310,7 @@ impl<'a> Case<'a> {
     fn is_violated(&self, run: &CandidateResult) -> bool {
         match &self.target {
             Target::Property(property) => {
-                matches!(run.outcome.findings.get(property), Some(Finding::Violated { .. }))
+                matches!(run.outcome.findings.get(property), Some(PropertyResult::Violated { .. }))
             }
             Target::Metric => run.judgements.iter().any(|judgement| judgement.verdict == Judged::Broken),
             Target::Step(name) => {
@@ -324,7 +324,7 @@ impl<'a> Case<'a> {
         match &self.target {
             Target::Property(property) => {
                 let example = match run.outcome.findings.get(property) {
-                    Some(Finding::Violated { example, .. }) => example.clone(),
+                    Some(PropertyResult::Violated { example, .. }) => example.clone(),
                     _ => String::new(),
                 };
                 (property.name().to_string(), example)
@@ -377,7 +377,7 @@ fn target_guarantee(target: &Target, candidate: &Candidate) -> Option<Guarantee>
 }
 
 /// Returns the result of the step called `name`.
-pub(crate) fn step_result<'a>(candidate: &Candidate, end: &'a RunEnd, name: &str) -> Option<&'a StepResult> {
+pub(crate) fn step_result<'a>(candidate: &Candidate, end: &'a RunOutcome, name: &str) -> Option<&'a StepResult> {
     let steps = &candidate.built.config.steps;
     let index = steps.iter().position(|step| step.name.as_deref() == Some(name))? as u32;
     end.steps.iter().find(|result| result.step == index)
@@ -407,9 +407,11 @@ fn has_overlapping_operations(run: &CandidateResult) -> bool {
     for (index, step) in steps.iter().enumerate() {
         let Action::Operation(operation) = &step.action else { continue };
         let start = match &step.when {
-            When::At(at) => Some(*at),
-            When::After { step, plus: Dist::Constant(plus) } => ends[*step as usize].map(|end| end + Span(*plus)),
-            When::After { .. } | When::Recovered { .. } => None,
+            StepTrigger::At(at) => Some(*at),
+            StepTrigger::After { step, plus: Dist::Constant(plus) } => {
+                ends[*step as usize].map(|end| end + Span(*plus))
+            }
+            StepTrigger::After { .. } | StepTrigger::Recovered { .. } => None,
         };
         // An operation that never began or was never answered cannot overlap another.
         if let (Some(start), Some(latency)) = (start, latencies[index]) {

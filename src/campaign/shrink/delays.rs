@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::case::Case;
 use super::record::Recorder;
 use super::{Search, passes, script};
-use crate::cluster::config::{LegFate, RunConfig};
+use crate::cluster::config::{MessageOverride, RunConfig};
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
@@ -119,7 +119,7 @@ fn via_and_legs_mut(step: &mut Step) -> Option<(&mut Option<Name>, &mut Option<M
     }
 }
 
-type FatesByNode = BTreeMap<NodeId, LegFate>;
+type FatesByNode = BTreeMap<NodeId, MessageOverride>;
 
 /// The fate of the first message of each operation, by leg and replica. Legs are in order of first use.
 #[derive(Default)]
@@ -133,8 +133,8 @@ impl Observer for FateLog {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let Observation::Sent { header, message, fate, .. } = observation else { return };
         let fate = match fate {
-            MessageFate::Deliver(at) | MessageFate::Twice(at, _) => LegFate::Takes(at.since(now)),
-            MessageFate::Lost(DropReason::Chance | DropReason::Script) => LegFate::Lost,
+            MessageFate::Deliver(at) | MessageFate::Twice(at, _) => MessageOverride::Takes(at.since(now)),
+            MessageFate::Lost(DropReason::Chance | DropReason::Script) => MessageOverride::Lost,
             // No need to script this loss, since the cut will drop the message again.
             MessageFate::Lost(DropReason::Cut) => return,
         };
@@ -157,7 +157,7 @@ impl Observer for FateLog {
 
 /// Returns a copy of the scenario in which `change` has replaced or dropped each per-node message fate. `change` also
 /// receives the fate's index.
-fn filter_map_fates(spec: &Spec, mut change: impl FnMut(usize, LegFate) -> Option<LegFate>) -> Spec {
+fn filter_map_fates(spec: &Spec, mut change: impl FnMut(usize, MessageOverride) -> Option<MessageOverride>) -> Spec {
     let mut spec = spec.clone();
     let mut index = 0;
     for (_, legs) in spec.script.iter_mut().filter_map(via_and_legs_mut) {
@@ -198,8 +198,8 @@ fn round_leg_delays(search: &mut Search<'_>) {
         let best = search.best.clone();
         search.take_first([10_000_000, 1_000_000, 100_000, 10_000, 1_000].map(|unit: u64| {
             filter_map_fates(&best, |index, fate| match fate {
-                LegFate::Takes(span) if index == target => {
-                    Some(LegFate::Takes(Span((span.0.saturating_add(unit / 2) / unit).max(1) * unit)))
+                MessageOverride::Takes(span) if index == target => {
+                    Some(MessageOverride::Takes(Span((span.0.saturating_add(unit / 2) / unit).max(1) * unit)))
                 }
                 _ => Some(fate),
             })

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{case, passes, script};
-use crate::cluster::config::{self, Fault, RunConfig, When, WipeWhat};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::config::{self, Fault, RunConfig, StepTrigger, WipeScope};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::network::{CutSpec, EndpointSet};
+use crate::network::{EndpointSet, PartitionSpec};
 use crate::protocol::admin::Admin as Command;
-use crate::scenario::build::Built;
+use crate::scenario::build::BuiltRun;
 use crate::scenario::spec::{
     Action, Admin, Chaos, Crash, Cut, Fraction, LinkFault, Name, NodesOnly, Select, Selector, SignedSpan, Skew, Slow,
     Spec, Step, Targets, Wipe,
@@ -21,7 +21,7 @@ use crate::scenario::spec::{
 ///
 /// The run stays identical, event by event, with one exception: a `majorities_ring` partition becomes several cuts that
 /// begin and end together.
-pub fn without_chaos(spec: &Spec, built: &Built) -> Spec {
+pub fn without_chaos(spec: &Spec, built: &BuiltRun) -> Spec {
     let mut spec = spec.clone();
     spec.fault_search = None;
     if let Some(chaos) = spec.chaos.take() {
@@ -55,7 +55,7 @@ pub(crate) fn merge_restarts_into_crashes(spec: &Spec) -> Spec {
 }
 
 /// Replaces each step that has `in_turn` with one step for each turn of the run that ended in `end`.
-pub(crate) fn without_turns(spec: &Spec, built: &Built, end: &RunEnd) -> Spec {
+pub(crate) fn without_turns(spec: &Spec, built: &BuiltRun, end: &RunOutcome) -> Spec {
     let config = &built.config;
     let mut script = Vec::new();
     for (index, step) in (0..).zip(&spec.script) {
@@ -87,7 +87,7 @@ pub(crate) fn without_turns(spec: &Spec, built: &Built, end: &RunEnd) -> Spec {
 
 /// Converts one random fault or membership change into script steps.
 fn to_script_steps(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> {
-    let When::At(at) = step.when else { unreachable!("chaos names its times") };
+    let StepTrigger::At(at) = step.when else { unreachable!("chaos names its times") };
     let name = |node: &NodeId| Name(config.node_names[node.index()].clone());
     let actions = match &step.action {
         config::Action::Fault(fault) => fault_actions(config, fault, chaos),
@@ -121,9 +121,9 @@ fn fault_actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action
         }
         Fault::Wipe { nodes: ids, what } => {
             let fraction = match what {
-                WipeWhat::All => None,
-                WipeWhat::Fraction(fraction) => Some(Fraction(*fraction)),
-                WipeWhat::Keys(_) => unreachable!("chaos names no keys"),
+                WipeScope::All => None,
+                WipeScope::Fraction(fraction) => Some(Fraction(*fraction)),
+                WipeScope::Keys(_) => unreachable!("chaos names no keys"),
             };
             Action::Wipe(Wipe { nodes: nodes(ids), keys: None, fraction })
         }
@@ -136,7 +136,7 @@ fn fault_actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action
             Action::Skew(Skew { nodes: to_selector(config, &ends), by: SignedSpan(*by) })
         }
         Fault::Cut(specs) => {
-            let cut = |spec: &CutSpec| {
+            let cut = |spec: &PartitionSpec| {
                 let (between, from, to) = cut_fields(config, spec);
                 Action::Cut(Cut { between, from, to })
             };
@@ -162,11 +162,11 @@ fn fault_actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action
 /// Rewrites a `majorities_ring` partition, in which each node reaches only its nearest neighbours, as a few two-sided
 /// cuts. Each cut separates one node from the nodes that it cannot reach, except for pairs that an earlier cut covers.
 /// Other partitions are returned unchanged.
-fn to_two_sided_cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
+fn to_two_sided_cuts(specs: &[PartitionSpec]) -> Vec<PartitionSpec> {
     let mut unreachable: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
     for spec in specs {
         match spec {
-            CutSpec::OneWay { from, to } if specs.len() > 1 && from.groups.is_empty() && to.groups.is_empty() => {
+            PartitionSpec::OneWay { from, to } if specs.len() > 1 && from.groups.is_empty() && to.groups.is_empty() => {
                 unreachable.insert(from.nodes[0], to.nodes.clone());
             }
             _ => return specs.to_vec(),
@@ -178,7 +178,7 @@ fn to_two_sided_cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
     {
         let others = others.clone();
         let set = |nodes: &[NodeId]| EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() };
-        cuts.push(CutSpec::Between(vec![set(&[node]), set(&others)]));
+        cuts.push(PartitionSpec::Between(vec![set(&[node]), set(&others)]));
         unreachable.remove(&node);
         for other in &others {
             if let Some(their_peers) = unreachable.get_mut(other) {
@@ -190,10 +190,12 @@ fn to_two_sided_cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
 }
 
 /// Returns the `between`, `from` and `to` fields of a step for this cut.
-fn cut_fields(config: &RunConfig, spec: &CutSpec) -> (Option<Vec<Selector>>, Option<Selector>, Option<Selector>) {
+fn cut_fields(config: &RunConfig, spec: &PartitionSpec) -> (Option<Vec<Selector>>, Option<Selector>, Option<Selector>) {
     match spec {
-        CutSpec::Between(groups) => (Some(groups.iter().map(|group| to_selector(config, group)).collect()), None, None),
-        CutSpec::OneWay { from, to } => (None, Some(to_selector(config, from)), Some(to_selector(config, to))),
+        PartitionSpec::Between(groups) => {
+            (Some(groups.iter().map(|group| to_selector(config, group)).collect()), None, None)
+        }
+        PartitionSpec::OneWay { from, to } => (None, Some(to_selector(config, from)), Some(to_selector(config, to))),
     }
 }
 

@@ -21,7 +21,7 @@ use crate::check::Verdict as Judged;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::properties::Property;
 use crate::cluster;
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::failures::expand_failures;
@@ -174,7 +174,7 @@ pub(crate) fn size_of_run(case: &Case<'_>, spec: &Spec) -> Size {
 }
 
 /// Measures the size of a scenario from its run.
-fn measure_size(candidate: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
+fn measure_size(candidate: &case::Candidate, recorder: &Recorder, end: &RunOutcome) -> Size {
     let config = &candidate.built.config;
     let duration_ns = end.ended_at.0.saturating_sub(config.settle.0);
     let is_fault = |step: &&cluster::config::Step| {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::script::{rewrite_selectors, without_steps};
 use crate::cluster::config::RunConfig;
-use crate::cluster::known_keys::Place;
+use crate::cluster::known_keys::KeyPosition;
 use crate::kernel::ids::NodeId;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
@@ -36,9 +36,9 @@ pub(super) fn with_pinned_owners(spec: &Spec, config: &RunConfig, key: &str, key
     let ring = layout.initial_ring(&config.ring.initial_members);
     let preference_list = |key: &str| {
         let position = match config.keys.place(config.keys.id(key)?) {
-            Place::Hash => layout.position(key.as_bytes()),
-            Place::At(position) => position,
-            Place::First(node) => layout.position_owned_by(&ring, node)?,
+            KeyPosition::Hash => layout.position(key.as_bytes()),
+            KeyPosition::At(position) => position,
+            KeyPosition::First(node) => layout.position_owned_by(&ring, node)?,
         };
         Some(ring.list(layout.segment_of(position)).to_vec())
     };

@@ -11,7 +11,7 @@ use crate::scenario::decode::defaults;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{
     Action, ClientGroup, DistSpec, FailuresKnown, Hedge, LoadBalancer, Mechanism, NodeEntry, Nodes, OrUnlimited,
-    RetryRule, Ring, Routing, Selector, Spec, Step, Targets,
+    RetryPolicy, Ring, Routing, Selector, Spec, Step, Targets,
 };
 
 /// Tries 1/8, 2/8, ... 7/8 of the run's duration and keeps the shortest that still fails. Repeats until none does.
@@ -44,7 +44,7 @@ pub(super) fn remove_keys(search: &mut Search<'_>) {
 /// Removes retries, hedges and client-driven coordination from the client groups, since script steps cannot express
 /// them.
 pub(super) fn simplify_clients(search: &mut Search<'_>) {
-    search.take(map_groups(&search.best, &|group| (group.retries, group.retry_rule) = (0, RetryRule::default())));
+    search.take(map_groups(&search.best, &|group| (group.retries, group.retry_rule) = (0, RetryPolicy::default())));
     search.take(map_groups(&search.best, &|group| group.hedge = Hedge::Never));
     search.take(map_groups(&search.best, &|group| group.failures_known = FailuresKnown::AtOnce));
     let best = search.best.clone();

@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::nodes::key_mut;
 use super::record::{Recorder, Request};
 use super::script::{rewrite_selectors, scripted_clients};
-use crate::cluster::config::{LegFate, RunConfig};
-use crate::cluster::known_keys::FirstValue;
+use crate::cluster::config::{MessageOverride, RunConfig};
+use crate::cluster::known_keys::InitialValue;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::Span;
-use crate::network::{Leg, Site};
-use crate::scenario::build::{Built, DEFAULT_CLIENT_TIMEOUT};
+use crate::network::{ClientSite, Leg};
+use crate::scenario::build::{BuiltRun, DEFAULT_CLIENT_TIMEOUT};
 use crate::scenario::spec::{
     Action, ClientGroup, Delete, DistSpec, Get, ItemValue, LegFates, Map, Name, OneOrMany, Put, PutContext, Select,
     Spec, Step, Update,
@@ -27,14 +27,14 @@ use crate::workload::config::{Data, Routing};
 
 /// Replaces the client groups with one script step for each request of this run. Returns `None` if a group coordinates
 /// its own requests or chooses levels, which a scripted client cannot do.
-pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Option<Spec> {
+pub fn without_clients(spec: &Spec, built: &BuiltRun, recorder: &Recorder) -> Option<Spec> {
     with_scripted_requests(spec, built, recorder, &[])
 }
 
 /// Like [`without_clients`], but also adds `groups`, each of which takes the place of a session in faults.
 pub(super) fn with_scripted_requests(
     spec: &Spec,
-    built: &Built,
+    built: &BuiltRun,
     recorder: &Recorder,
     groups: &[(SessionId, ClientGroup)],
 ) -> Option<Spec> {
@@ -247,7 +247,7 @@ impl StepBuilder<'_> {
             [Leg::ClientRequest, Leg::ClientResponse].into_iter().zip(request.ways).filter_map(|(leg, delivery)| {
                 // The response may come from a different node than the one that was contacted.
                 let (node, delay) = delivery.filter(|(node, _)| self.is_remote(request, *node))?;
-                let fates = LegFates::ByNode(Map(vec![(self.node_name(node).0, LegFate::Takes(delay))]));
+                let fates = LegFates::ByNode(Map(vec![(self.node_name(node).0, MessageOverride::Takes(delay))]));
                 Some((leg.name().to_string(), fates))
             });
         Some(Map(legs.collect::<Vec<_>>())).filter(|legs| !legs.is_empty())
@@ -271,23 +271,23 @@ fn session_group(config: &RunConfig, session: SessionId) -> Option<usize> {
 /// Returns the region of a session, if it has a location.
 pub(super) fn session_region(config: &RunConfig, session: SessionId) -> Option<u32> {
     match config.network.groups[session_group(config, session)?] {
-        Site::Region(region) => Some(region),
-        Site::Rack(place) => Some(place.region),
-        Site::Nowhere => None,
+        ClientSite::Region(region) => Some(region),
+        ClientSite::Rack(place) => Some(place.region),
+        ClientSite::Nowhere => None,
         // The network assigns sessions to regions round robin.
-        Site::Spread => Some(session.0 % config.network.regions),
+        ClientSite::Spread => Some(session.0 % config.network.regions),
     }
 }
 
 /// Returns whether a session is in the given region or rack.
-fn is_located_in(built: &Built, session: SessionId, location: &Select) -> bool {
+fn is_located_in(built: &BuiltRun, session: SessionId, location: &Select) -> bool {
     let config = &built.config;
     match location {
         Select::Region(region) => {
             session_region(config, session).is_some_and(|index| config.region_names[index as usize] == region.0)
         }
         Select::Rack(rack) => match session_group(config, session).map(|group| config.network.groups[group]) {
-            Some(Site::Rack(place)) => {
+            Some(ClientSite::Rack(place)) => {
                 built.world.racks.get(place.rack as usize).is_some_and(|(name, _)| *name == rack.0)
             }
             _ => false,
@@ -314,7 +314,7 @@ fn keep_initial_values(spec: &mut Spec, config: &RunConfig, recorder: &Recorder)
     let mut used: BTreeSet<KeyId> = script_keys.collect();
     used.extend(recorder.requests.iter().map(|request| request.key));
     for key in used {
-        let Some(FirstValue::OfGroup(group)) = config.keys.first_value(key) else { continue };
+        let Some(InitialValue::OfGroup(group)) = config.keys.first_value(key) else { continue };
         key_mut(&mut spec.keys, &config.keys.name(key)).value = Some(match config.groups[group.index()].data {
             Data::Blob(_) => OneOrMany::One("v0".into()),
             Data::Set(_) => OneOrMany::Many(Vec::new()),

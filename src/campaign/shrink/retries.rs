@@ -6,7 +6,7 @@ use super::record::{Recorder, Request};
 use super::requests::{session_region, with_scripted_requests};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
-use crate::scenario::build::Built;
+use crate::scenario::build::BuiltRun;
 use crate::scenario::generate::single_write;
 use crate::scenario::spec::{Action, ClientGroup, Delete, Get, Location, Name, Position, Put, Spec, Update};
 use crate::version::Scheme;
@@ -20,7 +20,7 @@ pub(crate) const RENAMED_KEY: &str = "key1";
 /// Returns `None` if there are none.
 pub(crate) fn with_retrying_groups(
     spec: &Spec,
-    built: &Built,
+    built: &BuiltRun,
     recorder: &Recorder,
     (key, position): (KeyId, Position),
 ) -> Option<Spec> {
@@ -62,7 +62,7 @@ pub(crate) fn with_retrying_groups(
 fn retrying_group(
     original: &ClientGroup,
     number: u32,
-    built: &Built,
+    built: &BuiltRun,
     recorder: &Recorder,
     requests: &[&Request],
 ) -> Option<ClientGroup> {

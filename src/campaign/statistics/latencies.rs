@@ -2,7 +2,7 @@
 //!
 //! Averaging per-run percentiles would hide the bad runs, and an operation that fails immediately would count as fast.
 
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 pub(crate) use crate::measure::buckets::RankedLatencies;
 use crate::measure::buckets::SparseHistogram;
@@ -47,8 +47,8 @@ impl Population {
         *self == Population::for_all_clients(self.class(), None)
     }
 
-    pub(crate) fn narrow(&self) -> Narrow {
-        Narrow { window: self.window.clone(), client: self.client.clone(), ..Narrow::default() }
+    pub(crate) fn narrow(&self) -> QueryFilter {
+        QueryFilter { window: self.window.clone(), client: self.client.clone(), ..QueryFilter::default() }
     }
 }
 

@@ -14,11 +14,11 @@ use crate::campaign::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
 use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
-use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
+use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
+use crate::check::{self, ExpectationResult, Property, PropertyResult, Runs, Verdict};
 use crate::measure::freshness::TARGET_READS_PER_ESTIMATE;
 use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, with_commas};
-use crate::measure::metrics::{MetricOp, Narrowing, OpClass, Unit};
+use crate::measure::metrics::{FilterDimension, MetricOp, OpClass, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::name_table::NameTable;
@@ -93,7 +93,7 @@ pub(crate) fn client_subsets(loaded: &Loaded, expectation: &Expectation) -> Vec<
 }
 
 fn client_subset(query: &Query, client: String, label: String, is_binding: bool) -> ClientSubset {
-    let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
+    let narrow = QueryFilter { client: Some(client), ..query.narrow.clone() };
     ClientSubset { query: Query { narrow, ..query.clone() }, label, is_binding }
 }
 
@@ -112,7 +112,7 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
 pub(crate) fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::from_expectations(expectations);
     checks.facts.extend(sampling_caveats::required_facts(loaded, &checks.queries));
-    if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
+    if checks.queries.iter().any(|query| query.metric.narrowing() == FilterDimension::Client) {
         checks.facts.insert(Fact::Backlog);
     }
     if expectations.iter().any(exemptions::asserts_all_properties) {
@@ -150,7 +150,7 @@ pub(crate) fn apply(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
-    judgements: &mut [Judgement],
+    judgements: &mut [ExpectationResult],
 ) {
     for (expectation, index) in expectations.iter().zip(0..) {
         if exemptions::asserts_all_properties(expectation) {
@@ -179,7 +179,7 @@ fn evaluate_worst_region(
     expectation: &Expectation,
     overall: &Query,
     runs: &dyn RunsWithFacts,
-) -> Vec<Judgement> {
+) -> Vec<ExpectationResult> {
     let overall_judgements = ClientRuns { runs, expectation, overall, query: overall }.evaluate();
     let mut worst = overall_judgements.clone();
     for subset in client_subsets(loaded, expectation).iter().filter(|subset| subset.is_binding) {
@@ -195,7 +195,7 @@ fn evaluate_worst_region(
             } else {
                 format!("{}: {}", subset.label, regional.because)
             };
-            *worst = Judgement { because: reason, ..regional };
+            *worst = ExpectationResult { because: reason, ..regional };
         }
     }
     worst
@@ -236,17 +236,18 @@ pub(crate) fn lower_bound_range(expectation: &Expectation, setting: u32, runs: &
     (!values.contains(&MetricValue::Never)).then_some([minimums.clone().reduce(f64::min)?, minimums.reduce(f64::max)?])
 }
 
-fn replace_judgements(judgements: &mut [Judgement], expectation: u32, revised: Vec<Judgement>) {
+fn replace_judgements(judgements: &mut [ExpectationResult], expectation: u32, revised: Vec<ExpectationResult>) {
     for (judgement, revised) in
         judgements.iter_mut().filter(|judgement| judgement.expectation == expectation).zip(revised)
     {
-        *judgement = Judgement { expectation, ..revised };
+        *judgement = ExpectationResult { expectation, ..revised };
     }
 }
 
-fn is_no_better(regional: &Judgement, worst: &Judgement, metric: &Metric) -> bool {
-    let severity =
-        |judgement: &Judgement| judgement.value.map(|value| if metric.is_more_better() { -value } else { value });
+fn is_no_better(regional: &ExpectationResult, worst: &ExpectationResult, metric: &Metric) -> bool {
+    let severity = |judgement: &ExpectationResult| {
+        judgement.value.map(|value| if metric.is_more_better() { -value } else { value })
+    };
     // On a tie, prefer the region's judgement, because naming the region is more informative. Ties occur, for example,
     // when failures make both percentiles infinite.
     (regional.verdict, severity(regional)) >= (worst.verdict, severity(worst))
@@ -262,7 +263,7 @@ pub(super) struct ClientRuns<'a> {
 
 impl ClientRuns<'_> {
     /// Evaluates the expectation, returning one judgement per setting.
-    pub fn evaluate(&self) -> Vec<Judgement> {
+    pub fn evaluate(&self) -> Vec<ExpectationResult> {
         let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
         for judgement in judgements
             .iter_mut()
@@ -319,7 +320,7 @@ impl Runs for ClientRuns<'_> {
             .map_or_else(|| self.metric_value(setting, seed, &query.metric), |_| MetricValue::TooFewSamples)
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         self.runs.finding(setting, seed, property)
     }
 

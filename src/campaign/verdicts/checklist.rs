@@ -9,7 +9,7 @@ use super::sampling_caveats::case_name;
 use crate::campaign::runs::status::Status;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Expectation, Subject};
-use crate::check::{Judgement, Property};
+use crate::check::{ExpectationResult, Property};
 use crate::encoding::{keyed, record};
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::matches;
@@ -209,7 +209,7 @@ const RING_CHANGED_REASON: &str = "the ring has changed, so the test's keys may 
 const NO_RULE_REASON: &str = "no rule produced a verdict (internal error)";
 
 /// Returns the handling function of a command that supports every expectation and produced these judgements.
-pub(crate) fn handling_from_judgements(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
+pub(crate) fn handling_from_judgements(judgements: &[ExpectationResult]) -> impl Fn(usize, u32) -> Handling + use<> {
     let evaluated = std::collections::BTreeSet::from_iter(
         judgements.iter().map(|judgement| (judgement.expectation, judgement.setting)),
     );

@@ -4,7 +4,7 @@
 use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check;
 use crate::check::expectation::{Expectation, Query, Subject};
-use crate::check::{Finding, Judgement, Property, Runs};
+use crate::check::{ExpectationResult, Property, PropertyResult, Runs};
 use crate::measure::MetricValue;
 
 pub(super) fn asserts_all_properties(expectation: &Expectation) -> bool {
@@ -12,7 +12,7 @@ pub(super) fn asserts_all_properties(expectation: &Expectation) -> bool {
 }
 
 /// Evaluates `"all"` in each of its settings. A property from which a run is exempt counts as held.
-pub(super) fn evaluate_all_properties(expectation: &Expectation, runs: &dyn RunsWithFacts) -> Vec<Judgement> {
+pub(super) fn evaluate_all_properties(expectation: &Expectation, runs: &dyn RunsWithFacts) -> Vec<ExpectationResult> {
     check::evaluate(std::slice::from_ref(expectation), &RunsWithExemptions(runs))
 }
 
@@ -27,9 +27,13 @@ impl Runs for RunsWithExemptions<'_> {
         self.0.value(setting, seed, query)
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         let finding = self.0.finding(setting, seed, property);
         let run = RunRef { runs: self.0, setting, seed };
-        if finding != Finding::Held && run.late_write().exempts(property) { Finding::Held } else { finding }
+        if finding != PropertyResult::Held && run.late_write().exempts(property) {
+            PropertyResult::Held
+        } else {
+            finding
+        }
     }
 }

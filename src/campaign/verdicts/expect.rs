@@ -6,8 +6,8 @@ use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::RunResult;
 use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
-use crate::check::properties::{Finding, Property};
+use crate::check::expectation::{Bound, Expectation, Query, QueryFilter, Subject, Versus};
+use crate::check::properties::{Property, PropertyResult};
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
 use crate::scenario::input_error::InputError;
@@ -93,7 +93,7 @@ pub struct Inspection {
     /// The property that was checked.
     pub property: Property,
     /// Whether the property held, was violated or was inconclusive.
-    pub finding: Finding,
+    pub finding: PropertyResult,
     /// The reason why the property is not asserted; `None` if it is.
     pub not_asserted: Option<&'static str>,
 }
@@ -101,7 +101,7 @@ pub struct Inspection {
 impl Inspection {
     /// Returns whether the property was violated in a run that does not assert it.
     pub fn is_violated_unasserted(&self) -> bool {
-        self.not_asserted.is_some() && matches!(self.finding, Finding::Violated { .. })
+        self.not_asserted.is_some() && matches!(self.finding, PropertyResult::Violated { .. })
     }
 }
 
@@ -133,7 +133,7 @@ fn resolve_metric(
     let Resolved { metric, versus: other, bounds, within } =
         resolved.ok_or_else(|| InputError::new("expected a metric or a property"))?;
     let region = expectation.region.as_ref().map(|region| format!("{REGION_PREFIX}{region}"));
-    let narrow = Narrow {
+    let narrow = QueryFilter {
         window: expectation.window.as_ref().map(ToString::to_string),
         client: expectation.client.as_ref().map(ToString::to_string).or(region),
         nodes: resolve_nodes(loaded, expectation.node.as_ref())?,

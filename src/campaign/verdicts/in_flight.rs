@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::bound_rule::{ClientRuns, bounded_query};
 use crate::campaign::runs::facts::RunsWithFacts;
 use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
-use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
-use crate::check::{Judgement, Verdict};
+use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
+use crate::check::{ExpectationResult, Verdict};
 use crate::measure::Metric;
 use crate::scenario::Loaded;
 
@@ -25,7 +25,7 @@ pub(super) fn query_including_in_flight(loaded: &Loaded, expectation: &Expectati
     let fault = faults.next()?;
     let is_only_fault = faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none();
     let is_fault_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
-    let narrow = Narrow { window: Some("during".into()), ..query.narrow.clone() };
+    let narrow = QueryFilter { window: Some("during".into()), ..query.narrow.clone() };
     if is_only_fault && is_fault_window && fault.repeat.is_none() {
         Some(Query { narrow, ..query.clone() })
     } else {
@@ -39,7 +39,7 @@ pub(crate) fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
-    judgements: &[Judgement],
+    judgements: &[ExpectationResult],
 ) -> Vec<Notice> {
     let notice = |(expectation, index): (&Expectation, u32)| {
         let Subject::Metric { query: overall, .. } = &expectation.subject else { return None };

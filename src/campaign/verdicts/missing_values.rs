@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use super::sampled::is_sampled;
 use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
-use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
-use crate::check::{Finding, Judgement, Property, Runs, Verdict};
+use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
+use crate::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
@@ -60,7 +60,7 @@ fn requires_fault(query: &Query) -> bool {
 pub(super) fn required_facts(expectation: &Expectation) -> Vec<Fact> {
     let mut facts: Vec<_> = event_count_query(expectation).map(Fact::ValueForBound).into_iter().collect();
     if non_comparative_query(expectation).is_some_and(requires_fault) {
-        facts.push(Fact::ValueForBound(Query { metric: FAULT_INDICATOR, narrow: Narrow::default() }));
+        facts.push(Fact::ValueForBound(Query { metric: FAULT_INDICATOR, narrow: QueryFilter::default() }));
     }
     facts
 }
@@ -81,7 +81,7 @@ fn absence_reason(loaded: &Loaded, expectation: &Expectation, run: &RunRef<'_>) 
     if !requires_fault(query) {
         return None;
     }
-    match run.fact(&Fact::ValueForBound(Query { metric: FAULT_INDICATOR, narrow: Narrow::default() }))? {
+    match run.fact(&Fact::ValueForBound(Query { metric: FAULT_INDICATOR, narrow: QueryFilter::default() }))? {
         FactValue::ValueForBound(MetricValue::NothingToMeasure) => Some(AbsenceReason::NoFault),
         FactValue::ValueForBound(_) if is_recovery_metric(&query.metric) && query.metric.needs_judge() => {
             Some(AbsenceReason::EndlessFaults)
@@ -115,7 +115,7 @@ impl<'a> RelevantRuns<'a> {
         if required_facts(expectation).is_empty() {
             return relevant;
         }
-        let counts_runs = matches!(expectation.over, Some(Over::Some | Over::Share(_)));
+        let counts_runs = matches!(expectation.over, Some(SeedAggregation::Some | SeedAggregation::Share(_)));
         for &setting in &expectation.settings {
             let mut included = Vec::new();
             for seed in 0..all_runs.seeds(setting) {
@@ -147,7 +147,7 @@ impl<'a> RelevantRuns<'a> {
 
     /// Converts `judgement.broken_by` from an index among the included runs to one among all runs. Also sets the reason
     /// of an inconclusive verdict if no run had a fault, or if some run had only faults that never ended.
-    pub fn remap_judgement(&self, judgement: &mut Judgement) {
+    pub fn remap_judgement(&self, judgement: &mut ExpectationResult) {
         let Some(included) = self.included.get(&judgement.setting) else { return };
         judgement.broken_by = judgement.broken_by.map(|seed| included[seed as usize].seed);
         if judgement.verdict != Verdict::NotJudged {
@@ -174,7 +174,7 @@ impl Runs for RelevantRuns<'_> {
         self.all_runs.value(setting, run.seed, query)
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         self.all_runs.finding(setting, self.included_run(setting, seed).seed, property)
     }
 }

@@ -6,7 +6,7 @@ use super::sampled::{SampleBasis, SampledQuery, SamplingCaveat, caveats_affect_v
 use crate::campaign::runs::facts::{Fact, RunRef, RunsWithFacts};
 use crate::campaign::runs::result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
-use crate::check::{Finding, Judgement, Verdict};
+use crate::check::{ExpectationResult, PropertyResult, Verdict};
 use crate::measure::humanize::truncated_list;
 use crate::scenario::generate::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
@@ -30,7 +30,7 @@ pub(crate) fn apply(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
-    judgements: &mut [Judgement],
+    judgements: &mut [ExpectationResult],
 ) {
     for judgement in judgements {
         let caveat = find_caveat(loaded, &expectations[judgement.expectation as usize], judgement.setting, runs);
@@ -58,7 +58,7 @@ pub(crate) fn unconfirmed_properties<'a>(
         return Vec::new();
     }
     let named = asserted_properties(run, expectations.filter(|expectation| !asserts_all_properties(expectation)));
-    let held = named.into_iter().filter(|property| run.findings.get(property) == Some(&Finding::Held));
+    let held = named.into_iter().filter(|property| run.findings.get(property) == Some(&PropertyResult::Held));
     held.filter_map(|property| {
         Some((
             property.name().into(),
@@ -70,14 +70,19 @@ pub(crate) fn unconfirmed_properties<'a>(
 
 /// Drops the inconclusive judgements of scaled-down (sampled) test cases on a metric that needs the full load, such as
 /// a latency. Does so only if the expectation also applies to a full-load case other than the baseline.
-pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], judgements: &mut Vec<Judgement>) {
+pub(crate) fn skip_sampled_cases(
+    loaded: &Loaded,
+    expectations: &[Expectation],
+    judgements: &mut Vec<ExpectationResult>,
+) {
     let can_evaluate =
         |&number: &u32| sampled_setting(loaded, number).is_none() && case_name(loaded, number) != BASELINE;
     if loaded.base.has_cases() {
         for (expectation, number) in expectations.iter().zip(0..) {
             if expectation.settings.iter().any(can_evaluate) {
-                let is_inconclusive =
-                    |judgement: &Judgement| judgement.expectation == number && judgement.verdict == Verdict::NotJudged;
+                let is_inconclusive = |judgement: &ExpectationResult| {
+                    judgement.expectation == number && judgement.verdict == Verdict::NotJudged
+                };
                 judgements.retain(|judgement| {
                     !is_inconclusive(judgement) || !lacks_load(loaded, expectation, judgement.setting)
                 });
@@ -96,14 +101,15 @@ pub(crate) fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
-    judgements: &[Judgement],
+    judgements: &[ExpectationResult],
 ) -> Vec<String> {
     let mut notices = Vec::new();
     if !loaded.base.has_cases() {
         return notices;
     }
     for number in 0..expectations.len() as u32 {
-        let matching: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.expectation == number).collect();
+        let matching: Vec<&ExpectationResult> =
+            judgements.iter().filter(|judgement| judgement.expectation == number).collect();
         let with_caveat =
             matching.iter().filter(|judgement| judgement.verdict == Verdict::Held && !judgement.because.is_empty());
         let sampled_settings = with_caveat

@@ -2,8 +2,8 @@
 
 use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{Expectation, Narrow, Query, Subject};
-use crate::check::{self, Finding, Judgement, Property, Runs};
+use crate::check::expectation::{Expectation, Query, QueryFilter, Subject};
+use crate::check::{self, ExpectationResult, Property, PropertyResult, Runs};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::spec::Spec;
@@ -17,7 +17,7 @@ fn is_replica_property(property: Property) -> bool {
 /// Returns the fact that counts the keys whose replicas stay different. It has no value if replicas differ while a
 /// write or repair is still in flight, which shows that the cluster had not settled.
 fn lasting_divergence_fact() -> Fact {
-    Fact::ValueForBound(Query { metric: Metric::DivergentKeysLasting, narrow: Narrow::default() })
+    Fact::ValueForBound(Query { metric: Metric::DivergentKeysLasting, narrow: QueryFilter::default() })
 }
 
 /// Returns the fact that runs must record if the expectation names a property of the replicas.
@@ -41,7 +41,11 @@ pub(crate) fn is_settle_too_short(spec: &Spec, property: Property, run: &dyn Run
 }
 
 /// Evaluates an expectation that names a property of the replicas. Returns `None` for any other expectation.
-pub(super) fn evaluate(loaded: &Loaded, expectation: &Expectation, runs: &dyn RunsWithFacts) -> Option<Vec<Judgement>> {
+pub(super) fn evaluate(
+    loaded: &Loaded,
+    expectation: &Expectation,
+    runs: &dyn RunsWithFacts,
+) -> Option<Vec<ExpectationResult>> {
     required_fact(expectation)?;
     Some(check::evaluate(std::slice::from_ref(expectation), &SettleAwareRuns { loaded, runs }))
 }
@@ -61,16 +65,16 @@ impl Runs for SettleAwareRuns<'_> {
         self.runs.value(setting, seed, query)
     }
 
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         let spec = &self.loaded.settings[setting as usize].spec;
         let finding = self.runs.finding(setting, seed, property);
         // A scenario without client groups, such as a regression test, ends at a deliberately chosen time, so its
         // violations stand.
-        if matches!(finding, Finding::Violated { .. })
+        if matches!(finding, PropertyResult::Violated { .. })
             && !spec.clients.is_empty()
             && is_settle_too_short(spec, property, &RunRef { runs: self.runs, setting, seed })
         {
-            return Finding::NotJudged(UNSETTLED_REASON);
+            return PropertyResult::NotJudged(UNSETTLED_REASON);
         }
         finding
     }

@@ -7,7 +7,7 @@ use super::decision::Decision;
 use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::opportunities::{Opportunities, UntestedReason};
-use crate::check::{Judgement, Property, Verdict};
+use crate::check::{ExpectationResult, Property, Verdict};
 use crate::scenario::Loaded;
 use crate::scenario::spec::{Action, Spec, UntestedVerdict};
 
@@ -44,7 +44,7 @@ pub(crate) struct OpportunityCheck<'a> {
 
 impl OpportunityCheck<'_> {
     /// Returns why the property of a passing judgement was not tested, or `None` if it was.
-    fn untested_reason(&self, judgement: &Judgement) -> Option<UntestedReason> {
+    fn untested_reason(&self, judgement: &ExpectationResult) -> Option<UntestedReason> {
         let expectation = self.expectations.get(judgement.expectation as usize);
         if judgement.verdict != Verdict::Held {
             return None;
@@ -54,7 +54,7 @@ impl OpportunityCheck<'_> {
     }
 
     /// Sets the verdict and reason of each judgement whose property was not tested.
-    pub fn apply(&self, loaded: &Loaded, judgements: &mut [Judgement]) {
+    pub fn apply(&self, loaded: &Loaded, judgements: &mut [ExpectationResult]) {
         for judgement in judgements {
             let Some(untested) = self.untested_reason(judgement) else { continue };
             let spec = &loaded.settings[judgement.setting as usize].spec;
@@ -73,7 +73,7 @@ impl OpportunityCheck<'_> {
     }
 
     /// Returns the decision for a judgement that has been through [`Self::apply`].
-    pub fn decision(&self, judgement: &Judgement) -> Decision {
+    pub fn decision(&self, judgement: &ExpectationResult) -> Decision {
         self.untested_reason(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
     }
 }

@@ -1,4 +1,4 @@
-//! The preconditions of each property, as a table of the configuration features ([`Threat`]s) that violate them.
+//! The preconditions of each property, as a table of the configuration features ([`ViolatedPrecondition`]s) that violate them.
 //!
 //! An expectation on `all` asserts the properties whose preconditions hold, and only measures the rest. An explicitly
 //! named property is asserted even if it is not guaranteed, and is an error if it cannot hold. The `scenario` module
@@ -22,18 +22,17 @@ macro_rules! threats {
         /// A feature of a configuration that violates a precondition of some property.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[allow(missing_docs, reason = "each variant is described by its reason string")]
-        #[doc(alias = "ViolatedPrecondition")]
-        pub enum Threat { $( $variant, )+ }
+        pub enum ViolatedPrecondition { $( $variant, )+ }
 
-        impl Threat {
+        impl ViolatedPrecondition {
             /// Returns the name stored in result files. Renaming a variant would make old baselines differ.
             pub const fn name(self) -> &'static str {
-                match self { $( Threat::$variant => stringify!($variant), )+ }
+                match self { $( ViolatedPrecondition::$variant => stringify!($variant), )+ }
             }
 
             /// Returns a human-readable description.
             pub const fn reason(self) -> &'static str {
-                match self { $( Threat::$variant => $reason, )+ }
+                match self { $( ViolatedPrecondition::$variant => $reason, )+ }
             }
         }
     };
@@ -144,28 +143,29 @@ threats! {
     GossipByPolicy = "a custom policy chooses the peers of gossip",
 }
 
-use Threat::*;
+use ViolatedPrecondition::*;
 
-impl Threat {
+impl ViolatedPrecondition {
     /// Threats that matter only in a run with a late write, that is, a version created by a failed write, or a second
     /// version of one write. The writer continues without knowing that version, so its own writes become concurrent.
-    pub const OF_LATE_WRITES: [Threat; 3] = [WritesAbandoned, CoordinatedTwice, ServerIdsOfLateWrites];
+    pub const OF_LATE_WRITES: [ViolatedPrecondition; 3] = [WritesAbandoned, CoordinatedTwice, ServerIdsOfLateWrites];
 
     /// The threats that a longer `settle` removes.
-    pub const OF_A_SHORT_SETTLE: [Threat; 4] = [FewRepairRounds, FewHintScans, FewGossipRounds, RequestsOpen];
+    pub const OF_A_SHORT_SETTLE: [ViolatedPrecondition; 4] =
+        [FewRepairRounds, FewHintScans, FewGossipRounds, RequestsOpen];
 
     /// Threats that matter only if a user's policy is wrong. Properties are asserted despite them, to test the policy.
-    pub const OF_POLICIES: [Threat; 3] = [MergesByPolicy, RepairByPolicy, GossipByPolicy];
+    pub const OF_POLICIES: [ViolatedPrecondition; 3] = [MergesByPolicy, RepairByPolicy, GossipByPolicy];
 }
 
 /// Threats that make replicas lose versions.
-const DATA_LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
+const DATA_LOSS: &[ViolatedPrecondition] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
 /// Threats that make a write appear to descend from a concurrent write. With vector clocks keyed by server ID, this can
 /// happen if both have the same coordinator. With any clock, it happens if the context belongs to another key.
-const FALSE_CAUSALITY: &[Threat] =
+const FALSE_CAUSALITY: &[ViolatedPrecondition] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfOwnWrites, ServerIdsOfStaleReads, ServerIdsOfLateWrites, ForeignContexts];
 /// Threats under which last-write-wins may give the greater timestamp to a version that does not supersede the other.
-const TIMESTAMP_MISORDERING: &[Threat] = &[
+const TIMESTAMP_MISORDERING: &[ViolatedPrecondition] = &[
     SiblingsDiscarded,
     TimestampsDiscard,
     TimestampsSkewed,
@@ -175,7 +175,7 @@ const TIMESTAMP_MISORDERING: &[Threat] = &[
     TimestampsRenewed,
 ];
 /// Threats that keep replicas from converging.
-const INCOMPLETE_REPAIR: &[Threat] = &[
+const INCOMPLETE_REPAIR: &[ViolatedPrecondition] = &[
     FaultsStay,
     NoAntiEntropy,
     FewRepairRounds,
@@ -186,9 +186,9 @@ const INCOMPLETE_REPAIR: &[Threat] = &[
     GossipByPolicy,
 ];
 /// Threats that leave a write at a node that never hands it to the owners.
-const STRAY_WRITES: &[Threat] = &[CopiesBeyondOwners, NoHintScans];
+const STRAY_WRITES: &[ViolatedPrecondition] = &[CopiesBeyondOwners, NoHintScans];
 /// Threats to every session guarantee.
-const SESSION_THREATS: &[Threat] = &[
+const SESSION_THREATS: &[ViolatedPrecondition] = &[
     SloppyQuorums,
     PartialQuorums,
     LevelsMiss,
@@ -211,7 +211,7 @@ const SESSION_THREATS: &[Threat] = &[
 
 impl Property {
     /// Returns the threats under which the property cannot hold.
-    fn ruled_out_by(self) -> &'static [Threat] {
+    fn ruled_out_by(self) -> &'static [ViolatedPrecondition] {
         match self {
             Property::NewestWriteWins => &[NoTimestamps],
             Property::Regular | Property::Linearizable => &[PartialQuorums, LevelsMiss],
@@ -224,7 +224,7 @@ impl Property {
     }
 
     /// Returns the threats that must be absent for the property to be guaranteed. The first one present is reported.
-    fn threatened_by(self) -> &'static [&'static [Threat]] {
+    fn threatened_by(self) -> &'static [&'static [ViolatedPrecondition]] {
         use Property::*;
         match self {
             // A node that never recovers takes its replicas with it.
@@ -344,12 +344,12 @@ impl Property {
     }
 
     /// Returns all threats to the property, starting with those under which it cannot hold.
-    pub fn threats(self) -> impl Iterator<Item = Threat> {
+    pub fn threats(self) -> impl Iterator<Item = ViolatedPrecondition> {
         self.ruled_out_by().iter().chain(self.threatened_by().iter().copied().flatten()).copied()
     }
 
     /// Returns whether the property is guaranteed, given a predicate that reports which threats are present.
-    pub fn standing_under(self, is_present: impl Fn(Threat) -> bool) -> Guarantee {
+    pub fn standing_under(self, is_present: impl Fn(ViolatedPrecondition) -> bool) -> Guarantee {
         if let Some(threat) = self.ruled_out_by().iter().find(|threat| is_present(**threat)) {
             return Guarantee::CannotHold(threat.reason());
         }

@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
-use crate::network::CutSpec;
+use crate::network::PartitionSpec;
 use crate::protocol::coverage::{Coverage, CoveragePoint};
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::protocol::operation::Outcome;
@@ -21,8 +21,7 @@ use crate::version::Version;
 
 /// An observer that records the coverage points reached during a run.
 #[derive(Debug)]
-#[doc(alias = "CoverageTracker")]
-pub struct Marker<'a> {
+pub struct CoverageTracker<'a> {
     config: &'a RunConfig,
     coverage: Coverage,
     down: BTreeSet<NodeId>,
@@ -36,10 +35,10 @@ pub struct Marker<'a> {
     duplicated: u64,
 }
 
-impl<'a> Marker<'a> {
+impl<'a> CoverageTracker<'a> {
     /// Creates an observer for a run of `config`.
-    pub fn new(config: &'a RunConfig) -> Marker<'a> {
-        Marker {
+    pub fn new(config: &'a RunConfig) -> CoverageTracker<'a> {
+        CoverageTracker {
             config,
             coverage: Coverage::default(),
             down: BTreeSet::new(),
@@ -52,7 +51,7 @@ impl<'a> Marker<'a> {
     }
 
     /// Returns the coverage of the finished run.
-    pub fn finish(mut self, end: &RunEnd) -> Coverage {
+    pub fn finish(mut self, end: &RunOutcome) -> Coverage {
         for stats in &end.nodes {
             let totals = [
                 (CoveragePoint::HintReplaced, stats.hints_replaced),
@@ -82,7 +81,7 @@ impl<'a> Marker<'a> {
         self.coverage.add(point, 1);
     }
 
-    fn on_finished(&mut self, finished: &Finished<'_>) {
+    fn on_finished(&mut self, finished: &FinishedOperation<'_>) {
         match finished.outcome {
             Outcome::TooFewReplicas => self.record_hit(CoveragePoint::TooFewReplicas),
             Outcome::NoCoordinator => self.record_hit(CoveragePoint::NoCoordinator),
@@ -184,11 +183,11 @@ impl<'a> Marker<'a> {
 /// every side) or the partition has no distinct sides.
 fn side_of(config: &RunConfig, step: u32, node: NodeId) -> Option<usize> {
     let Action::Fault(Fault::Cut(cuts)) = &config.steps.get(step as usize)?.action else { return None };
-    let [CutSpec::Between(groups)] = cuts.as_slice() else { return None };
+    let [PartitionSpec::Between(groups)] = cuts.as_slice() else { return None };
     groups.iter().position(|group| group.nodes.contains(&node))
 }
 
-impl Observer for Marker<'_> {
+impl Observer for CoverageTracker<'_> {
     fn interest(&self) -> Interest {
         Interest {
             operations: true,

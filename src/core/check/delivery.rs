@@ -4,7 +4,7 @@
 //! active faults heal and that no new fault or command follows. It therefore ignores read repair, which sees a
 //! non-owner's copy only during a fault.
 
-use crate::cluster::observation::Ending;
+use crate::cluster::observation::FinalState;
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::protocol::config::{Config, Deliver, HintHolder, Hints, LeftoverPolicy, RecoveredNode};
 use crate::protocol::membership_rules::{Command, PendingHints};
@@ -15,13 +15,13 @@ use crate::version::Version;
 #[derive(Clone, Copy)]
 pub struct DeliveryForecast<'a> {
     config: &'a Config,
-    ending: &'a Ending<'a>,
+    ending: &'a FinalState<'a>,
     placement: &'a Placement,
 }
 
 impl<'a> DeliveryForecast<'a> {
     /// Returns `None` if the ring has no members.
-    pub fn new(config: &'a Config, ending: &'a Ending<'a>) -> Option<DeliveryForecast<'a>> {
+    pub fn new(config: &'a Config, ending: &'a FinalState<'a>) -> Option<DeliveryForecast<'a>> {
         Some(DeliveryForecast { config, ending, placement: ending.placement? })
     }
 

@@ -4,8 +4,10 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use super::expectation::{Bound, BoundKind, Comparison, Expectation, Over, Query, Subject, Within, shown};
-use super::properties::{Finding, Property};
+use super::expectation::{
+    Bound, BoundKind, Comparison, Expectation, Query, SeedAggregation, Subject, Tolerance, shown,
+};
+use super::properties::{Property, PropertyResult};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::MetricValue;
@@ -31,7 +33,7 @@ pub trait Runs {
     /// Returns the value of `query` in the run of `setting` with seed index `seed`.
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue;
     /// Returns the result of checking `property` in the given run.
-    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding;
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult;
     /// Explains why a metric bound did not hold in the given run. Implementations with more information can override
     /// the default explanation, `reason`.
     fn explain(&self, _setting: u32, _seed: u32, reason: String) -> String {
@@ -41,8 +43,7 @@ pub trait Runs {
 
 /// The result of evaluating one expectation in one setting.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "ExpectationResult")]
-pub struct Judgement {
+pub struct ExpectationResult {
     /// Zero-based index of the expectation in the file.
     pub expectation: u32,
     /// Index of the setting.
@@ -64,7 +65,7 @@ pub struct Judgement {
 }
 
 /// Evaluates each expectation, in order, in every setting that it applies to.
-pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement> {
+pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<ExpectationResult> {
     let mut judgements = Vec::new();
     for (index, expectation) in expectations.iter().enumerate() {
         for position in 0..expectation.settings.len() {
@@ -78,7 +79,7 @@ pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement>
 /// Returns the minimum and maximum value across seeds, if a metric expectation checks several seeds individually.
 pub fn range_across_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
     let Subject::Metric { query, versus, .. } = &expectation.subject else { return None };
-    let is_per_seed = !matches!(expectation.over, Some(Over::Mean | Over::Median));
+    let is_per_seed = !matches!(expectation.over, Some(SeedAggregation::Mean | SeedAggregation::Median));
     let position = expectation.settings.binary_search(&setting).ok()?;
     if !is_per_seed || runs.seeds(setting) <= 1 {
         return None;
@@ -97,7 +98,7 @@ pub fn range_across_seeds(expectation: &Expectation, setting: u32, runs: &dyn Ru
 
 /// Returns the exit status: 0 if everything held, 1 if any expectation (including a step's) was violated, or 3 if none
 /// was violated but some were inconclusive.
-pub fn exit_status(judgements: &[Judgement], has_step_violation: bool) -> u8 {
+pub fn exit_status(judgements: &[ExpectationResult], has_step_violation: bool) -> u8 {
     let worst = judgements.iter().map(|judgement| judgement.verdict).max().unwrap_or(Verdict::Held);
     match worst {
         _ if has_step_violation => 1,
@@ -126,7 +127,7 @@ impl Evaluation<'_> {
         self.expectation.settings[self.position]
     }
 
-    fn evaluate(&self) -> Option<Judgement> {
+    fn evaluate(&self) -> Option<ExpectationResult> {
         match &self.expectation.subject {
             Subject::Metric { query, versus, bounds, within } => {
                 // Skip a setting that would be compared with itself or with a skipped combination.
@@ -160,15 +161,15 @@ impl Evaluation<'_> {
         unit: Unit,
         (verdict, because): SeedVerdict,
         broken_by: Option<u32>,
-    ) -> Judgement {
+    ) -> ExpectationResult {
         let mut text = self.expectation.text(self.position);
-        if let Subject::Metric { within: Some(Within::StandardErrors(multiple)), .. } = self.expectation.subject {
+        if let Subject::Metric { within: Some(Tolerance::StandardErrors(multiple)), .. } = self.expectation.subject {
             // With few seeds the standard error is itself uncertain, so the confidence level uses Student's
             // t-distribution.
             let level = share::level_of_errors(multiple, self.runs.seeds(self.setting()));
             text.push_str(&format!(" (level {})", share::percent(level)));
         }
-        Judgement {
+        ExpectationResult {
             expectation: self.expectation_index,
             setting: self.setting(),
             text,
@@ -207,14 +208,14 @@ impl Evaluation<'_> {
         }
     }
 
-    fn evaluate_metric(&self, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Judgement {
-        match self.expectation.over.unwrap_or(Over::Each) {
-            Over::Mean | Over::Median => self.evaluate_aggregate(bounds, within),
+    fn evaluate_metric(&self, bounds: &[(BoundKind, f64)], within: Option<Tolerance>) -> ExpectationResult {
+        match self.expectation.over.unwrap_or(SeedAggregation::Each) {
+            SeedAggregation::Mean | SeedAggregation::Median => self.evaluate_aggregate(bounds, within),
             over => self.evaluate_each_seed(over, bounds, within),
         }
     }
 
-    fn evaluate_aggregate(&self, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Judgement {
+    fn evaluate_aggregate(&self, bounds: &[(BoundKind, f64)], within: Option<Tolerance>) -> ExpectationResult {
         let unit = self.unit();
         // Compute the statistic twice: with censored values at their lower bounds, and at infinity.
         let lowest = self.imputed_values(|low| low).and_then(|values| self.aggregate(&values));
@@ -241,7 +242,12 @@ impl Evaluation<'_> {
         Ok(values)
     }
 
-    fn evaluate_each_seed(&self, over: Over, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Judgement {
+    fn evaluate_each_seed(
+        &self,
+        over: SeedAggregation,
+        bounds: &[(BoundKind, f64)],
+        within: Option<Tolerance>,
+    ) -> ExpectationResult {
         let unit = self.unit();
         let mut values = Vec::new();
         let mut verdicts = Vec::new();
@@ -282,7 +288,7 @@ impl Evaluation<'_> {
 
     /// Checks a value of which only a lower bound is known. The verdict is conclusive only if all greater values share
     /// it.
-    fn check_lower_bound(&self, minimum: f64, bounds: &[(BoundKind, f64)], within: Option<Within>) -> SeedVerdict {
+    fn check_lower_bound(&self, minimum: f64, bounds: &[(BoundKind, f64)], within: Option<Tolerance>) -> SeedVerdict {
         let unit = self.unit();
         let verdict = |value, bound: &(BoundKind, f64)| check_bounds(value, &[*bound], within, None, unit).0;
         let is_always =
@@ -303,7 +309,7 @@ impl Evaluation<'_> {
         if values.is_empty() {
             return Err("no runs".into());
         }
-        if self.expectation.over == Some(Over::Median) {
+        if self.expectation.over == Some(SeedAggregation::Median) {
             return Ok((median(values), None));
         }
         let count = values.len() as f64;
@@ -313,7 +319,7 @@ impl Evaluation<'_> {
         Ok((mean, standard_error))
     }
 
-    fn evaluate_properties(&self, properties: &[Property], must_break: bool) -> Option<Judgement> {
+    fn evaluate_properties(&self, properties: &[Property], must_break: bool) -> Option<ExpectationResult> {
         if properties.is_empty() {
             return None;
         }
@@ -322,31 +328,32 @@ impl Evaluation<'_> {
             let finding = |property: &Property| (*property, self.runs.finding(self.setting(), seed, *property));
             combine_findings(properties.iter().map(finding).collect(), must_break)
         };
-        let over = self.expectation.over.unwrap_or(if must_break { Over::Some } else { Over::Each });
+        let over =
+            self.expectation.over.unwrap_or(if must_break { SeedAggregation::Some } else { SeedAggregation::Each });
         let (verdict, broken_by) = combine_seeds(&(0..seeds).map(check_seed).collect::<Vec<_>>(), over, must_break);
         Some(self.judgement(None, Unit::Count, verdict, broken_by))
     }
 }
 
 /// Combines the findings of one run. Any violation decides the verdict; an inconclusive property never counts as held.
-fn combine_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerdict {
+fn combine_findings(findings: Vec<(Property, PropertyResult)>, must_break: bool) -> SeedVerdict {
     let mut inconclusive: Vec<&str> = Vec::new();
     let mut reason = "";
     for (property, finding) in &findings {
         match finding {
-            Finding::Violated { .. } if must_break => return HELD,
-            Finding::Violated { violations, example } => {
+            PropertyResult::Violated { .. } if must_break => return HELD,
+            PropertyResult::Violated { violations, example } => {
                 let message =
                     format!("{}violated {}: {example}", reason_prefix(property.name()), occurrences(*violations));
                 return (Verdict::Broken, message);
             }
-            Finding::NotJudged(cause) => {
+            PropertyResult::NotJudged(cause) => {
                 if inconclusive.is_empty() {
                     reason = cause;
                 }
                 inconclusive.push(property.name());
             }
-            Finding::Held => {}
+            PropertyResult::Held => {}
         }
     }
     let message = match inconclusive.as_slice() {
@@ -365,7 +372,7 @@ fn combine_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> See
 }
 
 /// Combines per-seed verdicts. If the combined verdict is `Broken`, also returns the first violating seed.
-fn combine_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdict, Option<u32>) {
+fn combine_seeds(seeds: &[SeedVerdict], over: SeedAggregation, must_break: bool) -> (SeedVerdict, Option<u32>) {
     let count = |expected: Verdict| seeds.iter().filter(|(verdict, _)| *verdict == expected).count();
     let first = |expected: Verdict| {
         let position = seeds
@@ -377,9 +384,9 @@ fn combine_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVe
     let held = count(Verdict::Held);
     let inconclusive = count(Verdict::NotJudged);
     let needed = match over {
-        Over::Each | Over::Mean | Over::Median => seeds.len(),
-        Over::Some => 1,
-        Over::Share(fraction) => (fraction * seeds.len() as f64 - 1e-9).ceil().max(0.0) as usize,
+        SeedAggregation::Each | SeedAggregation::Mean | SeedAggregation::Median => seeds.len(),
+        SeedAggregation::Some => 1,
+        SeedAggregation::Share(fraction) => (fraction * seeds.len() as f64 - 1e-9).ceil().max(0.0) as usize,
     };
     if seeds.is_empty() {
         return ((Verdict::NotJudged, "no runs".into()), None);
@@ -451,7 +458,7 @@ fn unfinished_reason(minimum: f64, query: &Query) -> String {
 fn check_bounds(
     value: f64,
     bounds: &[(BoundKind, f64)],
-    within: Option<Within>,
+    within: Option<Tolerance>,
     standard_error: Option<f64>,
     unit: Unit,
 ) -> SeedVerdict {
@@ -465,10 +472,10 @@ fn check_bounds(
             BoundKind::Equals => (value - bound).abs() <= slack,
             BoundKind::CloseTo => {
                 let tolerance = match (within, standard_error) {
-                    (Some(Within::Absolute(distance)), _) => distance,
-                    (Some(Within::Relative(fraction)), _) => fraction * bound.abs(),
-                    (Some(Within::StandardErrors(multiple)), Some(standard_error)) => multiple * standard_error,
-                    (Some(Within::StandardErrors(_)), None) => {
+                    (Some(Tolerance::Absolute(distance)), _) => distance,
+                    (Some(Tolerance::Relative(fraction)), _) => fraction * bound.abs(),
+                    (Some(Tolerance::StandardErrors(multiple)), Some(standard_error)) => multiple * standard_error,
+                    (Some(Tolerance::StandardErrors(_)), None) => {
                         return (
                             Verdict::NotJudged,
                             "at least two seeds are required to compute a standard error".into(),
@@ -507,7 +514,7 @@ fn reason_prefix(property: &str) -> String {
     format!("{property} was ")
 }
 
-impl Judgement {
+impl ExpectationResult {
     /// Returns the reason for a violation without the measured value or the name of `property`, for output that shows
     /// these separately. Returns `None` if the reason repeats neither.
     pub fn short_reason(&self, property: Option<&str>) -> Option<String> {
@@ -523,14 +530,14 @@ impl Judgement {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::expectation::{Narrow, Versus};
+    use crate::check::expectation::{QueryFilter, Versus};
     use crate::measure::Metric;
 
     #[test]
     fn inconclusive_reason_matches_named_property() {
         let findings = vec![
-            (Property::Regular, Finding::NotJudged("no key was read")),
-            (Property::Convergence, Finding::NotJudged("no rest")),
+            (Property::Regular, PropertyResult::NotJudged("no key was read")),
+            (Property::Convergence, PropertyResult::NotJudged("no rest")),
         ];
         assert_eq!(
             combine_findings(findings, false).1,
@@ -538,7 +545,7 @@ mod tests {
         );
     }
 
-    struct FakeRuns(Vec<Vec<MetricValue>>, Finding);
+    struct FakeRuns(Vec<Vec<MetricValue>>, PropertyResult);
 
     impl Runs for FakeRuns {
         fn seeds(&self, setting: u32) -> u32 {
@@ -547,13 +554,13 @@ mod tests {
         fn value(&self, setting: u32, seed: u32, _: &Query) -> MetricValue {
             self.0[setting as usize][seed as usize]
         }
-        fn finding(&self, _: u32, _: u32, _: Property) -> Finding {
+        fn finding(&self, _: u32, _: u32, _: Property) -> PropertyResult {
             self.1.clone()
         }
     }
 
     fn query(path: &str) -> Query {
-        Query { metric: Metric::from_path(path).expect("valid metric path"), narrow: Narrow::default() }
+        Query { metric: Metric::from_path(path).expect("valid metric path"), narrow: QueryFilter::default() }
     }
 
     fn expect(path: &str, kind: BoundKind, values: Vec<Option<f64>>, settings: usize) -> Expectation {
@@ -576,14 +583,14 @@ mod tests {
     }
 
     fn evaluate_rows(expectation: Expectation, rows: Vec<Vec<MetricValue>>) -> Vec<(Verdict, Option<f64>)> {
-        let runs = FakeRuns(rows, Finding::Held);
+        let runs = FakeRuns(rows, PropertyResult::Held);
         evaluate(&[expectation], &runs).into_iter().map(|judgement| (judgement.verdict, judgement.value)).collect()
     }
 
     #[test]
     fn one_violating_seed_fails_expectation() {
         let expectation = expect("stale.reads", BoundKind::Equals, vec![Some(1.0)], 1);
-        let runs = FakeRuns(vec![numbers(&[1.0, 1.0])], Finding::Held);
+        let runs = FakeRuns(vec![numbers(&[1.0, 1.0])], PropertyResult::Held);
         let results = evaluate(std::slice::from_ref(&expectation), &runs);
         assert_eq!((results[0].text.as_str(), results[0].verdict), ("stale.reads equals 1", Verdict::Held));
         let several = expect("lost.writes", BoundKind::Above, vec![Some(50.0)], 1);
@@ -593,7 +600,7 @@ mod tests {
             "the median"
         );
         assert_eq!(exit_status(&results, false), 0);
-        let results = evaluate(&[expectation], &FakeRuns(vec![numbers(&[1.0, 3.0, 1.0])], Finding::Held));
+        let results = evaluate(&[expectation], &FakeRuns(vec![numbers(&[1.0, 3.0, 1.0])], PropertyResult::Held));
         assert_eq!((results[0].verdict, results[0].broken_by), (Verdict::Broken, Some(1)));
         assert_eq!(results[0].because, "measured 3 (violated in 1 of 3 runs)");
         assert_eq!(exit_status(&results, false), 1);
@@ -604,49 +611,49 @@ mod tests {
         let row = |value| vec![vec![MetricValue::Number(0.0), value]];
         for value in [MetricValue::TooFewSamples, MetricValue::NotJudged, MetricValue::NothingToMeasure] {
             let expectation = expect("lost.writes", BoundKind::AtMost, vec![Some(0.0)], 1);
-            let results = evaluate(&[expectation], &FakeRuns(row(value), Finding::Held));
+            let results = evaluate(&[expectation], &FakeRuns(row(value), PropertyResult::Held));
             assert_eq!(results[0].verdict, Verdict::NotJudged);
             assert_eq!(exit_status(&results, false), 3);
             assert_eq!(exit_status(&results, true), 1, "a step violation takes precedence");
         }
         // One violating seed decides the verdict, even if others are inconclusive.
         let expectation = expect("lost.writes", BoundKind::AtLeast, vec![Some(1.0)], 1);
-        let results = evaluate(&[expectation], &FakeRuns(row(MetricValue::NotJudged), Finding::Held));
+        let results = evaluate(&[expectation], &FakeRuns(row(MetricValue::NotJudged), PropertyResult::Held));
         assert_eq!(results[0].verdict, Verdict::Broken);
         assert_eq!(results[0].because, "measured 0 (violated in 1 of 2 runs, inconclusive in 1)");
     }
 
     #[test]
     fn seeds_are_combined_according_to_over() {
-        let over = |over: Over, values: &[f64]| {
+        let over = |over: SeedAggregation, values: &[f64]| {
             let expectation =
                 Expectation { over: Some(over), ..expect("stale.reads", BoundKind::AtLeast, vec![Some(2.0)], 1) };
             evaluate_rows(expectation, vec![numbers(values)])[0].0
         };
-        assert_eq!(over(Over::Each, &[1.0, 3.0]), Verdict::Broken);
-        assert_eq!(over(Over::Mean, &[1.0, 3.0]), Verdict::Held);
-        assert_eq!(over(Over::Median, &[0.0, 1.0, 30.0]), Verdict::Broken);
-        assert_eq!(over(Over::Some, &[1.0, 3.0]), Verdict::Held);
-        assert_eq!(over(Over::Share(0.5), &[1.0, 3.0]), Verdict::Held);
-        assert_eq!(over(Over::Share(0.6), &[1.0, 3.0]), Verdict::Broken);
+        assert_eq!(over(SeedAggregation::Each, &[1.0, 3.0]), Verdict::Broken);
+        assert_eq!(over(SeedAggregation::Mean, &[1.0, 3.0]), Verdict::Held);
+        assert_eq!(over(SeedAggregation::Median, &[0.0, 1.0, 30.0]), Verdict::Broken);
+        assert_eq!(over(SeedAggregation::Some, &[1.0, 3.0]), Verdict::Held);
+        assert_eq!(over(SeedAggregation::Share(0.5), &[1.0, 3.0]), Verdict::Held);
+        assert_eq!(over(SeedAggregation::Share(0.6), &[1.0, 3.0]), Verdict::Broken);
     }
 
     #[test]
     fn close_to_uses_within_as_tolerance() {
-        let verdict = |within: Within, values: &[f64]| {
+        let verdict = |within: Tolerance, values: &[f64]| {
             let mut expectation = expect("get.latency.mean", BoundKind::CloseTo, vec![Some(10.0)], 1);
             let Subject::Metric { within: field, .. } = &mut expectation.subject else { unreachable!() };
             *field = Some(within);
-            expectation.over = Some(Over::Mean);
+            expectation.over = Some(SeedAggregation::Mean);
             evaluate_rows(expectation, vec![numbers(values)])[0].0
         };
-        assert_eq!(verdict(Within::Relative(0.02), &[10.2]), Verdict::Held);
-        assert_eq!(verdict(Within::Relative(0.02), &[10.3]), Verdict::Broken);
-        assert_eq!(verdict(Within::Absolute(0.5), &[9.5]), Verdict::Held);
+        assert_eq!(verdict(Tolerance::Relative(0.02), &[10.2]), Verdict::Held);
+        assert_eq!(verdict(Tolerance::Relative(0.02), &[10.3]), Verdict::Broken);
+        assert_eq!(verdict(Tolerance::Absolute(0.5), &[9.5]), Verdict::Held);
         // Mean 10.4, standard error 0.1.
-        assert_eq!(verdict(Within::StandardErrors(4.0), &[10.3, 10.5]), Verdict::Held);
-        assert_eq!(verdict(Within::StandardErrors(3.0), &[10.3, 10.5]), Verdict::Broken);
-        assert_eq!(verdict(Within::StandardErrors(4.0), &[10.0]), Verdict::NotJudged);
+        assert_eq!(verdict(Tolerance::StandardErrors(4.0), &[10.3, 10.5]), Verdict::Held);
+        assert_eq!(verdict(Tolerance::StandardErrors(3.0), &[10.3, 10.5]), Verdict::Broken);
+        assert_eq!(verdict(Tolerance::StandardErrors(4.0), &[10.0]), Verdict::NotJudged);
     }
 
     #[test]
@@ -676,14 +683,14 @@ mod tests {
             subject: Subject::Property { properties: vec![vec![Property::MinimalMovement]], is_all: false, must_break },
             ..expect("stale.reads", BoundKind::AtMost, vec![], 1)
         };
-        let verdict = |must_break, finding: Finding| {
+        let verdict = |must_break, finding: PropertyResult| {
             evaluate(&[expectation(must_break)], &FakeRuns(vec![numbers(&[0.0])], finding))[0].verdict
         };
-        let violated = Finding::Violated { violations: 2, example: "n1".into() };
-        assert_eq!(verdict(false, Finding::Held), Verdict::Held);
-        assert_eq!(verdict(true, Finding::Held), Verdict::Broken);
+        let violated = PropertyResult::Violated { violations: 2, example: "n1".into() };
+        assert_eq!(verdict(false, PropertyResult::Held), Verdict::Held);
+        assert_eq!(verdict(true, PropertyResult::Held), Verdict::Broken);
         assert_eq!(verdict(false, violated.clone()), Verdict::Broken);
         assert_eq!(verdict(true, violated), Verdict::Held);
-        assert_eq!(verdict(true, Finding::NotJudged("no judge")), Verdict::NotJudged);
+        assert_eq!(verdict(true, PropertyResult::NotJudged("no judge")), Verdict::NotJudged);
     }
 }

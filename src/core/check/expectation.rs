@@ -45,8 +45,7 @@ pub struct Bound {
 
 /// The tolerance of `close_to`.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(alias = "Tolerance")]
-pub enum Within {
+pub enum Tolerance {
     /// In the unit of the metric.
     Absolute(f64),
     /// As a fraction of the bound.
@@ -57,8 +56,7 @@ pub enum Within {
 
 /// How an expectation aggregates over seeds.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(alias = "SeedAggregation")]
-pub enum Over {
+pub enum SeedAggregation {
     /// Must hold for every seed.
     Each,
     /// Must hold for the mean across seeds.
@@ -80,8 +78,7 @@ pub enum Comparison {
 
 /// A filter that restricts a metric to part of a run, using the names in the results.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-#[doc(alias = "Filter")]
-pub struct Narrow {
+pub struct QueryFilter {
     /// The time window; `None` means `all`.
     pub window: Option<String>,
     /// A client group, or `region:NAME`.
@@ -98,7 +95,7 @@ pub struct Query {
     #[doc(hidden)]
     pub metric: Metric,
     #[doc(hidden)]
-    pub narrow: Narrow,
+    pub narrow: QueryFilter,
 }
 
 /// The right-hand side of a comparison.
@@ -119,7 +116,7 @@ pub enum Subject {
         /// The bounds, all of which must hold.
         bounds: Vec<Bound>,
         /// The tolerance of `close_to`.
-        within: Option<Within>,
+        within: Option<Tolerance>,
     },
     Property {
         /// For each of [`Expectation::settings`], the properties that are asserted there.
@@ -140,7 +137,7 @@ pub struct Expectation {
     /// Each setting's position on the axis if bounds are lists; otherwise empty.
     pub points: Vec<u32>,
     /// How to aggregate over seeds. The default is every seed, or at least one if a violation is expected.
-    pub over: Option<Over>,
+    pub over: Option<SeedAggregation>,
     /// The entry in the claims ledger that this expectation tests.
     pub claim: Option<String>,
 }
@@ -175,13 +172,13 @@ impl Expectation {
                 let bounds = bounds.iter().filter_map(|bound| {
                     let value = self.bound_at(bound, position)?;
                     let tolerance = match (bound.kind, within) {
-                        (BoundKind::CloseTo, Some(Within::Absolute(margin))) => {
+                        (BoundKind::CloseTo, Some(Tolerance::Absolute(margin))) => {
                             format!(" within {}", shown(*margin, unit))
                         }
-                        (BoundKind::CloseTo, Some(Within::Relative(margin))) => {
+                        (BoundKind::CloseTo, Some(Tolerance::Relative(margin))) => {
                             format!(" within {}%", plain(margin * 100.0))
                         }
-                        (BoundKind::CloseTo, Some(Within::StandardErrors(margin))) => {
+                        (BoundKind::CloseTo, Some(Tolerance::StandardErrors(margin))) => {
                             format!(" within {}se", plain(*margin))
                         }
                         _ => String::new(),
@@ -190,11 +187,11 @@ impl Expectation {
                 });
                 text.push_str(&bounds.collect::<Vec<_>>().join(" and"));
                 match self.over {
-                    None | Some(Over::Each) => {}
-                    Some(Over::Mean) => text.push_str(", mean over seeds"),
-                    Some(Over::Median) => text.push_str(", median over seeds"),
-                    Some(Over::Some) => text.push_str(", in some seed"),
-                    Some(Over::Share(fraction)) => {
+                    None | Some(SeedAggregation::Each) => {}
+                    Some(SeedAggregation::Mean) => text.push_str(", mean over seeds"),
+                    Some(SeedAggregation::Median) => text.push_str(", median over seeds"),
+                    Some(SeedAggregation::Some) => text.push_str(", in some seed"),
+                    Some(SeedAggregation::Share(fraction)) => {
                         text.push_str(&format!(", in {}% of the seeds", plain(fraction * 100.0)))
                     }
                 }

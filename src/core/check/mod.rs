@@ -4,18 +4,18 @@
 
 pub mod assumptions;
 pub mod audit;
+pub mod checker;
 pub(crate) mod coverage;
 pub mod delivery;
 pub mod evaluate;
 pub mod expectation;
-pub mod judge;
 pub mod linear;
 pub mod opportunities;
 pub mod probe;
 pub mod properties;
 pub mod query;
 
-pub use coverage::Marker;
-pub use evaluate::{Judgement, Runs, Verdict, evaluate, exit_status};
+pub use coverage::CoverageTracker;
+pub use evaluate::{ExpectationResult, Runs, Verdict, evaluate, exit_status};
 pub use expectation::Expectation;
-pub use properties::{Finding, Property};
+pub use properties::{Property, PropertyResult};

@@ -6,8 +6,8 @@ use std::cell::OnceCell;
 
 use smallvec::SmallVec;
 
-use super::assumptions::Threat;
-use crate::check::judge::Violations;
+use super::assumptions::ViolatedPrecondition;
+use crate::check::checker::Violations;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::observation::BacklogKind;
 use crate::kernel::ids::{NodeId, SegmentId};
@@ -196,8 +196,7 @@ properties! {
 
 /// The result of checking a property in one run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(alias = "CheckResult")]
-pub enum Finding {
+pub enum PropertyResult {
     /// No violation was found.
     Held,
     /// The property was violated.
@@ -213,7 +212,7 @@ pub enum Finding {
 
 /// Returns the finding for `property` after a run. Without the checker's `violations`, only ring properties can be
 /// checked.
-pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violations>) -> Finding {
+pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violations>) -> PropertyResult {
     match property {
         Property::ListsAreDistinct => return check_each_ring(rings, lists_are_distinct),
         Property::RangesCoverRing => return check_each_ring(rings, ranges_cover_ring),
@@ -222,36 +221,43 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         _ => {}
     }
     let Some(violations) = violations else {
-        return Finding::NotJudged("the run has no clients");
+        return PropertyResult::NotJudged("the run has no clients");
     };
     if property == Property::Linearizable && violations.undecided() > 0 && violations.of(property).is_none() {
-        return Finding::NotJudged("the linearizability check exceeded `measure.check_budget` for at least one key");
+        return PropertyResult::NotJudged(
+            "the linearizability check exceeded `measure.check_budget` for at least one key",
+        );
     }
-    let needs_all_nodes =
-        || property.threats().any(|threat| matches!(threat, Threat::FaultsStay | Threat::FaultsStayForHints));
+    let needs_all_nodes = || {
+        property
+            .threats()
+            .any(|threat| matches!(threat, ViolatedPrecondition::FaultsStay | ViolatedPrecondition::FaultsStayForHints))
+    };
     if violations.has_failed_start && violations.of(property).is_some() && needs_all_nodes() {
-        return Finding::NotJudged("a restarted node found no peer and stayed down; add a `restart` step");
+        return PropertyResult::NotJudged("a restarted node found no peer and stayed down; add a `restart` step");
     }
     match (violations.of(property), violations.backlog) {
-        (Some(_), Some(backlog)) if may_hold_after_backlog(property, backlog) => Finding::NotJudged(match backlog {
-            BacklogKind::Storage => "a node's storage queue was not empty at the end; raise `settle`",
-            BacklogKind::Repair => {
-                "anti-entropy was still waiting for a disk, bandwidth or its throttle at the end; raise `settle`"
-            }
-            BacklogKind::Clients => "client operations were still queued near the end of the run; raise `settle`",
-            BacklogKind::MembershipChanges => {
-                "a join or leave was still in progress shortly before the end; raise `settle`"
-            }
-            BacklogKind::Gossip => "gossip was still queued in the network at the end; raise `settle`",
-            BacklogKind::Hints => "a late write created a hint shortly before the end; raise `settle`",
-            BacklogKind::Handoff => {
-                "hints were still waiting for bandwidth or their throttle at the end; raise `settle`"
-            }
-            BacklogKind::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
-            BacklogKind::Network => "requests were still queued or in flight in the network at the end",
-        }),
-        (Some((violations, example)), _) => Finding::Violated { violations, example: example.to_string() },
-        (None, _) => Finding::Held,
+        (Some(_), Some(backlog)) if may_hold_after_backlog(property, backlog) => {
+            PropertyResult::NotJudged(match backlog {
+                BacklogKind::Storage => "a node's storage queue was not empty at the end; raise `settle`",
+                BacklogKind::Repair => {
+                    "anti-entropy was still waiting for a disk, bandwidth or its throttle at the end; raise `settle`"
+                }
+                BacklogKind::Clients => "client operations were still queued near the end of the run; raise `settle`",
+                BacklogKind::MembershipChanges => {
+                    "a join or leave was still in progress shortly before the end; raise `settle`"
+                }
+                BacklogKind::Gossip => "gossip was still queued in the network at the end; raise `settle`",
+                BacklogKind::Hints => "a late write created a hint shortly before the end; raise `settle`",
+                BacklogKind::Handoff => {
+                    "hints were still waiting for bandwidth or their throttle at the end; raise `settle`"
+                }
+                BacklogKind::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
+                BacklogKind::Network => "requests were still queued or in flight in the network at the end",
+            })
+        }
+        (Some((violations, example)), _) => PropertyResult::Violated { violations, example: example.to_string() },
+        (None, _) => PropertyResult::Held,
     }
 }
 
@@ -323,13 +329,13 @@ impl ViolationCount {
         self.first.get_or_insert_with(describe);
     }
 
-    fn finding(self) -> Finding {
-        self.first.map_or(Finding::Held, |example| Finding::Violated { violations: self.count, example })
+    fn finding(self) -> PropertyResult {
+        self.first.map_or(PropertyResult::Held, |example| PropertyResult::Violated { violations: self.count, example })
     }
 }
 
-fn check_each_ring(rings: &Rings<'_>, find_violations: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
-    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("the ring has no members") };
+fn check_each_ring(rings: &Rings<'_>, find_violations: fn(&Layout, &Ring) -> Vec<String>) -> PropertyResult {
+    let Some((layout, rings)) = rings.get() else { return PropertyResult::NotJudged("the ring has no members") };
     let mut violations = ViolationCount::default();
     for message in rings.iter().flat_map(|(_, ring)| find_violations(layout, ring)) {
         violations.add(|| message);
@@ -398,11 +404,11 @@ fn ranges_cover_ring(layout: &Layout, ring: &Ring) -> Vec<String> {
 }
 
 /// Checks that only the joining node gains segments in a join, and only the leaving node loses them in a leave.
-fn minimal_movement(rings: &Rings<'_>) -> Finding {
+fn minimal_movement(rings: &Rings<'_>) -> PropertyResult {
     let names = &rings.config.node_names;
-    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("the ring has no members") };
+    let Some((layout, rings)) = rings.get() else { return PropertyResult::NotJudged("the ring has no members") };
     if rings.len() < 2 {
-        return Finding::NotJudged("no node joins or leaves");
+        return PropertyResult::NotJudged("no node joins or leaves");
     }
     let mut violations = ViolationCount::default();
     for pair in rings.windows(2) {
@@ -432,9 +438,9 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
 
 /// Checks that, in every ring, preference lists span as many racks as possible and nodes own partitions in proportion
 /// to their weight.
-fn placement_is_fair(rings: &Rings<'_>) -> Finding {
+fn placement_is_fair(rings: &Rings<'_>) -> PropertyResult {
     let names = &rings.config.node_names;
-    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("the ring has no members") };
+    let Some((layout, rings)) = rings.get() else { return PropertyResult::NotJudged("the ring has no members") };
     let ring_config = layout.config();
     let mut violations = ViolationCount::default();
     let mut has_replacement = false;

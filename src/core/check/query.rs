@@ -4,8 +4,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::expectation::{Narrow, Query};
-use crate::measure::metrics::{Metric, Narrowing};
+use super::expectation::{Query, QueryFilter};
+use crate::measure::metrics::{FilterDimension, Metric};
 
 /// The prefix that selects a region instead of a client group. It is unambiguous because names cannot contain colons.
 /// On its own, it denotes clients without a region.
@@ -48,7 +48,7 @@ impl fmt::Display for QueryError {
 
 impl std::error::Error for QueryError {}
 
-impl Narrow {
+impl QueryFilter {
     /// Returns advice on how to get more samples. Only some windows grow with `duration`.
     #[doc(hidden)]
     pub fn advice_for_more_samples(&self) -> String {
@@ -63,9 +63,9 @@ impl Narrow {
     ///
     /// # Errors
     /// Returns [`QueryError::Form`] if the text is not in query syntax.
-    pub fn split(text: &str) -> Result<(&str, Narrow), QueryError> {
+    pub fn split(text: &str) -> Result<(&str, QueryFilter), QueryError> {
         let mut words = text.split_whitespace().peekable();
-        let mut narrow = Narrow::default();
+        let mut narrow = QueryFilter::default();
         let first = words.next().ok_or(QueryError::Form)?;
         while let Some(keyword) = words.next() {
             let name = words.next().filter(|name| *name != REGION_PREFIX).ok_or(QueryError::Form)?.to_string();
@@ -101,9 +101,9 @@ impl Query {
     /// its column name.
     #[doc(hidden)]
     pub fn as_written(text: &str) -> Result<Query, QueryError> {
-        let (path, mut narrow) = Narrow::split(text)?;
+        let (path, mut narrow) = QueryFilter::split(text)?;
         let metric = Metric::from_column(path).ok_or_else(|| QueryError::UnknownMetric(path.into()))?;
-        if metric.narrowing() == Narrowing::Step && narrow.region().is_none() {
+        if metric.narrowing() == FilterDimension::Step && narrow.region().is_none() {
             narrow.step = narrow.client.take();
         }
         Ok(Query { metric, narrow })
@@ -137,7 +137,7 @@ impl FromStr for Query {
 }
 
 /// Writes each filter with a leading space.
-impl fmt::Display for Narrow {
+impl fmt::Display for QueryFilter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes = self.nodes.as_ref().map(|nodes| nodes.join(" "));
         let parts = [("in", &self.window), ("of", &self.client), ("at", &nodes), ("of", &self.step)];

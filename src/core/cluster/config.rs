@@ -27,12 +27,11 @@ use crate::{network, protocol, ring};
 
 use super::known_keys::{KnownKeys, Literal};
 
-pub use faults::{Fault, FaultFacts, Load, WipeWhat};
+pub use faults::{Fault, FaultFacts, Load, WipeScope};
 
 /// The time at which a step of the script begins.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "StepTrigger")]
-pub enum When {
+pub enum StepTrigger {
     At(SimTime),
     /// The step begins after the operation or fault of an earlier step has ended.
     After {
@@ -50,8 +49,7 @@ pub enum When {
 
 /// A scripted delay or loss for a message, which overrides the network's random sample.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "MessageOverride")]
-pub enum LegFate {
+pub enum MessageOverride {
     /// The message arrives after exactly this delay.
     Takes(Span),
     Lost,
@@ -59,13 +57,12 @@ pub enum LegFate {
 
 /// The scripted delays and losses for the messages of one operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[doc(alias = "MessageOverrides")]
-pub struct Fates {
+pub struct MessageOverrides {
     /// If set, the coordinator's requests reach only the listed replicas. Requests to other replicas are lost.
     pub reaches: Option<Vec<NodeId>>,
     /// Rules of the form (message type, replica, delay or loss), where a replica of `None` matches all. A rule that
     /// names the replica takes precedence; among equal rules the last applies.
-    pub legs: Vec<(Leg, Option<NodeId>, LegFate)>,
+    pub legs: Vec<(Leg, Option<NodeId>, MessageOverride)>,
 }
 
 /// The source of a scripted write's causal context, the versions that the write supersedes.
@@ -87,7 +84,7 @@ pub struct ScriptedOp {
     pub profile: QuorumSettingsId,
     /// The client's own timeout.
     pub timeout: Option<Span>,
-    pub fates: Fates,
+    pub fates: MessageOverrides,
     /// Another operation whose random samples, such as message delays, this operation reuses. With `None`, the samples
     /// are independent.
     pub draws: Option<OpId>,
@@ -225,7 +222,7 @@ pub struct StepExpect {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Step {
     pub name: Option<String>,
-    pub when: When,
+    pub when: StepTrigger,
     /// The duration of the fault; `None` if it lasts until the end of the run.
     pub lasts: Option<Dist>,
     /// The period of a repeated fault and the number of its occurrences.
@@ -295,8 +292,7 @@ pub enum WindowSpan {
 
 /// The measurement options of a run.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "MeasurementConfig")]
-pub struct Measure {
+pub struct MeasurementConfig {
     /// The width of one bucket of the metrics timeline.
     pub bucket: Span,
     /// The length of the intervals over which the nodes' loads are compared for the metric `imbalanced`.
@@ -376,7 +372,7 @@ pub struct RunConfig {
     pub steps: Vec<Step>,
     /// The measurement windows. The first is `all`, and the second is `settle`.
     pub windows: Vec<Window>,
-    pub measure: Measure,
+    pub measure: MeasurementConfig,
     /// Whether client metrics are also reported for each region separately.
     pub by_region: bool,
     /// Whether per-region totals are recorded for each window. This is far cheaper than per-region timelines.
@@ -459,7 +455,8 @@ impl RunConfig {
 
     /// Returns whether a script step, or the end of the client load, waits for the cluster to recover.
     pub fn awaits_recovery(&self) -> bool {
-        self.after_recovery.is_some() || self.steps.iter().any(|step| matches!(step.when, When::Recovered { .. }))
+        self.after_recovery.is_some()
+            || self.steps.iter().any(|step| matches!(step.when, StepTrigger::Recovered { .. }))
     }
 
     /// Returns whether the run has any fault, scripted or random.
@@ -585,7 +582,7 @@ impl RunConfig {
             scripted: Vec::new(),
             steps: Vec::new(),
             windows: Vec::new(),
-            measure: Measure {
+            measure: MeasurementConfig {
                 bucket: Span::from_secs(1),
                 load_window: Span::from_secs(1),
                 load_tolerance: 0.15,

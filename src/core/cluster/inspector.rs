@@ -23,14 +23,14 @@ pub struct Inspector<'a> {
 
 impl<'a> Inspector<'a> {
     #[inline]
-    pub(crate) fn node(self, node: NodeId) -> Inspected<'a> {
-        Inspected(&self.nodes[node.index()])
+    pub(crate) fn node(self, node: NodeId) -> NodeInspector<'a> {
+        NodeInspector(&self.nodes[node.index()])
     }
 
     /// Returns a read-only view of a node; `None` if the id belongs to a coordinator that runs inside a client.
     #[inline]
-    pub fn get(self, node: NodeId) -> Option<Inspected<'a>> {
-        self.nodes.get(node.index()).map(Inspected)
+    pub fn get(self, node: NodeId) -> Option<NodeInspector<'a>> {
+        self.nodes.get(node.index()).map(NodeInspector)
     }
 
     /// Returns the initial values of the keys. Must be called at the start of the run.
@@ -39,8 +39,8 @@ impl<'a> Inspector<'a> {
     }
 
     /// Iterates over all nodes in the order of their ids.
-    pub fn iter(self) -> impl Iterator<Item = Inspected<'a>> {
-        self.nodes.iter().map(Inspected)
+    pub fn iter(self) -> impl Iterator<Item = NodeInspector<'a>> {
+        self.nodes.iter().map(NodeInspector)
     }
 
     /// Returns the number of nodes, including nodes that are not members of the ring.
@@ -51,10 +51,9 @@ impl<'a> Inspector<'a> {
 
 /// A read-only view of the current state of one node.
 #[derive(Clone, Copy, Debug)]
-#[doc(alias = "NodeInspector")]
-pub struct Inspected<'a>(&'a Node);
+pub struct NodeInspector<'a>(&'a Node);
 
-impl<'a> Inspected<'a> {
+impl<'a> NodeInspector<'a> {
     /// Returns the node's id.
     #[inline]
     pub fn id(self) -> NodeId {

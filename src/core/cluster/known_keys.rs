@@ -12,8 +12,7 @@ use crate::kernel::weights::{KeyWeights, Stratum};
 
 /// How the position of a key on the ring is determined.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "KeyPosition")]
-pub enum Place {
+pub enum KeyPosition {
     /// The key lies at the hash of its name.
     Hash,
     At(u128),
@@ -32,8 +31,7 @@ pub enum Literal {
 
 /// The initial value of a key.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "InitialValue")]
-pub enum FirstValue {
+pub enum InitialValue {
     Literal(Literal),
     /// A generated value of the type and size that this group of clients writes.
     OfGroup(GroupId),
@@ -48,8 +46,8 @@ pub struct KnownKeys {
     named: Vec<String>,
     ids_by_name: BTreeMap<String, KeyId>,
     /// The ring positions that the scenario sets explicitly. All other keys lie at the hash of their name.
-    positions: BTreeMap<KeyId, Place>,
-    values: Vec<FirstValue>,
+    positions: BTreeMap<KeyId, KeyPosition>,
+    values: Vec<InitialValue>,
     /// The ranges of keys that share an initial value. Maps the first key id of a range to its exclusive end and an
     /// index into `values`.
     value_ranges: BTreeMap<u32, (u32, usize)>,
@@ -105,24 +103,24 @@ impl KnownKeys {
     }
 
     /// Returns how the ring position of a key is determined.
-    pub fn place(&self, key: KeyId) -> Place {
-        self.positions.get(&key).copied().unwrap_or(Place::Hash)
+    pub fn place(&self, key: KeyId) -> KeyPosition {
+        self.positions.get(&key).copied().unwrap_or(KeyPosition::Hash)
     }
 
     /// Iterates over the keys whose ring position the scenario sets explicitly.
-    pub(super) fn explicit_positions(&self) -> impl Iterator<Item = (KeyId, Place)> {
+    pub(super) fn explicit_positions(&self) -> impl Iterator<Item = (KeyId, KeyPosition)> {
         self.positions.iter().map(|(key, place)| (*key, *place))
     }
 
     /// Returns the initial value of a key. All replicas start with it, as if the first replica had coordinated its
     /// write.
-    pub fn first_value(&self, key: KeyId) -> Option<&FirstValue> {
+    pub fn first_value(&self, key: KeyId) -> Option<&InitialValue> {
         let (_, &(end, value)) = self.value_ranges.range(..=key.0).next_back()?;
         (key.0 < end).then(|| &self.values[value])
     }
 
     /// Iterates over the ranges of key ids that share an initial value, in ascending order.
-    pub(super) fn initial_value_ranges(&self) -> impl Iterator<Item = (Range<u32>, &FirstValue)> {
+    pub(super) fn initial_value_ranges(&self) -> impl Iterator<Item = (Range<u32>, &InitialValue)> {
         self.value_ranges.iter().map(|(&first, &(end, value))| (first..end, &self.values[value]))
     }
 
@@ -178,12 +176,12 @@ impl KnownKeys {
     }
 
     /// Sets the position of a key on the ring.
-    pub fn put(&mut self, key: KeyId, place: Place) {
+    pub fn put(&mut self, key: KeyId, place: KeyPosition) {
         self.positions.insert(key, place);
     }
 
     /// Sets the initial value of each of the `keys` that has none yet.
-    pub fn preload(&mut self, keys: impl IntoIterator<Item = KeyId>, value: FirstValue) {
+    pub fn preload(&mut self, keys: impl IntoIterator<Item = KeyId>, value: InitialValue) {
         self.values.push(value);
         for key in keys {
             self.assign_last_value(key.0..key.0 + 1);
@@ -191,7 +189,7 @@ impl KnownKeys {
     }
 
     /// Sets the initial value of `count` consecutive keys, starting at `first`. Existing initial values are kept.
-    pub fn preload_counted(&mut self, first: KeyId, count: u32, value: FirstValue) {
+    pub fn preload_counted(&mut self, first: KeyId, count: u32, value: InitialValue) {
         self.values.push(value);
         self.assign_last_value(first.0..first.0 + count);
     }
@@ -230,7 +228,7 @@ mod tests {
     #[test]
     fn preload_does_not_overwrite_initial_values() {
         let mut keys = KnownKeys::default();
-        let group_value = |group| FirstValue::OfGroup(GroupId(group));
+        let group_value = |group| InitialValue::OfGroup(GroupId(group));
         keys.add_counted("k", 10);
         keys.preload([KeyId(4), KeyId(2), KeyId(3)], group_value(1));
         keys.preload_counted(KeyId(0), 3, group_value(2));

@@ -6,7 +6,7 @@
 
 use std::rc::Rc;
 
-use super::inspector::{Inspected, Inspector};
+use super::inspector::{Inspector, NodeInspector};
 use super::outcome::UnfinishedOperation;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
@@ -33,8 +33,7 @@ pub use crate::protocol::node_event::Interest;
 
 /// A finished client operation.
 #[derive(Clone, Copy, Debug)]
-#[doc(alias = "FinishedOperation")]
-pub struct Finished<'a> {
+pub struct FinishedOperation<'a> {
     pub op: OpId,
     pub group: GroupId,
     pub session: SessionId,
@@ -131,7 +130,7 @@ pub enum Observation<'a> {
         merged: &'a Value,
     },
     /// An operation has ended.
-    Finished(&'a Finished<'a>),
+    Finished(&'a FinishedOperation<'a>),
     Node {
         node: NodeId,
         note: &'a NodeEvent,
@@ -206,7 +205,7 @@ pub enum Observation<'a> {
         nodes: Inspector<'a>,
     },
     /// The run has ended.
-    Over(&'a Ending<'a>),
+    Over(&'a FinalState<'a>),
     WindowOpens {
         window: u32,
         totals: &'a Totals<'a>,
@@ -291,7 +290,7 @@ pub(crate) struct ViewGauges {
 #[derive(Clone, Copy, Debug)]
 pub struct NodeStep<'a> {
     /// The node after the step.
-    pub node: Inspected<'a>,
+    pub node: NodeInspector<'a>,
     pub input: &'a Input,
     /// The [`Header::number`] of the input, if it is a message from the network.
     pub(crate) message_number: Option<u32>,
@@ -325,8 +324,7 @@ pub enum ResendKind {
 
 /// The final state of a run.
 #[derive(Clone, Copy, Debug)]
-#[doc(alias = "FinalState")]
-pub struct Ending<'a> {
+pub struct FinalState<'a> {
     pub nodes: Inspector<'a>,
     /// Whether each node is running.
     pub up: &'a [bool],

@@ -3,7 +3,9 @@
 //! Observers get only shared references, so they cannot change the run.
 
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Ending, Finished, Interest, NodeStep, Observation, Observer, Reception, Totals};
+use crate::cluster::observation::{
+    FinalState, FinishedOperation, Interest, NodeStep, Observation, Observer, Reception, Totals,
+};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::node::outputs::Input;
@@ -57,7 +59,7 @@ impl Environment<'_> {
 
     /// Notifies the observers that an operation, or the get or put within an update, has finished.
     #[inline(always)]
-    pub fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Finished<'t>) {
+    pub fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> FinishedOperation<'t>) {
         let finished = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
         notify_all(self.observers, self.now, &Observation::Finished(&finished));
     }
@@ -106,7 +108,7 @@ impl Environment<'_> {
                 (0..self.node_count as u32).map(|node| self.node_placement(NodeId(node)).in_force != newest.in_force),
             );
         }
-        let ending = Ending {
+        let ending = FinalState {
             has_failed_start: !self.startups.is_empty(),
             nodes: Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys },
             up: &up,

@@ -51,8 +51,7 @@ pub struct RecoveryResult {
 
 /// The result of a membership change.
 #[derive(Clone, PartialEq, Debug, Default)]
-#[doc(alias = "MembershipChangeResult")]
-pub struct MoveResult {
+pub struct MembershipChangeResult {
     pub step: u32,
     /// When the membership change was announced.
     pub from: SimTime,
@@ -113,8 +112,7 @@ pub struct ViolationSite {
 
 /// The results of a run.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "RunResult")]
-pub struct RunEnd {
+pub struct RunOutcome {
     /// The hash of all events.
     pub digest: u128,
     /// Intermediate digests, as (number of events, digest), which show where two runs diverge.
@@ -132,7 +130,7 @@ pub struct RunEnd {
     pub transcript: Vec<super::transcript::TranscriptEntry>,
     /// The results of the faults, in the order in which the faults began.
     pub faults: Vec<FaultResult>,
-    pub moves: Vec<MoveResult>,
+    pub moves: Vec<MembershipChangeResult>,
     /// The steps whose membership changes failed. Their entries in `moves` have no end time, although no data is still
     /// moving.
     pub failed_changes: Vec<u32>,
@@ -178,4 +176,4 @@ pub struct RunEnd {
     pub copies: Option<(u8, Vec<u32>)>,
 }
 
-crate::has_notices!(RunEnd);
+crate::has_notices!(RunOutcome);

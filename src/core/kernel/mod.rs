@@ -4,9 +4,9 @@
 //! Higher layers derive their determinism from this module: time is an integer, events are totally ordered, randomness
 //! is a function of the seed and a key, and transcendental functions come from one portable library.
 
-pub mod agenda;
 pub mod digest;
 pub mod dist;
+pub mod event_queue;
 pub mod ids;
 pub(crate) mod key_map;
 pub mod map;

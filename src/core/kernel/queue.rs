@@ -1,4 +1,4 @@
-//! The event queue behind `Agenda`: a hierarchical timing wheel that yields events in exact (time, sequence number)
+//! The event queue behind `EventQueue`: a hierarchical timing wheel that yields events in exact (time, sequence number)
 //! order.
 //!
 //! The wheel has five levels of 4,096 slots, covering all of `SimTime`. A slot on the lowest level spans one granule of

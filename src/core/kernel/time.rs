@@ -8,7 +8,6 @@ use std::ops::{Add, AddAssign, Mul, Sub};
 
 /// A duration of virtual time, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-#[doc(alias = "Duration")]
 pub struct Span(pub u64);
 
 /// An instant: nanoseconds since the run began.

@@ -1,4 +1,4 @@
-//! The timers behind `Agenda`, kept in one FIFO queue (a lane) per duration.
+//! The timers behind `EventQueue`, kept in one FIFO queue (a lane) per duration.
 //!
 //! Timers of equal duration expire in the order in which they were set, so they need no sorting. Nearly all become
 //! obsolete long before they expire, so a lane drops obsolete timers from its head whenever it doubles in length.

@@ -17,8 +17,7 @@ pub struct DurationStats<const B: u32 = 11, const MOST: u64 = LARGEST> {
 }
 
 /// A distribution of counts, exact up to 2047 and to three digits beyond.
-#[doc(alias = "CountStats")]
-pub type Small = DurationStats<11, 1023>;
+pub type CountStats = DurationStats<11, 1023>;
 
 impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
     #[inline(always)]

@@ -1,23 +1,23 @@
-//! Computes each metric's value for `Measured` and for time series.
+//! Computes each metric's value for `RunMetrics` and for time series.
 //!
 //! The match has no wildcard, so a metric without a formula does not compile.
 
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 
+use super::checker_metrics::{CheckerMetrics, Converged, JudgedTally, Recovery};
 use super::gauges::ReplicaGauges;
-use super::judged::{Converged, Judged, JudgedTally, Recovery};
 use super::load::NodeLoads;
-use super::measured::{Measured, MetricValue, Scope};
 use super::metric_config::MetricConfig;
 use super::metrics::{
     AntiEntropyCount, AntiEntropyTotal, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp,
 };
+use super::run_metrics::{MetricValue, RunMetrics, Scope};
 use super::samples::WeightedValue;
 use super::suspicions::SuspectCondition;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
 use super::window::{WindowTotals, imbalanced_fraction};
-use crate::cluster::outcome::{GroupActivity, MoveResult};
+use crate::cluster::outcome::{GroupActivity, MembershipChangeResult};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::TrafficClass;
@@ -27,7 +27,7 @@ use crate::ring;
 /// The inputs for evaluating metrics over one window or bucket, restricted to a scope.
 pub(super) struct MetricContext<'a> {
     /// `None` while the run is in progress.
-    pub run: Option<&'a Measured>,
+    pub run: Option<&'a RunMetrics>,
     pub config: &'a MetricConfig,
     /// Operations of the clients in scope.
     pub tally: &'a Tally,
@@ -80,7 +80,7 @@ impl<'a> MetricContext<'a> {
         }
     }
 
-    pub fn run(&self) -> &'a Measured {
+    pub fn run(&self) -> &'a RunMetrics {
         self.run.expect("this metric is only evaluated after the run ends")
     }
 
@@ -150,7 +150,7 @@ impl<'a> MetricContext<'a> {
         };
         let stats = || self.stats();
         let traffic = |class: TrafficClass| window.traffic[class.index()];
-        let moves = |field: fn(&MoveResult) -> u64| end().moves.iter().map(field).sum::<u64>() as f64;
+        let moves = |field: fn(&MembershipChangeResult) -> u64| end().moves.iter().map(field).sum::<u64>() as f64;
         let moved = || end().nodes.iter().map(|stats| stats.moved_keys).sum::<u64>() as f64;
         match metric.row() {
             Metric::Percentile(..) => unreachable!("percentiles map to their distribution's row"),
@@ -636,14 +636,14 @@ impl<'a> MetricContext<'a> {
     }
 
     /// Evaluates a metric that needs the consistency checker, or returns `NOT_JUDGED` if its results are unavailable.
-    fn judged(&self, value: impl FnOnce(&'a Judged) -> WeightedValue) -> WeightedValue {
+    fn judged(&self, value: impl FnOnce(&'a CheckerMetrics) -> WeightedValue) -> WeightedValue {
         self.run()
             .judged()
             .filter(|judged| !self.run().is_region_scope(self.scope.client) || !judged.client_locations.is_empty())
             .map_or(NOT_JUDGED, value)
     }
 
-    fn shadowed(&self, judged: &Judged) -> u64 {
+    fn shadowed(&self, judged: &CheckerMetrics) -> u64 {
         judged.shadowed_count(self.scope.window, self.bucket, self.scope.client)
     }
 
@@ -655,7 +655,7 @@ impl<'a> MetricContext<'a> {
         self.judged(|judged| ratio(self.shadowed(judged) as f64, acked as f64))
     }
 
-    fn session_tally(&self, judged: &Judged) -> JudgedTally {
+    fn session_tally(&self, judged: &CheckerMetrics) -> JudgedTally {
         let Scope { window, client, .. } = *self.scope;
         self.bucket.map_or_else(|| judged.tally(window, client), |bucket| judged.bucket_tally(bucket, client))
     }

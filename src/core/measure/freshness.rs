@@ -17,8 +17,7 @@ pub const TARGET_READS_PER_ESTIMATE: u64 = 1_000;
 
 /// The unit that a confidence band treats as independent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "SamplingUnit")]
-pub enum Independent {
+pub enum SamplingUnit {
     /// Write-read pairs, each on its own key. The band is exact.
     Pairs,
     /// Writes, each with all of its reads.
@@ -27,13 +26,13 @@ pub enum Independent {
     Seeds,
 }
 
-impl Independent {
+impl SamplingUnit {
     /// Returns the name used in result files.
     pub const fn word(self) -> &'static str {
         match self {
-            Independent::Pairs => "pairs",
-            Independent::Writes => "writes",
-            Independent::Seeds => "seeds",
+            SamplingUnit::Pairs => "pairs",
+            SamplingUnit::Writes => "writes",
+            SamplingUnit::Seeds => "seeds",
         }
     }
 }
@@ -93,9 +92,8 @@ impl Freshness {
     }
 
     /// Records `pairs` write-read pairs with the same threshold.
-    #[doc(alias = "record_threshold")]
     #[inline]
-    pub fn tried(&mut self, threshold: Threshold, pairs: u64) {
+    pub fn record_threshold(&mut self, threshold: Threshold, pairs: u64) {
         match threshold {
             Threshold::From(after) => {
                 self.thresholds.record_n(after.0, pairs);
@@ -216,11 +214,11 @@ impl Freshness {
 
     /// Returns the confidence interval of [`Freshness::around`] at level [`share::LEVEL`] and its sampling unit, or
     /// `None` if fewer than two batches have reads.
-    pub fn band(&self, after: Span) -> Option<(f64, f64, Independent)> {
+    pub fn band(&self, after: Span) -> Option<(f64, f64, SamplingUnit)> {
         if self.pairs() > 0 {
             let [fresh, pairs] = self.around(after);
-            let (low, high) = share::exact(fresh as f64, pairs as f64);
-            return Some((low, high, Independent::Pairs));
+            let (low, high) = share::clopper_pearson(fresh as f64, pairs as f64);
+            return Some((low, high, SamplingUnit::Pairs));
         }
         let (sum, cells) = self.neighbourhood(after);
         let batches =
@@ -237,7 +235,7 @@ impl Freshness {
         };
         let effect = share::design_effect(&batches).unwrap_or_else(max_effect);
         let (low, high) = share::of_clusters(sum, effect, count);
-        Some((low, high, if self.by_seed { Independent::Seeds } else { Independent::Writes }))
+        Some((low, high, if self.by_seed { SamplingUnit::Seeds } else { SamplingUnit::Writes }))
     }
 
     /// Sums each batch over a range of coarse cells.
@@ -373,9 +371,9 @@ mod tests {
     fn pairs_determine_freshness_at_every_delay() {
         let mut freshness = Freshness::default();
         freshness.record(Span::ZERO, SimTime::ZERO, false);
-        freshness.tried(Threshold::From(Span::ZERO), 60);
-        freshness.tried(Threshold::From(Span::from_ms(5)), 39);
-        freshness.tried(Threshold::Never, 1);
+        freshness.record_threshold(Threshold::From(Span::ZERO), 60);
+        freshness.record_threshold(Threshold::From(Span::from_ms(5)), 39);
+        freshness.record_threshold(Threshold::Never, 1);
         assert_eq!((freshness.reads(), freshness.around(Span::ZERO)), (100, [60, 100]));
         assert_eq!(freshness.around(Span::from_ms(4)), [60, 100]);
         assert_eq!(freshness.around(Span::from_ms(6)), [99, 100]);
@@ -385,7 +383,7 @@ mod tests {
         assert_eq!(freshness.visibility(0.999), None);
         let mut restored = Freshness::default();
         for (threshold, pairs) in freshness.thresholds() {
-            restored.tried(threshold, pairs);
+            restored.record_threshold(threshold, pairs);
         }
         assert!(freshness.thresholds().eq(restored.thresholds()) && restored.pairs() == 100);
         restored.add(&freshness);
@@ -420,7 +418,7 @@ mod tests {
                 }
             }
             let (low, high, independent) = freshness.band(Span::from_ms(50)).expect("there are reads");
-            assert!(low < 0.9 && 0.9 < high && independent == Independent::Writes);
+            assert!(low < 0.9 && 0.9 < high && independent == SamplingUnit::Writes);
             high - low
         };
         let (uncorrelated, correlated) = (band(1), band(20));
@@ -439,6 +437,6 @@ mod tests {
             assert_eq!(runs.band(Span::from_ms(50)).is_some(), seed > 1);
         }
         let (low, high, independent) = runs.band(Span::from_ms(50)).expect("eight runs have a variance");
-        assert!(low < 0.905 && 0.905 < high && independent == Independent::Seeds, "{low} {high}");
+        assert!(low < 0.905 && 0.905 < high && independent == SamplingUnit::Seeds, "{low} {high}");
     }
 }

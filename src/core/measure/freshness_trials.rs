@@ -14,14 +14,14 @@ use smallvec::SmallVec;
 
 use super::freshness::Threshold;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Finished;
+use crate::cluster::observation::FinishedOperation;
 use crate::kernel::ids::SessionId;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Config;
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
-use crate::workload::config::{GroupConfig, KeyChoice, OperationKind};
+use crate::workload::config::{GroupConfig, KeyDistribution, OperationKind};
 
 type NodeTimes = SmallVec<[(NodeId, SimTime); 4]>;
 
@@ -151,7 +151,7 @@ impl FreshnessTrials {
     }
 
     /// Returns whether this read measures freshness but its group makes no pairs.
-    pub(super) fn is_unpaired(&self, finished: &Finished<'_>) -> bool {
+    pub(super) fn is_unpaired(&self, finished: &FinishedOperation<'_>) -> bool {
         let follows_a_write = finished.verdict.is_some_and(|verdict| verdict.newest_ack.is_some());
         follows_a_write && finished.outcome == Outcome::Ok && !self.makes_pairs(finished.group.index())
     }
@@ -191,7 +191,7 @@ impl FreshnessTrials {
     }
 
     /// Records the end of an operation.
-    pub fn on_finished(&mut self, finished: &Finished<'_>) -> Option<TrialOutcome> {
+    pub fn on_finished(&mut self, finished: &FinishedOperation<'_>) -> Option<TrialOutcome> {
         let key = finished.key;
         let trial = self.pending.get_mut(&key)?;
         let ok = finished.outcome == Outcome::Ok;
@@ -227,7 +227,7 @@ fn writes_only_in_pairs(group: &GroupConfig) -> bool {
         kinds.clone().all(|kind| matches!(kind, OperationKind::WriteThenRead | OperationKind::Get));
     has_no_other_writes
         && kinds.any(|kind| kind == OperationKind::WriteThenRead)
-        && matches!(group.keys, KeyChoice::New)
+        && matches!(group.keys, KeyDistribution::New)
         && group.retries == 0
         && !group.driver.paces_requests()
 }

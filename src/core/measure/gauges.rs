@@ -2,13 +2,13 @@
 //!
 //! They are recorded only on request.
 
+use super::checker_metrics::CheckerMetrics;
 use super::detection::DetectionTotals;
 use super::formulas::MetricContext;
 use super::intervals::IntervalAccumulators;
-use super::judged::Judged;
 use super::load::NodeLoads;
 use super::metrics::{Distribution, Metric};
-use super::tally::{CensoredDurations, DurationStats, Small};
+use super::tally::{CensoredDurations, CountStats, DurationStats};
 use crate::cluster::observation::{GaugeSnapshot, ViewGauges};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
@@ -85,7 +85,7 @@ pub(crate) struct ReplicaGauges {
     pub divergent_end: u64,
     /// The integral of divergent keys over nanoseconds.
     pub divergent_key_ns: u128,
-    pub copies_at_ack: Small,
+    pub copies_at_ack: CountStats,
     pub vulnerability: CensoredDurations<9>,
 }
 
@@ -165,12 +165,12 @@ impl<'a> MetricContext<'a> {
         self.cluster_gauges().map_or(&self.run().recorder.detection.totals, |gauges| &gauges.detection)
     }
 
-    pub fn copies_at_ack(&self, judged: &'a Judged) -> &'a Small {
+    pub fn copies_at_ack(&self, judged: &'a CheckerMetrics) -> &'a CountStats {
         self.replica_gauges().map_or(&judged.copies_at_ack, |gauges| &gauges.copies_at_ack)
     }
 
     /// Returns the `[completed, unfinished]` vulnerability durations.
-    pub fn vulnerability(&self, judged: &'a Judged) -> [&'a DurationStats<9>; 2] {
+    pub fn vulnerability(&self, judged: &'a CheckerMetrics) -> [&'a DurationStats<9>; 2] {
         let completed = judged.completed_vulnerability.as_ref().unwrap_or(&judged.vulnerability);
         self.replica_gauges()
             .map_or([completed, &judged.unfinished_vulnerability], |gauges| gauges.vulnerability.as_pair())

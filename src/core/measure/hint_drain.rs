@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::measured::MetricValue;
 use super::reachability_fault::ReachabilityFault;
+use super::run_metrics::MetricValue;
 use crate::cluster::config::RunConfig;
-use crate::cluster::inspector::Inspected;
+use crate::cluster::inspector::NodeInspector;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 
@@ -97,7 +97,7 @@ impl HintDrainTracker {
     }
 
     /// Records that `holder` delivered, dropped or lost hints for `owner`.
-    pub fn on_hint_removed(&mut self, now: SimTime, holder: Inspected<'_>, owner: NodeId) {
+    pub fn on_hint_removed(&mut self, now: SimTime, holder: NodeInspector<'_>, owner: NodeId) {
         let Some(backlog) = self.backlogs.get_mut(&owner) else { return };
         if holder.hints().oldest_of(owner).is_none()
             && backlog.holders.remove(&holder.id())
@@ -108,7 +108,7 @@ impl HintDrainTracker {
         }
     }
 
-    pub fn on_data_lost(&mut self, now: SimTime, holder: Inspected<'_>) {
+    pub fn on_data_lost(&mut self, now: SimTime, holder: NodeInspector<'_>) {
         for owner in self.backlogs.keys().copied().collect::<Vec<_>>() {
             self.on_hint_removed(now, holder, owner);
         }

@@ -11,7 +11,7 @@ use super::Lazy;
 use super::metrics::LoadKind;
 use super::window::WindowTotals;
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::outcome::RunOutcome;
 
 fn capacity_of(capacity: &[f64], node: usize) -> f64 {
     capacity.get(node).copied().unwrap_or(1.0)
@@ -126,7 +126,7 @@ pub(super) struct LazyMemberLoads {
 }
 
 impl LazyMemberLoads {
-    pub fn new(config: &RunConfig, end: &RunEnd, last_ring: Option<ring::Ring>) -> LazyMemberLoads {
+    pub fn new(config: &RunConfig, end: &RunOutcome, last_ring: Option<ring::Ring>) -> LazyMemberLoads {
         let may_change =
             config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }));
         let (n, per_region) =
@@ -141,7 +141,7 @@ impl LazyMemberLoads {
         }
     }
 
-    pub fn get_or_init(&self, end: &RunEnd) -> &MemberLoads {
+    pub fn get_or_init(&self, end: &RunOutcome) -> &MemberLoads {
         self.members.get_or_init(|| {
             let rules = (&self.per_region[..], self.placement.clone());
             let (ownership, min_domains) =
@@ -163,7 +163,7 @@ pub(super) struct MemberLoads {
 }
 
 impl MemberLoads {
-    fn new(final_ownership: RingOwnership, min_domains: [u32; 3], capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
+    fn new(final_ownership: RingOwnership, min_domains: [u32; 3], capacity: Vec<f64>, end: &RunOutcome) -> MemberLoads {
         // Nodes that join or leave are excluded from windows in which they served nothing.
         let mut stable_ownership = final_ownership.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());

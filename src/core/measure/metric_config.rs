@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::freshness::Freshness;
-use super::measured::Scope;
+use super::run_metrics::Scope;
 use super::window::WindowTotals;
 use crate::cluster::config::{ClientLocation, RunConfig};
 use crate::kernel::ids::NodeId;

@@ -1,9 +1,10 @@
 //! The metrics of a run: latency, staleness, load, repair, cost (Dynamo §6, and Bailis et al., "Probabilistically
 //! Bounded Staleness").
 //!
-//! A [`Recorder`] observes the run and becomes [`Measured`] at its end.
+//! A [`Recorder`] observes the run and becomes [`RunMetrics`] at its end.
 
 pub mod buckets;
+pub mod checker_metrics;
 mod cohorts;
 mod deferred_entries;
 pub(crate) mod detection;
@@ -18,9 +19,7 @@ mod hint_refusals;
 pub mod histogram;
 pub mod humanize;
 mod intervals;
-pub mod judged;
 pub(crate) mod load;
-pub(crate) mod measured;
 mod metric_config;
 pub mod metrics;
 pub mod models;
@@ -28,6 +27,7 @@ pub mod number;
 mod reachability_fault;
 pub(crate) mod recorder;
 pub mod regions;
+pub(crate) mod run_metrics;
 pub mod samples;
 pub mod series;
 pub mod share;
@@ -43,11 +43,10 @@ mod visibility;
 mod whole_run;
 pub(crate) mod window;
 
-pub use measured::MetricValue;
-pub use measured::{Measured, Scope};
 pub use metrics::Metric;
 pub use recorder::Recorder;
-
+pub use run_metrics::MetricValue;
+pub use run_metrics::{RunMetrics, Scope};
 
 /// A measurement computed on first use. Thread-safe, because threads may share a run's measurements.
 #[expect(clippy::disallowed_types, reason = "it is a field, not global state")]

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::NodeId;
-use crate::network::CutSpec;
+use crate::network::PartitionSpec;
 use crate::network::config::EndpointSet;
 
 #[derive(Clone, Debug)]
 pub(super) enum ReachabilityFault {
-    Partition(Vec<CutSpec>),
-    DegradedLink(CutSpec),
+    Partition(Vec<PartitionSpec>),
+    DegradedLink(PartitionSpec),
     /// These nodes are slow, or their disks fail.
     DegradedNodes(Vec<NodeId>),
 }
@@ -38,7 +38,8 @@ impl ReachabilityFault {
     /// Returns whether the fault affects a request or its response. `regions` is indexed by node.
     pub fn affects(&self, from: NodeId, to: NodeId, regions: &[u32]) -> bool {
         let is_in = |node: NodeId| move |set: &EndpointSet| set.contains_node(node, regions[node.index()]);
-        let separates = |ends: &CutSpec| ends.affects(is_in(from), is_in(to)) || ends.affects(is_in(to), is_in(from));
+        let separates =
+            |ends: &PartitionSpec| ends.affects(is_in(from), is_in(to)) || ends.affects(is_in(to), is_in(from));
         match self {
             ReachabilityFault::Partition(cuts) => cuts.iter().any(separates),
             ReachabilityFault::DegradedLink(ends) => separates(ends),

@@ -1,8 +1,9 @@
-//! The observer that collects a run's measurements and produces [`Measured`].
+//! The observer that collects a run's measurements and produces [`RunMetrics`].
 //!
 //! It observes operations, totals, faults and infrequent node events (suspicions, hints, queued tasks). It does not
 //! need per-write node events, and its memory does not grow with the number of operations.
 
+use super::checker_metrics::CheckerMetrics;
 use super::deferred_entries::{DeferredEntries, DeferredEntry};
 use super::detection::DetectionTracker;
 use super::fault_failures::FaultFailureTracker;
@@ -10,11 +11,10 @@ use super::freshness_trials::{FreshnessTrials, TrialOutcome};
 use super::gauges::GaugeRecorder;
 use super::hint_drain::HintDrainTracker;
 use super::hint_refusals::{HintRefusal, HintRefusals};
-use super::judged::Judged;
 use super::load::{RingOwnership, node_loads};
-use super::measured::{Measured, Scope};
 use super::metrics::{LoadKind, Metric};
 use super::regions::RegionTimelines;
+use super::run_metrics::{RunMetrics, Scope};
 use super::series::SeriesRecorder;
 use super::suspicions::SuspicionCounter;
 use super::tally::{DurationStats, EndedOperation, KINDS, SuccessfulRead, Tally};
@@ -24,8 +24,8 @@ use super::timeline::Timeline;
 use super::window::{Traffic, WindowTotals, imbalanced_fraction, traffic_by_class};
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer, Totals};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer, Totals};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{GroupId, NodeId, SessionId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
@@ -121,8 +121,7 @@ impl Recorder {
     }
 
     /// Also records these whole-run gauge metrics per window and bucket.
-    #[doc(alias = "with_gauges")]
-    pub fn with_levels(self, wanted: &[Metric]) -> Recorder {
+    pub fn with_gauges(self, wanted: &[Metric]) -> Recorder {
         let is_needed = wanted.iter().any(|metric| !metric.needs_judge());
         Recorder { gauges: is_needed.then(|| Box::new(GaugeRecorder::new(self.windows.len(), wanted))), ..self }
     }
@@ -139,7 +138,7 @@ impl Recorder {
     }
 
     /// Ends the run and returns its metrics. `judged` holds the checker's results, if any.
-    pub fn finish(mut self, config: &RunConfig, end: &RunEnd, judged: Option<Judged>) -> Measured {
+    pub fn finish(mut self, config: &RunConfig, end: &RunOutcome, judged: Option<CheckerMetrics>) -> RunMetrics {
         if !mutant::is(Mutant::OMITS_LAST_OPERATIONS) {
             self.flush_batch();
         }
@@ -170,7 +169,7 @@ impl Recorder {
         self.timeline.finish(end.ended_at, end.hints_pending);
 
         let series = self.series.take();
-        let mut measured = Measured::new(config, end, self, judged);
+        let mut measured = RunMetrics::new(config, end, self, judged);
         measured.series = series.map_or_else(Vec::new, |series| series.finish(&measured, end));
         measured
     }
@@ -284,12 +283,12 @@ impl Recorder {
         });
         let windows = self.deferred.final_windows(windows);
         self.for_each_session_tally(windows, GroupId(outcome.group as u16), outcome.session, |tally| {
-            tally.freshness.tried(outcome.threshold, 1)
+            tally.freshness.record_threshold(outcome.threshold, 1)
         });
     }
 
     #[inline(never)]
-    fn finish_trial(&mut self, finished: &Finished<'_>) {
+    fn finish_trial(&mut self, finished: &FinishedOperation<'_>) {
         let Some(trials) = &mut self.trials else { return };
         let is_unpaired = trials.is_unpaired(finished);
         let outcome = trials.on_finished(finished);
@@ -304,7 +303,7 @@ impl Recorder {
         }
     }
 
-    fn on_finished(&mut self, finished: &Finished<'_>) {
+    fn on_finished(&mut self, finished: &FinishedOperation<'_>) {
         let kind = finished.kind as usize;
         let slot = self.slot(finished.group, finished.session);
         let ok = finished.outcome == Outcome::Ok;
@@ -355,7 +354,7 @@ impl Recorder {
     /// Records a success that ended in different windows than it began in. Throughput counts it where it ends;
     /// otherwise a backlog drained after the run would hide saturation.
     #[cold]
-    fn record_crossing(&mut self, finished: &Finished<'_>) {
+    fn record_crossing(&mut self, finished: &FinishedOperation<'_>) {
         let began = finished.windows;
         let ended = self.open_mask;
         let slot = self.slot(finished.group, finished.session);
@@ -365,7 +364,7 @@ impl Recorder {
 
     /// Records a failure for the skipped second part of an operation: an update's put after a failed get, or a
     /// `write_then_read`'s read after a failed write. Otherwise puts would look better the more gets fail.
-    fn record_skipped_part(&mut self, finished: &Finished<'_>, next: EndedOperation) {
+    fn record_skipped_part(&mut self, finished: &FinishedOperation<'_>, next: EndedOperation) {
         for event in [TallyEvent::Started { kind: next.kind, part: next.part }, TallyEvent::Ended(next)] {
             self.record_event(finished.windows, finished.group, finished.session, event);
         }

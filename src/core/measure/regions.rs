@@ -2,7 +2,7 @@
 
 use super::tally::DurationStats;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Observation};
+use crate::cluster::observation::{FinishedOperation, Observation};
 use crate::cluster::outcome::UnfinishedOperation;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::{SimTime, Span};
@@ -98,7 +98,7 @@ impl RegionTimelines {
         }
     }
 
-    fn add_to_timeline(&mut self, region: usize, finished: &Finished<'_>) {
+    fn add_to_timeline(&mut self, region: usize, finished: &FinishedOperation<'_>) {
         let weight = u64::from(!finished.part);
         if finished.outcome != Outcome::Ok {
             let bucket = self.bucket_at(region, finished.intended_at.max(self.fault_began_at));

@@ -3,8 +3,8 @@
 use super::buckets::{RankedLatencies, SparseHistogram};
 use super::formulas::MetricContext;
 use super::freshness::Freshness;
-use super::measured::MetricValue;
 use super::metrics::{Distribution, OpClass};
+use super::run_metrics::MetricValue;
 use super::tally::{DurationStats, Tally};
 
 /// A distribution from one run, or pooled from several.

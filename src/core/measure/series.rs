@@ -9,16 +9,16 @@ use super::cohorts::Cohorts;
 use super::formulas::MetricContext;
 use super::freshness::Freshness;
 use super::freshness_trials::TrialOutcome;
-use super::measured::{Measured, MetricValue, Scope};
 use super::metric_config::MetricConfig;
 use super::metrics::Metric;
 use super::metrics::{Distribution, HintCount};
+use super::run_metrics::{MetricValue, RunMetrics, Scope};
 use super::samples::WeightedValue;
 use super::tally::{DurationStats, Tally};
 use super::window::{WindowTotals, traffic_by_class};
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Observation, Totals};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::observation::{FinishedOperation, Observation, Totals};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::SimTime;
 use crate::protocol::node_event::NodeEvent;
@@ -177,7 +177,7 @@ impl SeriesRecorder {
         }
     }
 
-    fn on_finished(&mut self, bucket: u32, finished: &Finished<'_>) {
+    fn on_finished(&mut self, bucket: u32, finished: &FinishedOperation<'_>) {
         let group = finished.group;
         let session = finished.session;
         let open = self.open_bucket();
@@ -200,11 +200,11 @@ impl SeriesRecorder {
         let is_in_scope = |clients| self.config.includes_session(clients, GroupId(group as u16), session);
         let tallies = self.live.get_mut(&bucket).into_iter().flat_map(|live| &mut live.tallies);
         for (tally, _) in tallies.zip(&self.clients).filter(|(_, clients)| is_in_scope(**clients)) {
-            tally.freshness.tried(threshold, 1);
+            tally.freshness.record_threshold(threshold, 1);
         }
         for (summary, (_, scope)) in self.summaries.get_mut(bucket as usize).into_iter().flatten().zip(&self.wanted) {
             if let (BucketSummary::Freshness(freshness), true) = (summary, is_in_scope(scope.client)) {
-                freshness.tried(threshold, 1);
+                freshness.record_threshold(threshold, 1);
             }
         }
     }
@@ -257,7 +257,7 @@ impl SeriesRecorder {
     }
 
     /// Returns each series' values by bucket.
-    pub fn finish(mut self, run: &Measured, end: &RunEnd) -> Vec<Vec<BucketValue>> {
+    pub fn finish(mut self, run: &RunMetrics, end: &RunOutcome) -> Vec<Vec<BucketValue>> {
         for (op, due_at) in end.unfinished.iter().zip(&end.unfinished_due_at) {
             self.cohorts.on_due(*due_at);
             self.for_each_tally(self.cohorts.bucket(), op.group, op.session, |tally| tally.never_ended(op));

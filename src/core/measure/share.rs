@@ -10,8 +10,7 @@ use crate::kernel::math::{beta_p, beta_p_inverse, normal_quantile, sqrt};
 pub const LEVEL: f64 = 0.95;
 
 /// Returns the Clopper-Pearson interval for `successes` in independent `trials`. Both may be fractional.
-#[doc(alias = "clopper_pearson")]
-pub fn exact(successes: f64, trials: f64) -> (f64, f64) {
+pub fn clopper_pearson(successes: f64, trials: f64) -> (f64, f64) {
     let tail = (1.0 - LEVEL) / 2.0;
     let low = if successes <= 0.0 { 0.0 } else { beta_p_inverse(successes, trials - successes + 1.0, tail) };
     let high = if successes >= trials { 1.0 } else { beta_p_inverse(successes + 1.0, trials - successes, 1.0 - tail) };
@@ -41,7 +40,7 @@ pub fn of_clusters([successes, trials]: [u64; 2], effect: f64, batches: usize) -
     let quantile_ratio = -normal_quantile(tail) / student_t_critical(tail, batches - 1);
     let trials = trials as f64;
     let effective_trials = (trials / effect * quantile_ratio * quantile_ratio).min(trials);
-    exact(successes as f64 / trials * effective_trials, effective_trials)
+    clopper_pearson(successes as f64 / trials * effective_trials, effective_trials)
 }
 
 /// Formats a confidence level as `99.2 %`, rounding down near 100 %.
@@ -79,10 +78,10 @@ mod tests {
 
     #[test]
     fn intervals_match_tables() {
-        let (low, high) = exact(0.0, 10.0);
+        let (low, high) = clopper_pearson(0.0, 10.0);
         assert_eq!(low, 0.0);
         assert!((high - 0.308_50).abs() < 1e-5, "{high}");
-        let (low, high) = exact(50.0, 100.0);
+        let (low, high) = clopper_pearson(50.0, 100.0);
         assert!((low - 0.398_32).abs() < 1e-5 && (high - 0.601_68).abs() < 1e-5, "{low} {high}");
         for (dof, t) in [(1, 12.706_2), (7, 2.364_62), (15, 2.131_45)] {
             assert!((student_t_critical(0.025, dof) - t).abs() < 1e-4, "{dof}: {}", student_t_critical(0.025, dof));

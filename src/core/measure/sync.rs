@@ -1,8 +1,8 @@
 //! Reports whether owners caught up with acknowledged writes after a run's faults.
 
+use super::checker_metrics::Recovery;
 use super::formulas::recovery_time;
-use super::judged::Recovery;
-use super::{Measured, MetricValue};
+use super::{MetricValue, RunMetrics};
 use crate::cluster::outcome::FaultResult;
 use crate::kernel::time::Span;
 
@@ -42,7 +42,7 @@ impl SyncState {
     }
 }
 
-impl Measured {
+impl RunMetrics {
     /// Returns the state of the replicas, or `None` if no fault has ended or the run had no checker.
     pub fn sync_status(&self) -> Option<SyncStatus> {
         let judged = self.judged()?;

@@ -1,9 +1,9 @@
 //! Elapsed times of durations that were still ongoing when a run ended.
 
-use super::{Measured, Metric, MetricValue, Scope};
+use super::{Metric, MetricValue, RunMetrics, Scope};
 use crate::kernel::time::{SimTime, Span};
 
-impl Measured {
+impl RunMetrics {
     /// Returns how long an unfinished duration had lasted when the run ended. Returns `None` for other values, and for
     /// durations that never began, such as hint drain for a node still down.
     pub fn lasted(&self, metric: &Metric, scope: &Scope) -> Option<Span> {

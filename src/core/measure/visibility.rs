@@ -1,7 +1,7 @@
 //! Decides whether a run has enough reads to estimate t-visibility.
 
 use super::freshness::Freshness;
-use super::measured::MetricValue;
+use super::run_metrics::MetricValue;
 
 /// An estimate t relies on reads with delays from t to 2t, or to t plus this many nanoseconds if that is later.
 const MIN_RANGE_NS: f64 = 1e6;

@@ -35,8 +35,7 @@ impl Delay {
 
 /// The region and rack of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "NodeLocation")]
-pub struct Place {
+pub struct NodePlace {
     /// Zero-based region index.
     pub region: u32,
     /// Rack index. Two nodes share a rack only if their regions are also equal.
@@ -45,11 +44,10 @@ pub struct Place {
 
 /// The location of a client group's sessions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "ClientLocation")]
-pub enum Site {
+pub enum ClientSite {
     Region(u32),
     /// In one rack. The client delay applies rather than the intra-rack delay.
-    Rack(Place),
+    Rack(NodePlace),
     /// In no region: the client delay applies to every node. Used for scripted clients.
     Nowhere,
     /// Spread over the regions: session i is in region i mod `regions`, whatever its group.
@@ -129,9 +127,9 @@ pub struct Config {
     /// The number of regions; at least 1.
     pub regions: u32,
     /// The location of each node, including spares.
-    pub nodes: Vec<Place>,
+    pub nodes: Vec<NodePlace>,
     /// The location of each client group. A scripted client is a group of one.
-    pub groups: Vec<Site>,
+    pub groups: Vec<ClientSite>,
     /// Delay between two nodes in a region.
     pub within_region: Delay,
     /// Delay between two nodes in a rack. Defaults to `within_region`.
@@ -224,7 +222,7 @@ impl Config {
     pub fn simple(nodes: u32, delay: Dist) -> Config {
         Config {
             regions: 1,
-            nodes: (0..nodes).map(|_| Place { region: 0, rack: 0 }).collect(),
+            nodes: (0..nodes).map(|_| NodePlace { region: 0, rack: 0 }).collect(),
             groups: Vec::new(),
             within_region: Delay::same(delay),
             within_rack: None,
@@ -278,9 +276,9 @@ pub(super) fn check_fields(config: &Config) -> Vec<String> {
     }
     for (group, site) in config.groups.iter().enumerate() {
         match *site {
-            Site::Region(region) => check_region("client group", group, region),
-            Site::Rack(location) => check_region("client group", group, location.region),
-            Site::Nowhere | Site::Spread => {}
+            ClientSite::Region(region) => check_region("client group", group, region),
+            ClientSite::Rack(location) => check_region("client group", group, location.region),
+            ClientSite::Nowhere | ClientSite::Spread => {}
         }
     }
     for (index, link) in config.links.iter().enumerate() {
@@ -368,11 +366,11 @@ mod tests {
             (Config { nodes: Vec::new(), ..valid.clone() }, "the network has no nodes"),
             (Config { regions: 0, ..valid.clone() }, "the number of regions must be between 1 and 256, got 0"),
             (
-                Config { nodes: vec![Place { region: 1, rack: 0 }], ..valid.clone() },
+                Config { nodes: vec![NodePlace { region: 1, rack: 0 }], ..valid.clone() },
                 "node 0 is in region 1, but the number of regions is 1",
             ),
             (
-                Config { groups: vec![Site::Region(3)], ..valid.clone() },
+                Config { groups: vec![ClientSite::Region(3)], ..valid.clone() },
                 "client group 0 is in region 3, but the number of regions is 1",
             ),
             (Config { loss: 1.5, ..valid.clone() }, "loss: must be between 0 and 1, got 1.5"),

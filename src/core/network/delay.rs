@@ -71,7 +71,7 @@ mod tests {
     use crate::kernel::ids::NodeId;
     use crate::kernel::rng::{Keyed, Purpose, tag};
     use crate::kernel::time::SimTime;
-    use crate::network::{Config, Delay, EndpointSet, Envelope, LinkRule, MessageFate, Place};
+    use crate::network::{Config, Delay, EndpointSet, Envelope, LinkRule, MessageFate, NodePlace};
 
     #[test]
     fn sampler_matches_delay_of_sent_message() {
@@ -92,7 +92,7 @@ mod tests {
         };
         let config = Config {
             regions: 3,
-            nodes: [0, 0, 1, 2].map(|region| Place { region, rack: 0 }).to_vec(),
+            nodes: [0, 0, 1, 2].map(|region| NodePlace { region, rack: 0 }).to_vec(),
             links: vec![link(0, 1), link(1, 2), slow],
             ..Config::simple(4, Dist::Exponential { mean: 1e6 })
         };

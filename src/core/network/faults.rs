@@ -21,8 +21,7 @@ pub struct FaultId(pub u32);
 
 /// The directions affected by a cut or link fault. A node can always reach itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(alias = "Partition")]
-pub enum CutSpec {
+pub enum PartitionSpec {
     /// Between every two groups, in both directions. Groups must be disjoint; endpoints in no group are unaffected.
     Between(Vec<EndpointSet>),
     /// From one set to another, but not back.
@@ -34,7 +33,7 @@ pub enum CutSpec {
     },
 }
 
-impl CutSpec {
+impl PartitionSpec {
     /// Returns whether messages from a sender to a receiver are affected. Each predicate tests whether its endpoint is
     /// in a set.
     pub(crate) fn affects(
@@ -43,8 +42,8 @@ impl CutSpec {
         receiver: impl Fn(&EndpointSet) -> bool,
     ) -> bool {
         match self {
-            CutSpec::OneWay { from, to } => sender(from) && receiver(to),
-            CutSpec::Between(sides) => {
+            PartitionSpec::OneWay { from, to } => sender(from) && receiver(to),
+            PartitionSpec::Between(sides) => {
                 let sides = sides.iter().position(sender).zip(sides.iter().position(receiver));
                 sides.is_some_and(|(left, right)| left != right)
             }
@@ -54,8 +53,8 @@ impl CutSpec {
     /// Returns the endpoint sets on each side.
     pub(crate) fn sides(&self) -> Vec<&EndpointSet> {
         match self {
-            CutSpec::OneWay { from, to } => vec![from, to],
-            CutSpec::Between(sides) => sides.iter().collect(),
+            PartitionSpec::OneWay { from, to } => vec![from, to],
+            PartitionSpec::Between(sides) => sides.iter().collect(),
         }
     }
 }
@@ -79,7 +78,7 @@ impl Default for Degrade {
     }
 }
 
-/// A [`CutSpec`] resolved to [`PathTable`] locations.
+/// A [`PartitionSpec`] resolved to [`PathTable`] locations.
 #[derive(Clone, Debug)]
 enum Directions {
     /// The one-based group number of each location, or 0 for none.
@@ -91,10 +90,12 @@ enum Directions {
 }
 
 impl Directions {
-    fn new(paths: &PathTable, spec: &CutSpec) -> Directions {
+    fn new(paths: &PathTable, spec: &PartitionSpec) -> Directions {
         match spec {
-            CutSpec::OneWay { from, to } => Directions::OneWay { from: paths.locations(from), to: paths.locations(to) },
-            CutSpec::Between(groups) => {
+            PartitionSpec::OneWay { from, to } => {
+                Directions::OneWay { from: paths.locations(from), to: paths.locations(to) }
+            }
+            PartitionSpec::Between(groups) => {
                 let mut group_of = vec![0; paths.location_count()];
                 for (index, group) in groups.iter().enumerate() {
                     let members = paths.locations(group);
@@ -180,12 +181,12 @@ impl NetworkFaults {
         self.active.push(id);
     }
 
-    pub fn add_cut(&mut self, paths: &PathTable, id: FaultId, spec: &CutSpec) {
+    pub fn add_cut(&mut self, paths: &PathTable, id: FaultId, spec: &PartitionSpec) {
         let directions = Directions::new(paths, spec);
         self.cuts.push(Cut { id, directions, ended_at: SimTime::MAX, retain_until: SimTime::MAX });
     }
 
-    pub fn add_link_fault(&mut self, paths: &PathTable, id: FaultId, spec: &CutSpec, degrade: Degrade) {
+    pub fn add_link_fault(&mut self, paths: &PathTable, id: FaultId, spec: &PartitionSpec, degrade: Degrade) {
         assert!(
             (0.0..=1.0).contains(&degrade.loss)
                 && (0.0..=1.0).contains(&degrade.duplicate)

@@ -8,7 +8,6 @@
 /// The purpose of a message. The discriminants must not change, because they key each message's random samples.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
-#[doc(alias = "MessageKind")]
 pub enum Leg {
     /// From a client to the node it contacts.
     ClientRequest = 0,

@@ -14,7 +14,7 @@ use crate::kernel::ids::{Endpoint, GroupId};
 use crate::kernel::rng::derive;
 use crate::kernel::sampler::SamplerCache;
 
-use super::config::{Config, Delay, EndpointSet, Site};
+use super::config::{ClientSite, Config, Delay, EndpointSet};
 use super::leg::Leg;
 use super::topology::{CLIENT_DELAY, RegionLink, Topology, WITHIN_RACK_DELAY, WITHIN_REGION_DELAY};
 
@@ -107,17 +107,17 @@ impl PathTable {
         table
     }
 
-    fn add_group(&mut self, site: Site, regions: u32) {
+    fn add_group(&mut self, site: ClientSite, regions: u32) {
         // A client is in no rack, so its rack number differs from that of any node.
         let client = |zone| EndpointLocation { zone, rack: u32::MAX };
         let first = self.locations.len() as u32;
-        let count = if site == Site::Spread { regions } else { 1 };
+        let count = if site == ClientSite::Spread { regions } else { 1 };
         self.groups.push(GroupLocations { first, count });
         match site {
-            Site::Region(region) => self.locations.push(client(regions + region)),
-            Site::Rack(place) => self.locations.push(client(regions + place.region)),
-            Site::Nowhere => self.locations.push(client(2 * regions)),
-            Site::Spread => self.locations.extend((0..regions).map(|region| client(regions + region))),
+            ClientSite::Region(region) => self.locations.push(client(regions + region)),
+            ClientSite::Rack(place) => self.locations.push(client(regions + place.region)),
+            ClientSite::Nowhere => self.locations.push(client(2 * regions)),
+            ClientSite::Spread => self.locations.extend((0..regions).map(|region| client(regions + region))),
         }
     }
 

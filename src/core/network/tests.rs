@@ -46,7 +46,7 @@ fn request(from: u32, group: u16, to: u32) -> Envelope {
 
 /// Returns a configuration with one node per entry of `regions`, each in its own rack.
 fn config_with_regions(regions: &[u32]) -> Config {
-    let place = |(index, region): (usize, &u32)| Place { region: *region, rack: index as u32 };
+    let place = |(index, region): (usize, &u32)| NodePlace { region: *region, rack: index as u32 };
     Config {
         regions: regions.iter().max().map_or(1, |max| max + 1),
         nodes: regions.iter().enumerate().map(place).collect(),
@@ -81,15 +81,15 @@ fn delays(network: &mut Network) -> Vec<Option<u64>> {
     delays
 }
 
-fn isolate(index: u32, node_count: u32) -> CutSpec {
-    CutSpec::Between(vec![
+fn isolate(index: u32, node_count: u32) -> PartitionSpec {
+    PartitionSpec::Between(vec![
         EndpointSet::of_nodes([index]),
         EndpointSet::of_nodes((0..node_count).filter(|other| *other != index)),
     ])
 }
 
-fn one_way(from: u32, to: u32) -> CutSpec {
-    CutSpec::OneWay { from: EndpointSet::of_nodes([from]), to: EndpointSet::of_nodes([to]) }
+fn one_way(from: u32, to: u32) -> PartitionSpec {
+    PartitionSpec::OneWay { from: EndpointSet::of_nodes([from]), to: EndpointSet::of_nodes([to]) }
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn later_link_keeps_fields_it_does_not_set() {
 fn multi_hop_delay_is_sum_of_links() {
     let mut config = config_with_regions(&[0, 1, 2]);
     config.links = vec![region_link(0, 1, 30), region_link(1, 2, 40)];
-    config.groups = vec![Site::Region(0)];
+    config.groups = vec![ClientSite::Region(0)];
     config.client = Some(constant(5));
     let mut network = Network::new(&config, 1);
     assert_eq!(network.send(SimTime::ZERO, &write(0, 2, 1)), MessageFate::Deliver(ms(70)));
@@ -200,7 +200,12 @@ fn client_site_determines_region_and_delay() {
     let mut config = config_with_regions(&[0, 1, 2]);
     config.between_regions = Some(constant(40));
     config.client = Some(constant(3));
-    config.groups = vec![Site::Region(1), Site::Spread, Site::Nowhere, Site::Rack(Place { region: 2, rack: 2 })];
+    config.groups = vec![
+        ClientSite::Region(1),
+        ClientSite::Spread,
+        ClientSite::Nowhere,
+        ClientSite::Rack(NodePlace { region: 2, rack: 2 }),
+    ];
     let mut network = Network::new(&config, 1);
     let mut arrivals = |from, group| [0, 1, 2].map(|to| network.send(SimTime::ZERO, &request(from, group, to)));
     let near = |region: usize| {
@@ -225,13 +230,13 @@ fn client_site_determines_region_and_delay() {
 fn links_and_cuts_apply_to_selected_clients() {
     let mut config = config_with_regions(&[0, 1]);
     config.between_regions = Some(constant(40));
-    config.groups = vec![Site::Spread, Site::Nowhere];
+    config.groups = vec![ClientSite::Spread, ClientSite::Nowhere];
     let alice = link(EndpointSet::of_groups([1]), EndpointSet::of_nodes([1]));
     config.links = vec![LinkRule { delay: Some(constant(7)), ..alice }];
     let mut network = Network::new(&config, 1);
     assert_eq!(network.send(SimTime::ZERO, &request(9, 1, 1)), MessageFate::Deliver(ms(7)));
     assert_eq!(network.send(SimTime::ZERO, &request(9, 1, 0)), MessageFate::Deliver(ms(1)));
-    let split = CutSpec::Between(vec![EndpointSet::of_regions([0]), EndpointSet::of_regions([1])]);
+    let split = PartitionSpec::Between(vec![EndpointSet::of_regions([0]), EndpointSet::of_regions([1])]);
     network.add_cut(FaultId(0), &split);
     let cut = MessageFate::Lost(DropReason::Cut);
     assert_eq!(network.send(SimTime::ZERO, &request(2, 0, 1)), cut, "session 2 is in region 0");
@@ -282,7 +287,7 @@ fn every_copy_is_delivered_or_counted_as_lost() {
     let mut network = Network::new(&config, 5);
     network.add_link_fault(
         FaultId(1),
-        &CutSpec::OneWay { from: EndpointSet::of_nodes([0]), to: EndpointSet::of_regions([0]) },
+        &PartitionSpec::OneWay { from: EndpointSet::of_nodes([0]), to: EndpointSet::of_regions([0]) },
         Degrade { loss: 0.1, duplicate: 0.1, ..Degrade::default() },
     );
     let mut arrivals = Vec::new();
@@ -328,7 +333,7 @@ fn scripted_fates_are_counted() {
 #[test]
 fn node_bandwidth_serialises_messages() {
     let mut config = Config::simple(3, Dist::Constant(MS));
-    config.groups = vec![Site::Nowhere];
+    config.groups = vec![ClientSite::Nowhere];
     config.bandwidth = Some(1_000_000.0);
     let mut network = Network::new(&config, 1);
     // 1000 bytes at 1 MB/s take 1 ms, regardless of the receiver.
@@ -485,8 +490,8 @@ fn delays_are_unaffected_by_other_traffic_and_faults() {
     assert_eq!(delays(&mut busy), baseline);
 
     let mut larger = exponential();
-    larger.nodes.extend([Place { region: 0, rack: 0 }; 3]);
-    larger.groups = vec![Site::Spread; 4];
+    larger.nodes.extend([NodePlace { region: 0, rack: 0 }; 3]);
+    larger.groups = vec![ClientSite::Spread; 4];
     assert_eq!(delays(&mut Network::new(&larger, 9)), baseline, "extra nodes and clients do not change delays");
 }
 

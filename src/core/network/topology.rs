@@ -16,7 +16,7 @@ use petgraph::visit::EdgeRef;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 
-use super::config::{Config, Delay, EndpointSet, LinkRule, Place, Site};
+use super::config::{ClientSite, Config, Delay, EndpointSet, LinkRule, NodePlace};
 use super::leg::Leg;
 
 /// A vertex of the graph.
@@ -142,7 +142,7 @@ impl Topology {
         let links: Vec<_> = config.links.iter().filter(|link| !is_region_link(link) && link.delay.is_some()).collect();
         let ends = representative_nodes(config, &links);
 
-        let default_delay = |from: Place, to: Place| match self.region_link(from.region, to.region).delay {
+        let default_delay = |from: NodePlace, to: NodePlace| match self.region_link(from.region, to.region).delay {
             _ if from.region != to.region => {
                 let hops = self.route(from.region, to.region).windows(2);
                 hops.filter_map(|pair| self.region_link(pair[0], pair[1]).delay).map(|delay| quantiles[delay]).sum()
@@ -293,9 +293,9 @@ fn add_members(config: &Config, graph: &mut Graph<Vertex, Edge>) {
     for (group, site) in config.groups.iter().enumerate() {
         let vertex = graph.add_node(Vertex::Site(group as u16));
         let regions = match *site {
-            Site::Region(region) => region..region + 1,
-            Site::Rack(place) => place.region..place.region + 1,
-            Site::Spread | Site::Nowhere => 0..config.regions,
+            ClientSite::Region(region) => region..region + 1,
+            ClientSite::Rack(place) => place.region..place.region + 1,
+            ClientSite::Spread | ClientSite::Nowhere => 0..config.regions,
         };
         for region in regions {
             graph.add_edge(vertex, NodeIndex::new(region as usize), Edge::Member);
@@ -336,12 +336,12 @@ fn build_region_links(config: &Config, delays: &mut Vec<Delay>) -> Vec<RegionLin
 
 /// Returns enough nodes that their pairs have every delay: for each set of nodes that share a region and their `links`,
 /// two racks, and a pair within one rack. All racks are kept if one may span such sets and has its own delay.
-fn representative_nodes(config: &Config, links: &[&LinkRule]) -> Vec<(NodeId, Place)> {
+fn representative_nodes(config: &Config, links: &[&LinkRule]) -> Vec<(NodeId, NodePlace)> {
     let mut racks_by_class: BTreeMap<_, Vec<Vec<_>>> = BTreeMap::new();
     for (node, &place) in (0..).map(NodeId).zip(&config.nodes) {
         let sets = links.iter().flat_map(|link| [&link.from, &link.to]);
         let class = (place.region, Vec::from_iter(sets.map(|set| set.contains_node(node, place.region))));
-        let racks: &mut Vec<Vec<(NodeId, Place)>> = racks_by_class.entry(class).or_default();
+        let racks: &mut Vec<Vec<(NodeId, NodePlace)>> = racks_by_class.entry(class).or_default();
         match racks.iter_mut().find(|rack| rack[0].1.rack == place.rack) {
             Some(rack) => rack.push((node, place)),
             None => racks.push(vec![(node, place)]),
@@ -371,7 +371,7 @@ fn push_delay(delays: &mut Vec<Delay>, delay: &Delay) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::network::config::{Place, check};
+    use crate::network::config::{NodePlace, check};
 
     fn config_with_links(regions: u32, links: &[(u32, u32, u64)]) -> Config {
         let constant = |ns| Delay::same(Dist::Constant(ns));
@@ -384,7 +384,7 @@ mod tests {
         };
         Config {
             regions,
-            nodes: (0..regions).map(|region| Place { region, rack: 0 }).collect(),
+            nodes: (0..regions).map(|region| NodePlace { region, rack: 0 }).collect(),
             links: links.iter().map(link).collect(),
             ..Config::simple(1, Dist::Constant(1))
         }
@@ -456,7 +456,7 @@ mod tests {
     #[test]
     fn graph_has_vertex_per_region_rack_node_and_group() {
         let mut config = config_with_links(2, &[(0, 1, 30)]);
-        config.groups = vec![Site::Spread, Site::Region(1)];
+        config.groups = vec![ClientSite::Spread, ClientSite::Region(1)];
         let topology = Topology::new(&config);
         let count =
             |predicate: fn(&Vertex) -> bool| topology.graph.node_weights().filter(|vertex| predicate(vertex)).count();

@@ -25,7 +25,6 @@ use crate::protocol::config::{
 use crate::ring::{ChangeLog, Directory, Layout, OwnershipDiffCache, Placement, PlacementCache, View};
 use crate::version::Scheme;
 
-
 /// The state that all nodes of one run share, because each node would know or compute the same.
 #[derive(Debug)]
 pub struct Shared {

@@ -4,7 +4,6 @@
 //! A node reports the coverage points that only it can see ([`crate::node::outputs::Outputs::reach`]);
 //! `check::coverage` derives the others from observations and from the totals in [`crate::protocol::stats::Stats`].
 
-
 macro_rules! marks {
     ($( $(#[doc = $doc:literal])+ $variant:ident = $name:literal; )+) => {
         /// A coverage point: a rare state that random runs should sometimes reach.

@@ -23,4 +23,3 @@ pub mod plugin;
 pub mod policy;
 pub mod scripted_choices;
 pub mod stats;
-

@@ -13,7 +13,6 @@ use super::config::QuorumSettingsId;
 use super::coverage::CoveragePoint;
 use super::operation::{Outcome, RequestId};
 
-
 /// An event inside a node. Events that are only counted are in [`crate::protocol::stats::Stats`] instead.
 #[derive(Clone, Debug)]
 pub enum NodeEvent {

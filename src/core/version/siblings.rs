@@ -10,7 +10,6 @@ use super::Dot;
 use super::vector_clock::Order;
 use super::{Scheme, Version, order};
 
-
 /// A set of versions of one key, none of which replaces another, sorted by dot.
 #[derive(Clone, Default)]
 pub struct Siblings(Repr);

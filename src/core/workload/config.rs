@@ -112,8 +112,7 @@ pub enum Arrival {
 
 /// The distribution of keys.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "KeyDistribution")]
-pub enum KeyChoice {
+pub enum KeyDistribution {
     Uniform {
         count: u64,
     },
@@ -136,7 +135,7 @@ pub enum KeyChoice {
     },
     /// The keys of a sampled run: `real` chooses a real key, and the keys of `strata` represent those in order.
     Sampled {
-        real: Box<KeyChoice>,
+        real: Box<KeyDistribution>,
         strata: Vec<crate::kernel::weights::Stratum>,
         /// The number of real operations per simulated operation.
         sample: u32,
@@ -217,12 +216,10 @@ pub enum ContextRule {
 
 /// How a load balancer chooses a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "LoadBalancingStrategy")]
-pub enum Pick {
+pub enum LoadBalancingStrategy {
     Random,
     /// Round robin.
-    #[doc(alias = "RoundRobin")]
-    InTurn,
+    RoundRobin,
     /// Session i always uses the i-th node.
     Sticky,
 }
@@ -243,7 +240,7 @@ pub enum Routing {
     LoadBalancer {
         /// The backend nodes; `None` means those in the session's region.
         among: Option<Vec<NodeId>>,
-        pick: Pick,
+        pick: LoadBalancingStrategy,
         failover: Failover,
     },
     /// The client polls the ring and contacts a replica.
@@ -304,19 +301,18 @@ impl RetryBudgetConfig {
 
 /// Which failures are retried, where and when.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(alias = "RetryPolicy")]
-pub struct RetryRule {
+pub struct RetryPolicy {
     pub on: Vec<Outcome>,
     pub to: RetryTarget,
     pub backoff: Option<Backoff>,
     pub budget: Option<RetryBudgetConfig>,
 }
 
-impl Default for RetryRule {
+impl Default for RetryPolicy {
     /// Retries every transient failure, on any node.
-    fn default() -> RetryRule {
+    fn default() -> RetryPolicy {
         let on = vec![Outcome::Timeout, Outcome::TooFewReplicas, Outcome::NoCoordinator];
-        RetryRule { on, to: RetryTarget::Any, backoff: None, budget: None }
+        RetryPolicy { on, to: RetryTarget::Any, backoff: None, budget: None }
     }
 }
 
@@ -348,7 +344,7 @@ pub struct Driver {
     pub reconnect: Option<Span>,
     /// When to mark an unresponsive node down, if `reconnect` is set.
     pub unresponsive_limits: UnresponsiveLimits,
-    pub retry: RetryRule,
+    pub retry: RetryPolicy,
     /// When a get is sent to a second node as well.
     pub hedge: Hedge,
     /// Whether a get is resent to another node if its connection closes.
@@ -401,7 +397,7 @@ pub struct GroupConfig {
     /// The operation limit per session; `None` means unlimited.
     pub operations: Option<u64>,
     pub arrival: Arrival,
-    pub keys: KeyChoice,
+    pub keys: KeyDistribution,
     /// The first key's id, if `keys` has a count; key i is `first_key + i`.
     pub first_key: KeyId,
     /// Whether the keys exist from the beginning.

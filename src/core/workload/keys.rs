@@ -8,7 +8,7 @@
 use crate::kernel::ids::KeyId;
 use crate::kernel::rng::Purpose;
 
-use super::config::KeyChoice;
+use super::config::KeyDistribution;
 use super::mix::cumulative_thresholds;
 use super::ranks::RankMapping;
 use super::sampled::SampledKeys;
@@ -50,35 +50,37 @@ impl KeyChooser {
     ///
     /// # Panics
     /// If there are no keys, more keys are hot than exist, or a fraction or exponent is invalid.
-    pub fn new(choice: &KeyChoice, first: KeyId) -> KeyChooser {
+    pub fn new(choice: &KeyDistribution, first: KeyId) -> KeyChooser {
         let count = match choice {
-            KeyChoice::Uniform { count }
-            | KeyChoice::Zipf { count, .. }
-            | KeyChoice::ZipfByRank { count, .. }
-            | KeyChoice::ScrambledZipf { count, .. }
-            | KeyChoice::Latest { count, .. }
-            | KeyChoice::Hot { count, .. }
-            | KeyChoice::Sequential { count } => *count,
-            KeyChoice::New | KeyChoice::Sampled { .. } => 1,
-            KeyChoice::Only(keys) => keys.len() as u64,
+            KeyDistribution::Uniform { count }
+            | KeyDistribution::Zipf { count, .. }
+            | KeyDistribution::ZipfByRank { count, .. }
+            | KeyDistribution::ScrambledZipf { count, .. }
+            | KeyDistribution::Latest { count, .. }
+            | KeyDistribution::Hot { count, .. }
+            | KeyDistribution::Sequential { count } => *count,
+            KeyDistribution::New | KeyDistribution::Sampled { .. } => 1,
+            KeyDistribution::Only(keys) => keys.len() as u64,
         };
         assert!(count > 0, "a group must have at least one key");
         assert!(u64::from(first.0) + count <= 1 << 32, "key ids must be below 2^32");
         let kind = match choice {
-            KeyChoice::Uniform { count } => Kind::Uniform { count: *count },
-            KeyChoice::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
-            &KeyChoice::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
+            KeyDistribution::Uniform { count } => Kind::Uniform { count: *count },
+            KeyDistribution::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
+            &KeyDistribution::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
                 Kind::ZipfByRank(Box::new(RankMapping::new(count, exponent, ranks_per_key, share_max, shift)))
             }
-            KeyChoice::Sampled { real, strata, sample } => {
+            KeyDistribution::Sampled { real, strata, sample } => {
                 Kind::Sampled(Box::new(SampledKeys::new(real, strata, *sample)))
             }
-            KeyChoice::ScrambledZipf { count, exponent } => Kind::ScrambledZipf(ScrambledZipf::new(*count, *exponent)),
+            KeyDistribution::ScrambledZipf { count, exponent } => {
+                Kind::ScrambledZipf(ScrambledZipf::new(*count, *exponent))
+            }
             // Initially, as if all keys had been written in order.
-            KeyChoice::Latest { count, exponent } => {
+            KeyDistribution::Latest { count, exponent } => {
                 Kind::Latest { zipf: Zipf::new(*count, *exponent), count: *count, last_written: count - 1 }
             }
-            KeyChoice::Hot { count, hot, share } => {
+            KeyDistribution::Hot { count, hot, share } => {
                 assert!(hot <= count, "hot key count {hot} exceeds key count {count}");
                 assert!((0.0..=1.0).contains(share), "share must be between 0 and 1, got {share}");
                 let share = match hot {
@@ -91,9 +93,9 @@ impl KeyChooser {
                     thresholds.first().filter(|threshold| threshold.0 == 0).map(|threshold| threshold.1);
                 Kind::Hot { hot: *hot, cold: count - hot, hot_threshold }
             }
-            KeyChoice::Sequential { count } => Kind::Sequential { count: *count, next: 0 },
-            KeyChoice::New => Kind::New { created: Vec::new() },
-            KeyChoice::Only(keys) => Kind::Only(keys.clone()),
+            KeyDistribution::Sequential { count } => Kind::Sequential { count: *count, next: 0 },
+            KeyDistribution::New => Kind::New { created: Vec::new() },
+            KeyDistribution::Only(keys) => Kind::Only(keys.clone()),
         };
         KeyChooser { first, kind }
     }
@@ -168,7 +170,7 @@ mod tests {
     }
 
     /// Returns the z-score of the chi-square statistic of reads against `probabilities`.
-    fn chi_square_z(choice: &KeyChoice, probabilities: &[f64]) -> f64 {
+    fn chi_square_z(choice: &KeyDistribution, probabilities: &[f64]) -> f64 {
         let mut keys = KeyChooser::new(choice, KeyId(100));
         let mut counts = vec![0u32; probabilities.len()];
         for number in 0..DRAWS {
@@ -186,21 +188,21 @@ mod tests {
 
     #[test]
     fn key_frequencies_match_each_distribution() {
-        let uniform = KeyChoice::Uniform { count: 50 };
+        let uniform = KeyDistribution::Uniform { count: 50 };
         assert!(chi_square_z(&uniform, &[0.02; 50]).abs() < 4.5, "uniform: {}", chi_square_z(&uniform, &[0.02; 50]));
         let weights: Vec<f64> = (1..=20).map(|i| crate::kernel::math::pow(f64::from(i), -0.99)).collect();
         let total: f64 = weights.iter().sum();
         let mut shares: Vec<f64> = weights.iter().map(|weight| weight / total).collect();
-        let zipf = KeyChoice::Zipf { count: 20, exponent: 0.99 };
+        let zipf = KeyDistribution::Zipf { count: 20, exponent: 0.99 };
         assert!(chi_square_z(&zipf, &shares).abs() < 4.5, "zipf: {}", chi_square_z(&zipf, &shares));
         shares.reverse();
-        let latest = KeyChoice::Latest { count: 20, exponent: 0.99 };
+        let latest = KeyDistribution::Latest { count: 20, exponent: 0.99 };
         assert!(
             chi_square_z(&latest, &shares).abs() < 4.5,
             "latest counts back from the end: {}",
             chi_square_z(&latest, &shares)
         );
-        let hot = KeyChoice::Hot { count: 10, hot: 2, share: 0.8 };
+        let hot = KeyDistribution::Hot { count: 10, hot: 2, share: 0.8 };
         let shares = [[0.4; 2].as_slice(), &[0.025; 8]].concat();
         assert!(chi_square_z(&hot, &shares).abs() < 4.5, "hot: {}", chi_square_z(&hot, &shares));
     }
@@ -213,14 +215,14 @@ mod tests {
             (2, 0.0, vec![0.0, 0.0, 0.5, 0.5]),
             (2, 1.0, vec![0.5, 0.5, 0.0, 0.0]),
         ] {
-            let choice = KeyChoice::Hot { count: 4, hot, share };
+            let choice = KeyDistribution::Hot { count: 4, hot, share };
             assert!(chi_square_z(&choice, &shares).abs() < 4.5, "{hot} hot keys with a share of {share}");
         }
     }
 
     #[test]
     fn latest_reads_prefer_recent_writes() {
-        let mut keys = KeyChooser::new(&KeyChoice::Latest { count: 100, exponent: 3.0 }, KeyId(0));
+        let mut keys = KeyChooser::new(&KeyDistribution::Latest { count: 100, exponent: 3.0 }, KeyId(0));
         let written: Vec<u32> = (0..40).map(|number| key(keys.pick(rng(number), true))).collect();
         assert_eq!(written, (0..40).collect::<Vec<_>>(), "writes wrap around to the first key");
         let reads: Vec<u32> = (40..1040).map(|number| key(keys.pick(rng(number), false))).collect();
@@ -231,14 +233,14 @@ mod tests {
 
     #[test]
     fn sequence_is_shared_by_reads_and_writes_and_wraps() {
-        let mut keys = KeyChooser::new(&KeyChoice::Sequential { count: 3 }, KeyId(7));
+        let mut keys = KeyChooser::new(&KeyDistribution::Sequential { count: 3 }, KeyId(7));
         let picked: Vec<u32> = (0..5).map(|number| key(keys.pick(rng(number), number % 2 == 0))).collect();
         assert_eq!(picked, [7, 8, 9, 7, 8]);
     }
 
     #[test]
     fn writes_create_new_keys_and_reads_reuse_them() {
-        let mut keys = KeyChooser::new(&KeyChoice::New, KeyId(0));
+        let mut keys = KeyChooser::new(&KeyDistribution::New, KeyId(0));
         assert_eq!(keys.pick(rng(0), false), KeySelection::New, "no key exists to read yet");
         assert_eq!(keys.pick(rng(1), true), KeySelection::New);
         keys.on_key_created(KeyId(31));
@@ -250,7 +252,7 @@ mod tests {
 
     #[test]
     fn only_the_listed_keys_are_picked() {
-        let mut keys = KeyChooser::new(&KeyChoice::Only(vec![KeyId(4), KeyId(2)]), KeyId(90));
+        let mut keys = KeyChooser::new(&KeyDistribution::Only(vec![KeyId(4), KeyId(2)]), KeyId(90));
         let picked: Vec<u32> = (0..100).map(|number| key(keys.pick(rng(number), true))).collect();
         assert!(picked.iter().all(|key| [2, 4].contains(key)) && picked.contains(&2) && picked.contains(&4));
     }

@@ -1,6 +1,6 @@
 //! Chooses keys in a sampled run: each operation samples a real key and uses the simulated key that represents it.
 
-use super::config::KeyChoice;
+use super::config::KeyDistribution;
 use super::keys::{KeyChooser, KeySelection};
 use super::scrambled::ScrambledZipf;
 use super::session::OperationRng;
@@ -28,10 +28,12 @@ enum RealKeys {
 }
 
 impl SampledKeys {
-    pub fn new(real: &KeyChoice, strata: &[Stratum], sample: u32) -> SampledKeys {
+    pub fn new(real: &KeyDistribution, strata: &[Stratum], sample: u32) -> SampledKeys {
         let real = match *real {
-            KeyChoice::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
-            KeyChoice::ScrambledZipf { count, exponent } => RealKeys::Scrambled(ScrambledZipf::new(count, exponent)),
+            KeyDistribution::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
+            KeyDistribution::ScrambledZipf { count, exponent } => {
+                RealKeys::Scrambled(ScrambledZipf::new(count, exponent))
+            }
             _ => RealKeys::Random(KeyChooser::new(real, KeyId(0))),
         };
         let with_starts = strata.iter().scan(0, |end, stratum| {

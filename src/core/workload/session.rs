@@ -191,7 +191,9 @@ pub(super) mod tests {
     use crate::kernel::time::SimTime;
     use crate::protocol::config::QuorumSettingsId;
     use crate::version::MergeRule;
-    use crate::workload::config::{Arrival, ContextRule, Data, Failover, KeyChoice, Pick, Routing};
+    use crate::workload::config::{
+        Arrival, ContextRule, Data, Failover, KeyDistribution, LoadBalancingStrategy, Routing,
+    };
 
     /// Returns a closed-loop group of four sessions with no think time.
     pub(in crate::workload) fn group() -> GroupConfig {
@@ -203,7 +205,7 @@ pub(super) mod tests {
             stop: SimTime(10_000_000_000),
             operations: None,
             arrival: Arrival::Closed { think: Dist::Constant(0) },
-            keys: KeyChoice::Zipf { count: 1000, exponent: 0.99 },
+            keys: KeyDistribution::Zipf { count: 1000, exponent: 0.99 },
             first_key: KeyId(0),
             preload: true,
             mix: vec![(OperationKind::Get, 0.9), (OperationKind::Update, 0.1)],
@@ -211,7 +213,11 @@ pub(super) mod tests {
             data: Data::Set(MergeRule::SetUnion),
             value_size: Dist::Uniform { min: 10, max: 1000 },
             context: ContextRule::LastSeen,
-            routing: Routing::LoadBalancer { among: None, pick: Pick::Random, failover: Failover::Nearest },
+            routing: Routing::LoadBalancer {
+                among: None,
+                pick: LoadBalancingStrategy::Random,
+                failover: Failover::Nearest,
+            },
             profile: QuorumSettingsId(0),
             levels: None,
             timeout: None,
@@ -248,7 +254,7 @@ pub(super) mod tests {
         let all_writes = plan(&GroupConfig { mix: vec![(OperationKind::Put, 1.0)], ..group() }, 1, 10, 500);
         assert!(planned.iter().zip(&all_writes).all(|(a, b)| a.key == b.key));
         assert!(planned.iter().zip(&all_writes).all(|(a, b)| a.size == 0 || a.size == b.size), "sizes stay as well");
-        let other_keys = plan(&GroupConfig { keys: KeyChoice::Uniform { count: 5 }, ..group() }, 1, 10, 500);
+        let other_keys = plan(&GroupConfig { keys: KeyDistribution::Uniform { count: 5 }, ..group() }, 1, 10, 500);
         assert!(planned.iter().zip(&other_keys).all(|(a, b)| (a.kind, a.size) == (b.kind, b.size)));
         let other_sizes = plan(&GroupConfig { value_size: Dist::Constant(1), ..group() }, 1, 10, 500);
         assert!(planned.iter().zip(&other_sizes).all(|(a, b)| (a.kind, a.key) == (b.kind, b.key)));

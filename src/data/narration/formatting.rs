@@ -3,11 +3,11 @@
 use std::fmt::Write;
 
 use super::names::{TraceFormatter, quote_if_needed};
-use crate::cluster::config::{Action, Fault, WipeWhat};
+use crate::cluster::config::{Action, Fault, WipeScope};
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
-use crate::network::{CutSpec, DropReason, EndpointSet};
+use crate::network::{DropReason, EndpointSet, PartitionSpec};
 use crate::node::anti_entropy::{ExchangeMessage, ReconciliationMessage};
 use crate::node::members::gossip::GossipMessage;
 use crate::node::message::{Message, ReadPart, RelayedWrite};
@@ -441,9 +441,9 @@ impl TraceFormatter<'_> {
             }
             Fault::Wipe { nodes, what } => {
                 let what = match what {
-                    WipeWhat::Keys(keys) => self.keys(keys.iter().copied()),
-                    WipeWhat::Fraction(share) => format!("{}% of the keys", share * 100.0),
-                    WipeWhat::All => "all data".into(),
+                    WipeScope::Keys(keys) => self.keys(keys.iter().copied()),
+                    WipeScope::Fraction(share) => format!("{}% of the keys", share * 100.0),
+                    WipeScope::All => "all data".into(),
                 };
                 format!("{} {} {what}", node_list(nodes), if nodes.len() == 1 { "loses" } else { "lose" })
             }
@@ -503,13 +503,13 @@ impl TraceFormatter<'_> {
         }
     }
 
-    fn cut_endpoints(&self, cut: &CutSpec) -> String {
+    fn cut_endpoints(&self, cut: &PartitionSpec) -> String {
         match cut {
-            CutSpec::Between(sets) => {
+            PartitionSpec::Between(sets) => {
                 let sets = sets.iter().map(|set| self.set(set)).collect::<Vec<_>>();
                 format!("between {}", sets.join(" | "))
             }
-            CutSpec::OneWay { from, to } => format!("from {} to {}", self.set(from), self.set(to)),
+            PartitionSpec::OneWay { from, to } => format!("from {} to {}", self.set(from), self.set(to)),
         }
     }
 

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use super::names::parent_op;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer};
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -50,7 +50,7 @@ struct NotableKeyFinder {
 }
 
 impl NotableKeyFinder {
-    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+    fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let has_failed = finished.outcome != Outcome::Ok;
         let is_stale = finished.verdict.is_some_and(|verdict| verdict.is_stale());
         let is_wanted = (self.criteria.stale && is_stale) || (self.criteria.failed && has_failed);

@@ -3,11 +3,11 @@
 use super::page::axis_attributes;
 use super::placed::{PANEL_GAP, PlacedPanel};
 use super::{LabelPlacement, LineKind};
-use crate::apart;
 use crate::axis::Tick;
-use crate::canvas::{Align, Canvas, WHOLE};
+use crate::canvas::{Align, Canvas, SOLID};
 use crate::figure::Scale;
-use crate::font::{SMALL, fitting, width, wrapped};
+use crate::font::{SMALL, truncate, width, wrapped};
+use crate::group_digits;
 use crate::palette::BLACK;
 use crate::sheet::TIGHT_LINE_HEIGHT;
 
@@ -52,7 +52,7 @@ fn draw_tick_row(placed: &PlacedPanel, canvas: &mut dyn Canvas) {
         let half = width(&tick.text, SMALL) / 2.0;
         // A stack has grid lines instead of tick marks, and no neighbour that a label could touch.
         if !placed.figure.is_stacked {
-            canvas.line(&[(tick.position, bottom), (tick.position, bottom + 3.5)], BLACK, 0.9, WHOLE);
+            canvas.line(&[(tick.position, bottom), (tick.position, bottom + 3.5)], BLACK, 0.9, SOLID);
             if tick.position - half < placed.area.x - label_overhang.0
                 || tick.position + half > (right + label_overhang.1).min(end_of_ticks)
             {
@@ -79,7 +79,7 @@ fn swept_ticks(placed: &PlacedPanel) -> Option<Vec<Tick>> {
     let lines = panels.iter().flat_map(|panel| &panel.lines).filter(|line| line.kind != LineKind::Reference);
     let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| placed.x.contains(*x));
     let mut ticks: Vec<Tick> =
-        swept.map(|x| Tick { position: placed.x.to_pixel(x), text: apart(&x.to_string()) }).collect();
+        swept.map(|x| Tick { position: placed.x.to_pixel(x), text: group_digits(&x.to_string()) }).collect();
     ticks.sort_by(|tick, other| tick.position.total_cmp(&other.position));
     ticks.dedup();
     if ticks.iter().any(|tick| tick.text.len() >= 7) {
@@ -120,7 +120,7 @@ fn draw_crowded_names(placed: &PlacedPanel, names: &[String], room: f64, canvas:
     for (index, (name, lines)) in names.iter().zip(&wrapped_names).enumerate() {
         let middle = placed.x.to_pixel(index as f64);
         if is_rotated {
-            let text = fitting(name, SMALL, MAX_ROTATED_LABEL_LENGTH);
+            let text = truncate(name, SMALL, MAX_ROTATED_LABEL_LENGTH);
             canvas.vertical_text(&text, (middle + 4.0, top + 6.0 + width(&text, SMALL) / 2.0), SMALL, BLACK);
             height = height.max(width(&text, SMALL));
         } else {

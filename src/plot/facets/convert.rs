@@ -61,11 +61,11 @@ fn line(series: &Series) -> Line {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::figure::{Form, Panel, Point, Scale};
+    use crate::figure::{NumberFormat, Panel, Point, Scale};
     use crate::legend::LegendSymbol;
 
     fn axis(label: &str) -> Axis {
-        Axis { label: label.into(), scale: Scale::Linear, form: Form::Plain, least: None, most: None }
+        Axis { label: label.into(), scale: Scale::Linear, form: NumberFormat::Plain, least: None, most: None }
     }
 
     fn panel(y_label: &str, series: &[(&str, SeriesStyle, bool)]) -> Panel {

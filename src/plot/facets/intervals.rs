@@ -8,7 +8,7 @@ use super::placed::{INSET, PlacedPanel};
 use super::{Dot, Facets, Line, LineKind};
 use crate::arrows::{RIGHT, UP};
 use crate::axis::AxisMapping;
-use crate::canvas::{At, Canvas, WHOLE};
+use crate::canvas::{Canvas, CanvasPoint, SOLID};
 use crate::clip::PlotArea;
 use crate::intervals::{self, End, ErrorBar};
 use crate::legend::{LegendEntry, LegendSymbol};
@@ -22,7 +22,7 @@ const NOMINAL_LENGTH: f64 = 1e5;
 struct DotInterval<'a> {
     dot: &'a Dot,
     /// [`UP`] or [`RIGHT`].
-    direction: At,
+    direction: CanvasPoint,
     ends: (f64, f64),
     bar: ErrorBar,
 }
@@ -72,7 +72,7 @@ fn error_bars<'a>(figure: &Facets, line: &'a Line, axes: PlotArea) -> Vec<DotInt
 }
 
 /// Draws the error bars of a line, and returns their ends.
-pub(super) fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
+pub(super) fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<CanvasPoint>> {
     // In a stack, error bars must stand out from the grid lines that they may lie on.
     let width = if placed.figure.is_stacked { 1.2 } else { 0.8 };
     let mut drawn = Vec::new();
@@ -85,7 +85,7 @@ pub(super) fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dy
         let ends = end_positions(placed, &interval);
         if line.kind == LineKind::Bars {
             // The light edge keeps the line visible on a dark bar.
-            canvas.line(&[placed.bar_tip(interval.dot), ends[0]], PAPER, 2.6, WHOLE);
+            canvas.line(&[placed.bar_tip(interval.dot), ends[0]], PAPER, 2.6, SOLID);
             interval.bar.draw(ends, interval.direction, BLACK, width, canvas);
         } else {
             interval.bar.draw_under(&markers, ends, interval.direction, (line.color(), width), canvas);
@@ -95,7 +95,7 @@ pub(super) fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dy
     drawn
 }
 
-fn end_positions(placed: &PlacedPanel, interval: &DotInterval) -> [At; 2] {
+fn end_positions(placed: &PlacedPanel, interval: &DotInterval) -> [CanvasPoint; 2] {
     let DotInterval { dot, ends: (low, high), bar, .. } = *interval;
     // An infinite coordinate puts the error bar at the edge, beside the dot's arrow.
     let (edge_x, edge_y) = placed.bar_tip(dot);

@@ -5,10 +5,10 @@ use super::lines::{arrows, style};
 use super::placed::PlacedPanel;
 use super::{Dot, LabelPlacement, Line, LineKind};
 use crate::axis::AxisMapping;
-use crate::canvas::{Align, At, Canvas, Color, fill_rect};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, fill_rect};
 use crate::escaped;
 use crate::figure::Shade;
-use crate::font::{SMALL, fitting, width};
+use crate::font::{SMALL, truncate, width};
 use crate::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels, spread_labels};
 use crate::markers::marker_size;
 use crate::palette::{BLACK, GRAY, PAPER};
@@ -21,7 +21,7 @@ const LEADER_MIN_DISTANCE: f64 = 14.0;
 const MAX_SHADE_LABEL_ROWS: usize = 3;
 
 /// Draws a label in its box, with a leader line if its target is far away.
-fn draw_label(text: &str, rect: Rect, target: At, color: Color, canvas: &mut dyn Canvas) {
+fn draw_label(text: &str, rect: Rect, target: CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
     if let Some(ends) = leader(rect, target) {
         draw_leader(ends, color, canvas);
     }
@@ -29,7 +29,7 @@ fn draw_label(text: &str, rect: Rect, target: At, color: Color, canvas: &mut dyn
 }
 
 /// Returns the ends of the line from a target to its label, if the label needs one.
-fn leader(rect: Rect, target: At) -> Option<[At; 2]> {
+fn leader(rect: Rect, target: CanvasPoint) -> Option<[CanvasPoint; 2]> {
     let near = rect.nearest_point(target);
     let (dx, dy) = (near.0 - target.0, near.1 - target.1);
     let distance = rect.distance(target);
@@ -38,7 +38,7 @@ fn leader(rect: Rect, target: At) -> Option<[At; 2]> {
     is_far.then_some([(target.0 + dx * gap_fraction, target.1 + dy * gap_fraction), near])
 }
 
-fn draw_leader(ends: [At; 2], color: Color, canvas: &mut dyn Canvas) {
+fn draw_leader(ends: [CanvasPoint; 2], color: Color, canvas: &mut dyn Canvas) {
     canvas.line(&ends, color, 0.6, (1, 1));
 }
 
@@ -51,7 +51,7 @@ fn draw_text(text: &str, rect: Rect, color: Color, canvas: &mut dyn Canvas) {
 pub fn draw_label_column(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) -> Vec<Rect> {
     let area = placed.area;
     let is_left = placed.figure.label_placement == LabelPlacement::Start;
-    let mut ends: Vec<(&Line, At)> = Vec::new();
+    let mut ends: Vec<(&Line, CanvasPoint)> = Vec::new();
     for line in placed.panel.named_lines() {
         let mut shown = line.dots.iter().filter(|dot| placed.is_visible(dot)).map(|dot| placed.dot_position(dot));
         // A curve may run from right to left, and a long leader would look like a part of it.
@@ -73,7 +73,7 @@ pub fn draw_label_column(placed: &PlacedPanel, annotations: &[Rect], canvas: &mu
 
     let mut occupied = Vec::new();
     for ((line, at), y) in ends.iter().zip(spread_labels(&preferred, area.y, floor)) {
-        let text = fitting(&line.name, SMALL, if is_left { edge - area.x } else { area.x + area.width - edge });
+        let text = truncate(&line.name, SMALL, if is_left { edge - area.x } else { area.x + area.width - edge });
         let label_width = width(&text, SMALL) + 2.0;
         let rect = Rect::centered_at((edge + label_width * if is_left { -0.5 } else { 0.5 }, y), label_width, SMALL);
         draw_label(&text, rect, *at, style(line).text_color(), canvas);
@@ -94,7 +94,7 @@ pub fn draw_labels_along_lines(placed: &PlacedPanel, segments: &[Segment], canva
     for (index, line) in lines.iter().enumerate() {
         let lone_dot = line.dots.iter().find(|dot| placed.is_visible(dot)).map(|dot| placed.dot_position(dot));
         let Some(end) = placer.paths[index].last().copied().or(lone_dot) else { continue };
-        let full_name = fitting(&line.name, SMALL, placed.area.width - 4.0);
+        let full_name = truncate(&line.name, SMALL, placed.area.width - 4.0);
         // After `R=1`, a bare `2` is understood.
         let short_name = match full_name.split_once('=') {
             Some((key, value)) if index > 0 && lines[0].name.starts_with(&format!("{key}=")) => value,
@@ -119,13 +119,13 @@ pub fn draw_labels_along_lines(placed: &PlacedPanel, segments: &[Segment], canva
 struct LabelPlacer<'a> {
     area: Rect,
     segments: &'a [Segment],
-    paths: Vec<Vec<At>>,
+    paths: Vec<Vec<CanvasPoint>>,
     occupied: Vec<Rect>,
 }
 
 impl LabelPlacer<'_> {
     /// Returns a free position at the end of a line, or else above one of its points.
-    fn find_adjacent(&self, line: usize, end: At, text: &str) -> Option<(Rect, At)> {
+    fn find_adjacent(&self, line: usize, end: CanvasPoint, text: &str) -> Option<(Rect, CanvasPoint)> {
         let label_width = width(text, SMALL) + 2.0;
         let at_end =
             [(4.0, -6.0), (-label_width / 2.0, 4.0), (0.0, 3.0), (1.0 - label_width, 3.0)].map(|offset| (end, offset));
@@ -140,7 +140,7 @@ impl LabelPlacer<'_> {
     }
 
     /// Returns the best position that is far enough away to get a leader line.
-    fn find_with_leader(&self, end: At, text: &str) -> Option<(Rect, At)> {
+    fn find_with_leader(&self, end: CanvasPoint, text: &str) -> Option<(Rect, CanvasPoint)> {
         let label_width = width(text, SMALL) + 2.0;
         let mut candidates = Vec::new();
         for dx in (0..self.area.width as usize).step_by(4) {
@@ -166,7 +166,7 @@ impl LabelPlacer<'_> {
     }
 
     /// Returns whether `rect` is closest to its own line. Without colour, readers match a label to the nearest line.
-    fn is_nearest(&self, line: usize, rect: &Rect, anchor: At) -> bool {
+    fn is_nearest(&self, line: usize, rect: &Rect, anchor: CanvasPoint) -> bool {
         let others = self.paths.iter().enumerate().filter(|(other, _)| *other != line);
         others.flat_map(|(_, path)| path).all(|point| rect.distance(*point) > rect.distance(anchor) + 1.0)
     }
@@ -204,7 +204,7 @@ struct Label<'a> {
     text: String,
     color: Color,
     series: &'a str,
-    at: At,
+    at: CanvasPoint,
     side: LabelSide,
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Facet, Facets, LabelPlacement, Line, are_labeled_by_axis};
 use crate::axis::{AxisMapping, AxisPadding};
 use crate::figure::Axis;
-use crate::font::{SMALL, fitting};
+use crate::font::{SMALL, truncate};
 use crate::legend::{LegendEntry, LegendSymbol};
 use crate::sheet::Sheet;
 
@@ -17,7 +17,7 @@ const LABEL_WIDTH_FRACTION: f64 = 0.25;
 
 /// Shortens the name of a line for a figure of width `figure_width`.
 pub fn truncate_line_name(name: &str, figure_width: f64) -> String {
-    fitting(name, SMALL, LABEL_WIDTH_FRACTION * figure_width)
+    truncate(name, SMALL, LABEL_WIDTH_FRACTION * figure_width)
 }
 
 impl Facets {

@@ -7,7 +7,7 @@ use super::placed::PlacedPanel;
 use super::{Dot, LabelPlacement, Line, LineKind, bars};
 use crate::arrows::Arrow;
 use crate::axis::format_estimate;
-use crate::canvas::{Align, At, Canvas, Dashes, WHOLE};
+use crate::canvas::{Align, Canvas, CanvasPoint, Dashes, SOLID};
 use crate::figure::{Scale, line_vertices, stairs};
 use crate::font::{SMALL, width};
 use crate::labels::{Rect, Segment};
@@ -33,7 +33,7 @@ pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas)
     draw_order.sort_by_key(|line| line.kind == LineKind::Reference);
     if placed.figure.label_placement == LabelPlacement::Legend {
         // A solid line would hide the dashed ones.
-        draw_order.sort_by_key(|line| (line.kind == LineKind::Reference, style(line).dashes() != WHOLE, line.style));
+        draw_order.sort_by_key(|line| (line.kind == LineKind::Reference, style(line).dashes() != SOLID, line.style));
     }
     let segments: Vec<Segment> = draw_order.into_iter().flat_map(|line| stroke(placed, line, canvas)).collect();
     draw_markers_and_arrows(placed, lines, canvas);
@@ -163,7 +163,7 @@ fn stroke(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Seg
 }
 
 /// Draws a series and its band. Returns the drawn polylines.
-fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
+fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<CanvasPoint>> {
     let plot_area = placed.plot_area();
     let has_band = has_band(line);
     let mut parts = Vec::new();
@@ -172,11 +172,11 @@ fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> 
         let corners = line_vertices(points().filter(|point| point.is_finite()));
         if has_band {
             for band in plot_area.interval_bands(corners.iter()) {
-                canvas.area(&band, line.color().clear(0.16));
+                canvas.area(&band, line.color().with_alpha(0.16));
             }
         }
 
-        let mut path: Vec<At> = corners.iter().map(|corner| plot_area.to_pixel(corner)).collect();
+        let mut path: Vec<CanvasPoint> = corners.iter().map(|corner| plot_area.to_pixel(corner)).collect();
         if line.kind == LineKind::Step {
             path = stairs(&path);
             // The last value holds until the gap begins.
@@ -193,7 +193,7 @@ fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> 
 }
 
 /// Draws a reference curve or a band through its non-zero dots. Returns the drawn polylines.
-fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
+fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<CanvasPoint>> {
     let plot_area = placed.plot_area();
     let above_zero: Vec<_> = line.dots.iter().filter(|dot| dot.zero_band.is_none()).collect();
     let parts = plot_area.clip_line(&above_zero.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None);
@@ -203,7 +203,7 @@ fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> V
         }
     } else {
         for band in plot_area.interval_bands(above_zero.iter().map(|dot| &dot.point)) {
-            canvas.area(&band, line.color().clear(0.2));
+            canvas.area(&band, line.color().with_alpha(0.2));
         }
         let (color, width) = legend::line_style(line.color(), &placed.figure.legend);
         for part in &parts {
@@ -214,7 +214,7 @@ fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> V
 }
 
 /// Connects two dots. Returns the drawn polylines.
-fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
+fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dyn Canvas) -> Vec<Vec<CanvasPoint>> {
     let color = line.color();
     let ends = [placed.dot_position(&pair[0]), placed.dot_position(&pair[1])];
     // The strip beyond the axis has no scale, so the slope of a line into it means nothing.

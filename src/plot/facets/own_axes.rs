@@ -8,7 +8,7 @@ use super::layout::{MIN_PANEL_HEIGHT, balanced_chunk_size, y_axis};
 use super::mappings::x_mapping;
 use super::placed::{PANEL_GAP, PlacedAxis, PlacedPanel};
 use super::{Facet, Facets, panel};
-use crate::canvas::{Align, Canvas, NullCanvas, WHOLE};
+use crate::canvas::{Align, Canvas, NullCanvas, SOLID};
 use crate::font::{BODY_SIZE, SMALL, max_text_width, width, wrapped};
 use crate::labels::Rect;
 use crate::legend;
@@ -165,7 +165,7 @@ impl<'a> Layout<'a> {
             baseline += 15.0;
             canvas.text(&line, (margin, baseline), Align::Left, BODY_SIZE, BLACK);
         }
-        canvas.line(&[(margin, baseline + 4.0), (width - margin, baseline + 4.0)], GRID, 0.9, WHOLE);
+        canvas.line(&[(margin, baseline + 4.0), (width - margin, baseline + 4.0)], GRID, 0.9, SOLID);
         baseline + 2.0
     }
 

@@ -4,9 +4,9 @@ use serde_json::{Value as Json, json};
 
 use super::placed::{PlacedAxis, PlacedPanel};
 use super::{Facets, Line, LineKind};
-use crate::canvas::{At, Canvas};
+use crate::canvas::{Canvas, CanvasPoint};
 use crate::escaped;
-use crate::figure::{Form, Point, Scale};
+use crate::figure::{NumberFormat, Point, Scale};
 use crate::svg::round_to_tenth;
 
 impl Facets {
@@ -38,7 +38,7 @@ pub fn axis_attributes(placed: &PlacedAxis, label: &str) -> String {
         ticks.map(|tick| json!([round_to_tenth(tick.position), tick.text])).collect::<Vec<_>>()
     });
     let names = if let Scale::Names(names) = &placed.axis.scale { json!(names) } else { Json::Null };
-    let form = if placed.axis.form == Form::Percent { "percent" } else { "plain" };
+    let form = if placed.axis.form == NumberFormat::Percent { "percent" } else { "plain" };
     let json = json!({ "label": label, "form": form, "names": names, "ticks": ticks });
     format!("class=\"ticks\" {}", json_attribute("axis", &json))
 }
@@ -59,7 +59,7 @@ pub fn series_attributes(placed: &PlacedPanel, line: &Line) -> String {
 }
 
 /// Returns a point's values and pixel position as a JSON array, without trailing nulls.
-fn point_data(point: &Point, at: At) -> Json {
+fn point_data(point: &Point, at: CanvasPoint) -> Json {
     let [left, top] =
         if point.is_finite() { [Some(round_to_tenth(at.0)), Some(round_to_tenth(at.1))] } else { [None; 2] };
     let approximate = match (point.is_x_approximate, point.is_y_approximate) {

@@ -4,8 +4,8 @@ use super::axes::draw_x_ticks;
 use super::placed::{PANEL_GAP, PlacedPanel, ZERO_BAND_HEIGHT};
 use super::{Facet, Guide, labels, lines};
 use crate::axis::Tick;
-use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
-use crate::font::{SMALL, fitting, width, wrapped};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, SOLID, fill_rect};
+use crate::font::{SMALL, truncate, width, wrapped};
 use crate::labels::{Rect, spread_labels};
 use crate::palette::{BLACK, FINE_GRID, GRAY, GRID, PAPER, SHADE};
 use crate::sheet::TIGHT_LINE_HEIGHT;
@@ -116,7 +116,7 @@ fn draw_background(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canv
         canvas.line(&[(left, at), (right, at)], GRAY, 0.8, (2, 3));
     }
     draw_guides(placed, &annotations, canvas);
-    canvas.line(&[(left, bottom), (right, bottom)], BLACK, 0.9, WHOLE);
+    canvas.line(&[(left, bottom), (right, bottom)], BLACK, 0.9, SOLID);
     annotations
 }
 
@@ -124,12 +124,12 @@ fn draw_grid_lines(
     placed: &PlacedPanel,
     axis: &str,
     ticks: &[Tick],
-    line_at: &dyn Fn(f64) -> [At; 2],
+    line_at: &dyn Fn(f64) -> [CanvasPoint; 2],
     canvas: &mut dyn Canvas,
 ) {
     placed.figure.open_group(&|| format!("class=\"grid\" data-of=\"{axis}\""), canvas);
     for tick in ticks {
-        canvas.line(&line_at(tick.position), if tick.text.is_empty() { FINE_GRID } else { GRID }, 0.6, WHOLE);
+        canvas.line(&line_at(tick.position), if tick.text.is_empty() { FINE_GRID } else { GRID }, 0.6, SOLID);
     }
     placed.figure.close_group(canvas);
 }
@@ -158,7 +158,7 @@ fn draw_guides(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canv
             let half = width / 2.0;
             let crossed = annotations.iter().filter(|annotation| x < annotation.x + annotation.width);
             let end = crossed.map(|annotation| annotation.y).fold(area.y + area.height, f64::min);
-            canvas.line(&[(middle + shift, label_bottom), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);
+            canvas.line(&[(middle + shift, label_bottom), (x, area.y), (x, end)], GRAY.with_alpha(0.45), 0.6, SOLID);
             if row + 1 < rows {
                 fill_rect((middle - half, label_bottom - 13.0), (middle + half, label_bottom), PAPER, canvas);
             }
@@ -178,7 +178,7 @@ struct GuideLabel {
 
 impl GuideLabel {
     fn new(guide: &Guide, x: f64, available_width: f64) -> GuideLabel {
-        let text = fitting(&guide.label, SMALL, available_width);
+        let text = truncate(&guide.label, SMALL, available_width);
         let shift = guide.label.find('=').map_or(0.0, |sign| width(&guide.label[..=sign], SMALL) / 2.0);
         GuideLabel { width: width(&text, SMALL), text, x, shift }
     }

@@ -2,10 +2,10 @@
 
 use super::{Dot, Facet, Facets, Guide, LineKind, are_labeled_by_axis};
 use crate::axis::{AxisMapping, Tick};
-use crate::canvas::At;
+use crate::canvas::CanvasPoint;
 use crate::clip::PlotArea;
 use crate::figure::{Axis, Scale};
-use crate::font::{SMALL, fitting, max_text_width, width};
+use crate::font::{SMALL, max_text_width, truncate, width};
 use crate::labels::Rect;
 use crate::sheet::TIGHT_LINE_HEIGHT;
 
@@ -57,7 +57,7 @@ impl<'a> PlacedAxis<'a> {
             Scale::Linear | Scale::Log => self.mapping.legible_ticks(spacing, &|text| (self.label_length)(text) / zoom),
         };
         for tick in &mut ticks {
-            tick.text = fitting(&tick.text, SMALL, self.max_label_width);
+            tick.text = truncate(&tick.text, SMALL, self.max_label_width);
         }
         ticks
     }
@@ -85,7 +85,7 @@ pub struct PlacedPanel<'a> {
     /// Top and bottom of each zero band that is drawn.
     pub zero_bands: &'a [Option<(f64, f64)>],
     /// The shift of all dots; see [`PlacedPanel::for_line`].
-    pub offset: At,
+    pub offset: CanvasPoint,
 }
 
 impl PlacedPanel<'_> {
@@ -93,7 +93,7 @@ impl PlacedPanel<'_> {
         PlotArea { x: self.x, y: self.y }
     }
 
-    pub fn dot_position(&self, dot: &Dot) -> At {
+    pub fn dot_position(&self, dot: &Dot) -> CanvasPoint {
         let (x, y) = self.plot_area().to_pixel(&dot.point);
         let x = self.off_axis_x(dot).unwrap_or(x);
         let zero_band = dot.zero_band.and_then(|zero_band| self.zero_bands[zero_band]);
@@ -102,7 +102,7 @@ impl PlacedPanel<'_> {
     }
 
     /// Returns the position of a bar's tip, which is clamped to the axes.
-    pub fn bar_tip(&self, dot: &Dot) -> At {
+    pub fn bar_tip(&self, dot: &Dot) -> CanvasPoint {
         (self.x.to_pixel(dot.point.x) + self.offset.0, self.y.to_pixel(dot.point.y) + self.offset.1)
     }
 

@@ -5,9 +5,9 @@ use std::ops::Range;
 use super::intervals::{self, CellScale};
 use super::{Grid, Grids, Section};
 use crate::axis::format_estimate;
-use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
-use crate::figure::Form;
-use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, SOLID, fill_rect};
+use crate::figure::NumberFormat;
+use crate::font::{BODY_SIZE, SMALL, max_text_width, truncate, width, wrapped};
 use crate::labels::Rect;
 use crate::legend::{self, BORDER_WIDTH};
 use crate::palette::{BLACK, GRAY, PAPER};
@@ -89,7 +89,7 @@ fn section_columns(figure: &Grids, frame: &Frame) -> usize {
 }
 
 /// Draws the rows of blocks in one section, and returns their bottom edge.
-fn draw_blocks(lines: &[Vec<Block>], (left, mut y): At, style: CellStyle, canvas: &mut dyn Canvas) -> f64 {
+fn draw_blocks(lines: &[Vec<Block>], (left, mut y): CanvasPoint, style: CellStyle, canvas: &mut dyn Canvas) -> f64 {
     for blocks in lines {
         let spare = (blocks[0].available_width - blocks.iter().map(Block::width).sum::<f64>())
             / (blocks.len().max(2) - 1) as f64;
@@ -104,7 +104,7 @@ fn draw_blocks(lines: &[Vec<Block>], (left, mut y): At, style: CellStyle, canvas
 }
 
 /// Draws the title and margin note of a section, and returns their bottom edge.
-fn draw_heading(section: &Section, (left, mut y): At, available_width: f64, canvas: &mut dyn Canvas) -> f64 {
+fn draw_heading(section: &Section, (left, mut y): CanvasPoint, available_width: f64, canvas: &mut dyn Canvas) -> f64 {
     for line in wrapped(&section.title, BODY_SIZE, available_width) {
         canvas.text(&line, (left, y + 11.0), Align::Left, BODY_SIZE, BLACK);
         y += LINE_HEIGHT;
@@ -189,7 +189,7 @@ fn hatch(Rect { x, y, width, height }: Rect, text_width: f64, canvas: &mut dyn C
             &[(left + across, top + diagonal - across), (left + diagonal - down, top + down)],
             GRAY,
             0.9,
-            WHOLE,
+            SOLID,
         );
     }
     let text = Rect::centered_at((x + width / 2.0, y + height / 2.0), text_width + 4.0, SMALL + 2.0);
@@ -200,7 +200,7 @@ impl Block<'_> {
     fn row_label(&self, row: usize) -> String {
         let rows = &self.grid.rows;
         let label = if row == 0 { key_prefix(&rows.key) + &rows.labels[0] } else { rows.labels[row].clone() };
-        fitting(&label, SMALL, self.available_width / 2.0)
+        truncate(&label, SMALL, self.available_width / 2.0)
     }
 
     fn labels_width(&self) -> f64 {
@@ -227,7 +227,7 @@ impl Block<'_> {
     }
 
     /// Draws the block from its upper left corner, and returns its bottom edge.
-    fn draw(&self, (x, mut top): At, style: CellStyle, canvas: &mut dyn Canvas) -> f64 {
+    fn draw(&self, (x, mut top): CanvasPoint, style: CellStyle, canvas: &mut dyn Canvas) -> f64 {
         let row_height = style.row_height;
         let Grid { title, rows, columns, cells } = self.grid;
         let left = x + self.labels_width();
@@ -257,7 +257,7 @@ impl Block<'_> {
             right += cell_width;
         }
         for border in &borders {
-            canvas.line(border, BLACK, BORDER_WIDTH, WHOLE);
+            canvas.line(border, BLACK, BORDER_WIDTH, SOLID);
         }
         canvas.text(&key_prefix(&columns.key), (left - PADDING, top - 5.0), Align::Right, SMALL, BLACK);
         for index in 0..cells.len() {
@@ -283,7 +283,7 @@ impl Block<'_> {
         area: Rect,
         CellStyle { figure, scale, .. }: CellStyle,
         canvas: &mut dyn Canvas,
-    ) -> Vec<[At; 2]> {
+    ) -> Vec<[CanvasPoint; 2]> {
         let Grid { rows, columns, cells, .. } = self.grid;
         let cell_at = |row: usize, column: usize| cells.get(row)?.get(column)?.as_ref();
         let Some(cell) = cell_at(row, column) else { return Vec::new() };
@@ -291,7 +291,7 @@ impl Block<'_> {
         let bottom = area.y + area.height;
         let (fill, color) = cell_colors(cell.value, figure);
         canvas.open(&|| {
-            let form = if figure.is_percent { Form::Percent } else { Form::Plain };
+            let form = if figure.is_percent { NumberFormat::Percent } else { NumberFormat::Plain };
             let value = cell
                 .value
                 .map_or("no data".into(), |value| format_estimate(value, cell.interval, cell.is_approximate, form));

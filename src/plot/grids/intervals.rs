@@ -4,7 +4,7 @@ use super::{Cell, Grids};
 use crate::arrows::RIGHT;
 use crate::axis::format_estimate;
 use crate::canvas::{Canvas, Color};
-use crate::figure::Form;
+use crate::figure::NumberFormat;
 use crate::intervals::{self, End, ErrorBar};
 use crate::labels::Rect;
 use crate::legend::{LegendEntry, LegendSymbol};
@@ -38,7 +38,7 @@ impl CellScale {
         let Some(((low, high), bar)) = error_bar(cell) else { return };
         let x = |value: f64| area.x + MARGIN + (area.width - 2.0 * MARGIN) * (value / self.max).min(1.0);
         let y = area.y + area.height - MARGIN;
-        bar.draw([(x(low), y), (x(high), y)], RIGHT, color.clear(0.7), 0.9, canvas);
+        bar.draw([(x(low), y), (x(high), y)], RIGHT, color.with_alpha(0.7), 0.9, canvas);
     }
 }
 
@@ -46,7 +46,12 @@ impl CellScale {
 pub fn key(figure: &Grids) -> Vec<LegendEntry> {
     let mut entries = intervals::key(&Vec::from_iter(figure.cells().filter_map(error_bar).map(|(_, bar)| bar)));
     if let Some(scale) = CellScale::new(figure) {
-        let max = format_estimate(scale.max, None, false, if figure.is_percent { Form::Percent } else { Form::Plain });
+        let max = format_estimate(
+            scale.max,
+            None,
+            false,
+            if figure.is_percent { NumberFormat::Percent } else { NumberFormat::Plain },
+        );
         for entry in entries.iter_mut().filter(|entry| entry.symbol == LegendSymbol::ErrorBar) {
             entry.text += &format!("; a cell spans 0 to {max}");
         }

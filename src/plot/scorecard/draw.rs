@@ -4,8 +4,8 @@ use super::layout::{CELL_LINE_HEIGHT, ColumnLayout, Layout, VERDICT_ICON_WIDTH, 
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
 use crate::arrows::RIGHT;
 use crate::bars::{draw_pointed_bar, tip_length};
-use crate::canvas::{Align, At, Canvas, Color, WHOLE, fill_rect};
-use crate::font::{BODY_SIZE, SMALL, fitting, width, wrapped};
+use crate::canvas::{Align, Canvas, CanvasPoint, Color, SOLID, fill_rect};
+use crate::font::{BODY_SIZE, SMALL, truncate, width, wrapped};
 use crate::intervals::{self, End, ErrorBar};
 use crate::legend::{self, LegendSymbol};
 use crate::palette::{BLACK, COLORS, GRAY, GRID, TEXT_COLORS};
@@ -45,22 +45,22 @@ pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
         // Rows that share their first label form a group.
         let begins_group =
             index == 0 || card.label_headings.len() > 1 && card.rows[index - 1].labels.first() != row.labels.first();
-        canvas.line(&[(left, top), (right, top)], if begins_group { GRAY } else { GRID.clear(0.6) }, 1.0, WHOLE);
+        canvas.line(&[(left, top), (right, top)], if begins_group { GRAY } else { GRID.with_alpha(0.6) }, 1.0, SOLID);
         let setting = row.setting.map_or(String::new(), |setting| format!(" data-setting=\"{setting}\""));
         canvas.open(&|| format!("class=\"row\"{setting} data-area=\"{left} {top} {right} {bottom}\""));
         if row.is_highlighted {
-            fill_rect((left, top), (right, bottom), COLORS[GREEN].clear(0.16), canvas);
+            fill_rect((left, top), (right, bottom), COLORS[GREEN].with_alpha(0.16), canvas);
         }
         self::draw_row(card, row, layout, (top, bottom), canvas);
         canvas.close();
     }
-    canvas.line(&[(left, last), (right, last)], GRAY, 1.0, WHOLE);
+    canvas.line(&[(left, last), (right, last)], GRAY, 1.0, SOLID);
 }
 
 fn draw_headings(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     for (heading, (x, label_width)) in card.label_headings.iter().zip(&layout.label_columns) {
         canvas.text(
-            &fitting(heading, BODY_SIZE, *label_width),
+            &truncate(heading, BODY_SIZE, *label_width),
             (*x, layout.row_edges[0] - 10.0),
             Align::Left,
             BODY_SIZE,
@@ -104,7 +104,7 @@ fn draw_row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom)
         // If the bar lies below its number, the line of a bound is kept short so that it does not cross the number.
         let (from, to) = if layout.is_stacked { (band.0 - 1.0, band.1 + 1.5) } else { (top + 1.0, band.1 + 6.0) };
         for x in column.bounds.iter().filter_map(|bound| bar_x(*bound, column, column_layout)) {
-            canvas.line(&[(x, from), (x, to)], BLACK, 1.2, if layout.is_stacked { WHOLE } else { (3, 2) });
+            canvas.line(&[(x, from), (x, to)], BLACK, 1.2, if layout.is_stacked { SOLID } else { (3, 2) });
         }
         let [lines, notes] = cell_lines(cell, column_layout);
         let text = lines.first().cloned().unwrap_or_default();
@@ -123,7 +123,7 @@ fn draw_row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom)
     draw_verdict_icon(row.verdict, (layout.verdicts_left, baseline), canvas);
     if layout.has_remarks && !row.remark.is_empty() {
         let x = layout.verdicts_left + if is_pale || row.verdict == Verdict::None { 0.0 } else { VERDICT_ICON_WIDTH };
-        let remark = fitting(&row.remark, SMALL, layout.size.0 - layout.frame.margin - x);
+        let remark = truncate(&row.remark, SMALL, layout.size.0 - layout.frame.margin - x);
         let color = if row.verdict == Verdict::Passed { TEXT_COLORS[GREEN] } else { text_color(row.verdict) };
         canvas.text(&remark, (x, baseline), Align::Left, SMALL, color);
     }
@@ -164,7 +164,7 @@ fn draw_error_bar(cell: &Cell, column: &Column, column_layout: &ColumnLayout, y:
         && let Some((low, high)) = cell.interval
         && let [Some(from), Some(to)] = [low, high].map(|end| bar_x(end, column, column_layout))
     {
-        bar.draw([(from, y), (to, y)], RIGHT, BLACK.clear(0.7), 1.0, canvas);
+        bar.draw([(from, y), (to, y)], RIGHT, BLACK.with_alpha(0.7), 1.0, canvas);
     }
 }
 
@@ -180,10 +180,10 @@ fn draw_bar(
     let Some(value) = cell.value.filter(|value| *value > 0.0) else { return };
     let Some(end) = bar_x(value, column, column_layout) else { return };
     let color = match verdict {
-        Verdict::None | Verdict::Passed => COLORS[BLUE].clear(0.55),
+        Verdict::None | Verdict::Passed => COLORS[BLUE].with_alpha(0.55),
         Verdict::Undecided => COLORS[AMBER],
         Verdict::Violated => COLORS[RED],
-        Verdict::Dominated => GRAY.clear(0.3),
+        Verdict::Dominated => GRAY.with_alpha(0.3),
     };
     let begin = column_layout.bar.0;
     let (top, bottom) = band;
@@ -199,14 +199,14 @@ fn draw_bar(
 }
 
 /// Draws a check mark, a cross or a question mark that begins at `x` on the baseline `y`.
-fn draw_verdict_icon(verdict: Verdict, (x, y): At, canvas: &mut dyn Canvas) {
+fn draw_verdict_icon(verdict: Verdict, (x, y): CanvasPoint, canvas: &mut dyn Canvas) {
     match verdict {
         Verdict::Passed => {
-            canvas.line(&[(x, y - 4.5), (x + 3.0, y - 1.0), (x + 9.0, y - 9.5)], TEXT_COLORS[GREEN], 2.0, WHOLE);
+            canvas.line(&[(x, y - 4.5), (x + 3.0, y - 1.0), (x + 9.0, y - 9.5)], TEXT_COLORS[GREEN], 2.0, SOLID);
         }
         Verdict::Violated => {
-            canvas.line(&[(x, y - 8.0), (x + 7.0, y - 1.0)], TEXT_COLORS[RED], 1.6, WHOLE);
-            canvas.line(&[(x, y - 1.0), (x + 7.0, y - 8.0)], TEXT_COLORS[RED], 1.6, WHOLE);
+            canvas.line(&[(x, y - 8.0), (x + 7.0, y - 1.0)], TEXT_COLORS[RED], 1.6, SOLID);
+            canvas.line(&[(x, y - 1.0), (x + 7.0, y - 8.0)], TEXT_COLORS[RED], 1.6, SOLID);
         }
         Verdict::Undecided => canvas.text("?", (x, y), Align::Left, BODY_SIZE, TEXT_COLORS[AMBER]),
         Verdict::None | Verdict::Dominated => {}

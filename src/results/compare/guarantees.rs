@@ -7,7 +7,7 @@ use super::client_groups::Predecessors;
 use super::run::StoredRun;
 use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
 use crate::check::Property;
-use crate::check::assumptions::Threat;
+use crate::check::assumptions::ViolatedPrecondition;
 use crate::kernel::time::Span;
 use crate::protocol::config::Deletes;
 use crate::scenario::analysis::quorums::ReplicationFactors;
@@ -18,9 +18,12 @@ use crate::scenario::spec::{ClientGroup, Spec};
 /// A threat is a reason why a property can be violated. If one of these threats appears, a guarantee counts as lost
 /// even if the property was not guaranteed before. For example, a store that orders writes by timestamp never
 /// guarantees fresh reads, but going from QUORUM to ONE is still a loss.
-const CRITICAL_THREATS: [(Property, &[Threat]); 2] = [
-    (Property::Regular, &[Threat::PartialQuorums, Threat::LevelsMiss, Threat::SloppyQuorums]),
-    (Property::AcksAreHonest, &[Threat::EarlyAcks]),
+const CRITICAL_THREATS: [(Property, &[ViolatedPrecondition]); 2] = [
+    (
+        Property::Regular,
+        &[ViolatedPrecondition::PartialQuorums, ViolatedPrecondition::LevelsMiss, ViolatedPrecondition::SloppyQuorums],
+    ),
+    (Property::AcksAreHonest, &[ViolatedPrecondition::EarlyAcks]),
 ];
 
 /// How a guarantee was weakened, with the reason.
@@ -124,7 +127,7 @@ pub(super) fn find_weakening<'a>(
 /// Returns the kind of threat. Consistency levels (such as ONE) and counts (such as R=1) are two notations for the same
 /// quorums, so `LevelsMiss` is treated as `PartialQuorums`.
 fn threat_kind(reason: &Reason) -> String {
-    reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name())
+    reason.kind.replace(ViolatedPrecondition::LevelsMiss.name(), ViolatedPrecondition::PartialQuorums.name())
 }
 
 fn is_critical_threat(property: Property, reason: &Reason) -> bool {
@@ -134,11 +137,13 @@ fn is_critical_threat(property: Property, reason: &Reason) -> bool {
 
 /// A policy for anti-entropy or gossip is judged by what its runs show. Otherwise every such policy would be worse.
 fn is_repair_policy(reason: &Reason) -> bool {
-    [Threat::RepairByPolicy, Threat::GossipByPolicy].iter().any(|threat| threat.name() == reason.kind)
+    [ViolatedPrecondition::RepairByPolicy, ViolatedPrecondition::GossipByPolicy]
+        .iter()
+        .any(|threat| threat.name() == reason.kind)
 }
 
 fn is_late_write_threat(reason: &Reason) -> bool {
-    Threat::OF_LATE_WRITES.iter().any(|threat| threat.name() == reason.kind)
+    ViolatedPrecondition::OF_LATE_WRITES.iter().any(|threat| threat.name() == reason.kind)
 }
 
 /// The quorums of a new client group, and the distinct ones of the old groups that did its reads and its writes.
@@ -222,8 +227,13 @@ pub(super) fn tombstone_lifetime(spec: &Spec) -> Option<Span> {
 /// An outage that hints used to cover can then undo a delete.
 pub(super) fn newly_unsafe_hint_window(old: &Spec, new: &Spec) -> Option<Span> {
     let window = hint_window_beyond_tombstones(new)?;
-    let is_new = hint_window_beyond_tombstones(old).is_none() && has_lower_limit(Threat::TombstonesExpire, [old, new]);
-    if is_new && new.threats().including_long_term().has(Threat::TombstonesExpire) { Some(window) } else { None }
+    let is_new = hint_window_beyond_tombstones(old).is_none()
+        && has_lower_limit(ViolatedPrecondition::TombstonesExpire, [old, new]);
+    if is_new && new.threats().including_long_term().has(ViolatedPrecondition::TombstonesExpire) {
+        Some(window)
+    } else {
+        None
+    }
 }
 
 fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
@@ -235,7 +245,7 @@ fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
 pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
     let within_runs = new.threats();
     let [old_long_run, new_long_run] = [old, new].map(|spec| spec.threats().including_long_term());
-    let is_new = |threat: &Threat| {
+    let is_new = |threat: &ViolatedPrecondition| {
         new_long_run.has(*threat)
             && !within_runs.has(*threat)
             && (!old_long_run.has(*threat) || has_lower_limit(*threat, [old, new]))
@@ -254,15 +264,15 @@ pub(super) fn long_run_warnings(old: &Spec, new: &Spec) -> Vec<String> {
 }
 
 /// Returns whether the new scenario lowers a lifetime or count at which this threat takes effect.
-fn has_lower_limit(threat: Threat, specs: [&Spec; 2]) -> bool {
+fn has_lower_limit(threat: ViolatedPrecondition, specs: [&Spec; 2]) -> bool {
     let [old, new] = specs.map(|spec| threat_limits(threat, spec).map(|limit| limit.unwrap_or(u64::MAX)));
     old.iter().zip(&new).any(|(old, new)| new < old)
 }
 
-fn threat_limits(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
+fn threat_limits(threat: ViolatedPrecondition, spec: &Spec) -> [Option<u64>; 2] {
     match (threat, spec.cluster.deletes, spec.cluster.hints.as_on()) {
-        (Threat::TombstonesExpire, Deletes::Tombstone { keep, .. }, _) => [keep.map(|keep| keep.0), None],
-        (Threat::HintsLimited, _, Some(hints)) => [hints.ttl.map(|ttl| ttl.0), hints.max_per_node],
+        (ViolatedPrecondition::TombstonesExpire, Deletes::Tombstone { keep, .. }, _) => [keep.map(|keep| keep.0), None],
+        (ViolatedPrecondition::HintsLimited, _, Some(hints)) => [hints.ttl.map(|ttl| ttl.0), hints.max_per_node],
         _ => [None; 2],
     }
 }

@@ -10,7 +10,7 @@ use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::aggregate::{Row, Values};
 use crate::campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
 use crate::measure::Metric;
-use crate::measure::metrics::{Direction, MetricOp, Narrowing, Unit};
+use crate::measure::metrics::{Direction, FilterDimension, MetricOp, Unit};
 
 /// Smaller latency differences are ignored.
 const LATENCY_RESOLUTION_MS: f64 = 0.5;
@@ -130,8 +130,8 @@ fn orient_higher_is_worse(metric: &Metric, [old, new]: [f64; 2]) -> [f64; 2] {
 /// Returns the largest difference that is considered negligible.
 pub(super) fn resolution(metric: &Metric) -> f64 {
     match (metric.unit(), metric.narrowing()) {
-        (Unit::Ms, Narrowing::Client | Narrowing::Node) => LATENCY_RESOLUTION_MS,
-        (Unit::Ms, Narrowing::Run | Narrowing::Step) => RECOVERY_RESOLUTION_MS,
+        (Unit::Ms, FilterDimension::Client | FilterDimension::Node) => LATENCY_RESOLUTION_MS,
+        (Unit::Ms, FilterDimension::Run | FilterDimension::Step) => RECOVERY_RESOLUTION_MS,
         _ => 1e-9,
     }
 }

@@ -12,7 +12,7 @@ use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
 use crate::check::Property;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
@@ -152,7 +152,8 @@ impl StoredRun {
 
 fn latency_pools(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [LatencyPool; 3] {
     OPS.map(|op| {
-        let narrow = Narrow { window: window.map(String::from), client: client.cloned(), ..Narrow::default() };
+        let narrow =
+            QueryFilter { window: window.map(String::from), client: client.cloned(), ..QueryFilter::default() };
         let median = Percentile::from_query(&Query { metric: op.latency_metric(Stat::P50), narrow });
         median
             .and_then(|median| latencies.ranked_latencies(&median))

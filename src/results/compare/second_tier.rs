@@ -3,7 +3,7 @@
 
 use super::pairs::PairedRuns;
 use crate::campaign::statistics::cell::Cell;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
@@ -20,7 +20,7 @@ use crate::campaign::statistics::latencies::RankedLatencies;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::humanize::pluralize;
-use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
+use crate::measure::metrics::{Direction, FilterDimension, OpClass, Unit};
 use crate::measure::share::student_t_critical;
 
 /// The accepted probability that any second-tier row in the whole table is called worse by chance.
@@ -74,10 +74,10 @@ impl SecondTier {
             {
                 let query = |clients: Option<&str>| Query {
                     metric: shift.metric.clone(),
-                    narrow: Narrow {
+                    narrow: QueryFilter {
                         window: shift.subset.window.clone(),
                         client: clients.map(String::from),
-                        ..Narrow::default()
+                        ..QueryFilter::default()
                     },
                 };
                 let clients = shift.subset.clients.as_deref();
@@ -248,7 +248,10 @@ fn has_only_higher_rate(shift: &MetricChange, pairs: &[[&StoredRun; 2]], min_fac
     let (better, worse) = if shift.mean_change > 0.0 { (0, 1) } else { (1, 0) };
     let metric = &shift.metric;
     let ops_ratio = shift.operations[worse] / shift.operations[better];
-    if ops_ratio >= 1.0 || metric.is_whole() || metric.narrowing() != Narrowing::Client || shift.factor().is_infinite()
+    if ops_ratio >= 1.0
+        || metric.is_whole()
+        || metric.narrowing() != FilterDimension::Client
+        || shift.factor().is_infinite()
     {
         return false;
     }

@@ -22,7 +22,7 @@ use crate::campaign::runs::result::{Checks, RunSummary};
 use crate::campaign::runs::series::RunSeries;
 use crate::campaign::statistics::latencies::{LatencyPool, Population};
 use crate::check::expectation::{Query, Subject};
-use crate::check::{Finding, Property};
+use crate::check::{Property, PropertyResult};
 use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
@@ -251,28 +251,28 @@ impl Codec {
     }
 
     /// Decodes a finding. Its reason must be a `&'static str`, so each of the few distinct reasons is leaked once.
-    fn decode_finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
+    fn decode_finding(&mut self, json: &Json, format: Format) -> Option<PropertyResult> {
         let (is_held, reason, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
             _ => (json == 0, json, &json[0], &json[1]),
         };
         if is_held {
-            return Some(Finding::Held);
+            return Some(PropertyResult::Held);
         }
         if let Some(reason) = reason.as_str() {
             let interned = self.reasons.get(reason).copied().unwrap_or_else(|| String::from(reason).leak());
             self.reasons.insert(interned);
-            return Some(Finding::NotJudged(interned));
+            return Some(PropertyResult::NotJudged(interned));
         }
-        Some(Finding::Violated { violations: violations.as_u64()?, example: example.as_str()?.to_string() })
+        Some(PropertyResult::Violated { violations: violations.as_u64()?, example: example.as_str()?.to_string() })
     }
 }
 
-fn encode_finding(finding: &Finding) -> Json {
+fn encode_finding(finding: &PropertyResult) -> Json {
     match finding {
-        Finding::Held => json!(0),
-        Finding::Violated { violations, example } => json!([violations, example]),
-        Finding::NotJudged(reason) => json!(reason),
+        PropertyResult::Held => json!(0),
+        PropertyResult::Violated { violations, example } => json!([violations, example]),
+        PropertyResult::NotJudged(reason) => json!(reason),
     }
 }
 
@@ -425,7 +425,7 @@ mod tests {
     use crate::campaign::runs::backlog::Backlog;
     use crate::campaign::runs::facts::{Fact, FactValue};
     use crate::campaign::runs::late_writes::LateWrite;
-    use crate::check::expectation::{Narrow, Query};
+    use crate::check::expectation::{Query, QueryFilter};
     use crate::check::opportunities::Opportunities;
     use crate::kernel::time::SimTime;
     use crate::kernel::time::Span;
@@ -443,8 +443,8 @@ mod tests {
         for read in 0..3 {
             freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1);
         }
-        freshness.tried(Threshold::From(Span(1_234_567)), 3);
-        freshness.tried(Threshold::Never, 2);
+        freshness.record_threshold(Threshold::From(Span(1_234_567)), 3);
+        freshness.record_threshold(Threshold::Never, 2);
         let ann_puts = Population {
             client: Some("ann".into()),
             from_sent: true,
@@ -463,7 +463,7 @@ mod tests {
 
     fn extreme_record() -> Record {
         let metric = |path: &str| Metric::from_path(path).expect("a metric");
-        let query = |path: &str| Query { metric: metric(path), narrow: Narrow::default() };
+        let query = |path: &str| Query { metric: metric(path), narrow: QueryFilter::default() };
         let numbers =
             [0.1 + 0.2, 1.0 / 3.0, 5e-324, f64::MAX, -0.0, 1e21, 123_456_789.123_456_79, std::f64::consts::SQRT_2];
         let columns = Metric::all().into_iter().zip(numbers.map(MetricValue::Number)).collect();
@@ -499,9 +499,9 @@ mod tests {
                 MetricValue::Number(7.0),
             ],
             findings: vec![
-                Finding::Violated { violations: 7, example: "\"quoted\"\nand broken".into() },
-                Finding::NotJudged("because"),
-                Finding::Held,
+                PropertyResult::Violated { violations: 7, example: "\"quoted\"\nand broken".into() },
+                PropertyResult::NotJudged("because"),
+                PropertyResult::Held,
             ],
             failed: None,
         };

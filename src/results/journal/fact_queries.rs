@@ -4,7 +4,7 @@
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::late_writes::LateWrite;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::check::opportunities::Opportunities;
 use crate::measure::metrics::MetricOp;
 use crate::measure::{Metric, MetricValue};
@@ -32,7 +32,7 @@ fn encode_fact(fact: &Fact) -> Query {
         Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {
             let (_, metric) =
                 FACT_METRICS.into_iter().find(|(candidate, _)| candidate == fact).expect("it has a carrier");
-            (Query { metric, narrow: Narrow::default() }, None)
+            (Query { metric, narrow: QueryFilter::default() }, None)
         }
     };
     query.narrow.step = Some(format!("{STEP}{}", query.narrow.step.unwrap_or_default()));
@@ -56,7 +56,7 @@ pub(super) fn encode_legacy_fact(fact: &Fact) -> Query {
 pub(super) fn decode_fact(query: &Query) -> Option<Fact> {
     let step = Some(query.narrow.step.as_ref()?.strip_prefix(STEP)?).filter(|step| !step.is_empty()).map(String::from);
     let with_nodes =
-        |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
+        |nodes| Query { metric: query.metric.clone(), narrow: QueryFilter { step, nodes, ..query.narrow.clone() } };
     let non_empty = |nodes: &[String]| (!nodes.is_empty()).then(|| nodes.to_vec());
     Some(match query.narrow.nodes.as_deref() {
         Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsImprecise(with_nodes(non_empty(nodes))),

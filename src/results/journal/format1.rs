@@ -91,8 +91,8 @@ fn decode_freshness(json: &Json) -> Option<Freshness> {
         freshness.add_cell(cell as usize, [fresh, reads]);
     }
     for [after, pairs] in decode_groups(&json["pairs"])? {
-        freshness.tried(Threshold::From(Span(after)), pairs);
+        freshness.record_threshold(Threshold::From(Span(after)), pairs);
     }
-    freshness.tried(Threshold::Never, json["never"].as_u64().filter(|pairs| is_plausible_count(*pairs))?);
+    freshness.record_threshold(Threshold::Never, json["never"].as_u64().filter(|pairs| is_plausible_count(*pairs))?);
     Some(freshness)
 }

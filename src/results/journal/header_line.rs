@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::campaign::aggregate::stored_window_metrics;
 use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::result::Checks;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::encoding::Encoded;
 use crate::measure::Metric;
 use crate::results::error::Cause;
@@ -116,7 +116,7 @@ fn split_words(text: &str) -> Vec<String> {
 
 /// Returns the stored name of a query, such as `get.success window=down`.
 pub(super) fn query_name(query: &Query) -> String {
-    let Narrow { window, client, nodes, step } = &query.narrow;
+    let QueryFilter { window, client, nodes, step } = &query.narrow;
     let nodes = nodes.as_ref().map(|nodes| nodes.join(","));
     let parts = [("window", window), ("client", client), ("nodes", &nodes), ("step", step)];
     let parts = parts.into_iter().filter_map(|(part, name)| Some(format!(" {part}={}", name.as_ref()?)));

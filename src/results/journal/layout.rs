@@ -11,12 +11,14 @@ use super::header_line::{Schema, fact_name, parse_query_name, query_name};
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::facts::FactValue;
 use crate::campaign::runs::result::Checks;
-use crate::check::expectation::{Narrow, Query};
-use crate::check::{Finding, Property};
+use crate::check::expectation::{Query, QueryFilter};
+use crate::check::{Property, PropertyResult};
 use crate::measure::{Metric, MetricValue};
 
-const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check this property");
-const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, but the stored run does not record which one");
+const NOT_CHECKED: PropertyResult =
+    PropertyResult::NotJudged("the build that simulated the run did not check this property");
+const NOT_NAMED: PropertyResult =
+    PropertyResult::NotJudged("a property did not pass, but the stored run does not record which one");
 
 /// A journal's schema, resolved against this build's metrics.
 #[derive(Clone, Debug)]
@@ -78,7 +80,7 @@ impl Layout {
         // Some metrics are now measured per window on request. Builds before format 13 ignored the window for these,
         // and stored the value under the whole-run name.
         if index.is_none() && (self.schema.format as u8) < 13 && query.metric.has_windows_on_request() {
-            let whole_run = Query { narrow: Narrow { window: None, ..query.narrow.clone() }, ..query.clone() };
+            let whole_run = Query { narrow: QueryFilter { window: None, ..query.narrow.clone() }, ..query.clone() };
             return index_of(names, &query_name(&whole_run));
         }
         index
@@ -107,7 +109,7 @@ impl Layout {
     }
 
     /// Returns the stored findings in the order of `wanted`, or `None` if they do not fit this journal's schema.
-    pub fn findings(&self, wanted: &Checks, stored: Vec<Finding>) -> Option<Vec<Finding>> {
+    pub fn findings(&self, wanted: &Checks, stored: Vec<PropertyResult>) -> Option<Vec<PropertyResult>> {
         match (&self.schema.findings, &self.released_properties) {
             (Some(names), _) if names.len() != stored.len() => None,
             (Some(names), _) => {
@@ -135,7 +137,7 @@ impl Layout {
 /// requested. If the scenario requested `"all"` guaranteed properties, the release may have checked more or fewer than
 /// this build does. A property then has several possible positions in `stored`, and is inconclusive unless the findings
 /// at all of them are `Held`.
-fn match_positional_findings(released: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
+fn match_positional_findings(released: &[String], wanted: &[&str], stored: &[PropertyResult]) -> Vec<PropertyResult> {
     let shared: Vec<usize> = (0..released.len()).filter(|index| wanted.contains(&released[*index].as_str())).collect();
     let positions = |rank: usize| -> RangeInclusive<usize> {
         let extra = stored.len().saturating_sub(shared.len());
@@ -146,11 +148,11 @@ fn match_positional_findings(released: &[String], wanted: &[&str], stored: &[Fin
     };
     let finding = |name: &&str| {
         let Some(rank) = shared.iter().position(|index| released[*index] == *name) else { return NOT_CHECKED };
-        let candidates: Vec<&Finding> = positions(rank).filter_map(|index| stored.get(index)).collect();
+        let candidates: Vec<&PropertyResult> = positions(rank).filter_map(|index| stored.get(index)).collect();
         match candidates[..] {
             [] => NOT_CHECKED,
             [only] if stored.len() >= shared.len() => only.clone(),
-            _ if candidates.iter().all(|finding| **finding == Finding::Held) => Finding::Held,
+            _ if candidates.iter().all(|finding| **finding == PropertyResult::Held) => PropertyResult::Held,
             _ => NOT_NAMED,
         }
     };
@@ -171,7 +173,7 @@ fn resolve_column(metrics: &BTreeMap<String, Metric>, name: &str) -> JournalColu
 /// Looks up a query in a row's columns, which cover only the whole run.
 fn answer_from_row(query: &Query, row: &Row) -> MetricValue {
     match row.columns.iter().find(|(metric, _)| *metric == query.metric) {
-        Some((_, value)) if query.narrow == Narrow::default() => *value,
+        Some((_, value)) if query.narrow == QueryFilter::default() => *value,
         _ => MetricValue::NotJudged,
     }
 }
@@ -179,12 +181,12 @@ fn answer_from_row(query: &Query, row: &Row) -> MetricValue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Finding::Held;
+    use crate::check::PropertyResult::Held;
 
     #[test]
     fn finding_with_ambiguous_position_is_inconclusive() {
         let released = ["a", "b", "c", "d", "e"].map(String::from);
-        let violated = || Finding::Violated { violations: 1, example: String::new() };
+        let violated = || PropertyResult::Violated { violations: 1, example: String::new() };
         // The release checked `a` and `d`. This build also wants `new`, which the release did not have.
         assert_eq!(
             match_positional_findings(&released, &["a", "new", "d"], &[Held, violated()]),

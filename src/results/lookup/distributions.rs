@@ -5,17 +5,17 @@ use dynamo_sim_data::packed_run::pack_samples;
 use super::MetricReader;
 use crate::campaign::aggregate::Row;
 use crate::campaign::aggregate::subsets::stored_client_subsets;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::{Distribution, Metric, MetricOp, OpClass};
-use crate::measure::{Measured, Scope};
+use crate::measure::{RunMetrics, Scope};
 use crate::results::error::StoredError;
 use crate::results::tables::to_csv;
 
 const FILE: &str = "distributions.csv";
 
 /// Returns the file's name and contents: the samples requested in `row`, and those that runs store by default.
-pub(in crate::results) fn build_file(config: &RunConfig, measured: &Measured, row: &Row) -> (&'static str, Vec<u8>) {
+pub(in crate::results) fn build_file(config: &RunConfig, measured: &RunMetrics, row: &Row) -> (&'static str, Vec<u8>) {
     let mut packed_samples = std::collections::BTreeMap::from_iter(row.samples.iter().cloned());
     let clients: Vec<_> = [None].into_iter().chain(stored_client_subsets(config).into_iter().map(Some)).collect();
     let has_failures = measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number() != Some(1.0);
@@ -38,8 +38,11 @@ pub(in crate::results) fn build_file(config: &RunConfig, measured: &Measured, ro
             for (client, id) in clients.iter().cloned().map(Option::unzip) {
                 let samples =
                     measured.samples_of(distribution, &Scope { window: window_index, client: id, ..Scope::default() });
-                let narrow =
-                    Narrow { window: (window_index > 0).then(|| window.name.clone()), client, ..Narrow::default() };
+                let narrow = QueryFilter {
+                    window: (window_index > 0).then(|| window.name.clone()),
+                    client,
+                    ..QueryFilter::default()
+                };
                 packed_samples
                     .extend(samples.map(|samples| (Query { metric: metric.clone(), narrow }, pack_samples(&samples))));
             }

@@ -26,7 +26,7 @@ pub(crate) use crate::campaign::statistics::cell::{
 };
 use crate::campaign::statistics::estimate::TAIL_95;
 pub(crate) use crate::campaign::statistics::reduction::ReduceOptions;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 pub(crate) use crate::measure::samples::Samples;
 use crate::results::settings_table::{Column, requested};
@@ -312,7 +312,7 @@ impl<'a> MetricReader<'a> {
     /// Fills the slices that no run has data for with the medians from `summary.csv` or `windows.csv`.
     fn with_stored_medians(&self, mut slices: Vec<MetricSlice>) -> Vec<MetricSlice> {
         for slice in slices.iter_mut().filter(|slice| !slice.is_present_in_some_runs) {
-            let Query { metric, narrow: Narrow { window, client: None, nodes: None, step: None } } = &slice.stored
+            let Query { metric, narrow: QueryFilter { window, client: None, nodes: None, step: None } } = &slice.stored
             else {
                 continue;
             };

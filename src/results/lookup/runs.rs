@@ -8,7 +8,7 @@ use super::ResultFiles;
 use super::tidy_tables::TidyTable;
 use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Row, Values};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
 use crate::measure::metrics::{HintCount, MetricOp};
@@ -94,7 +94,7 @@ impl MetricReader<'_> {
 /// Parses the cells of a table row into a query. Returns `None` if this build has no such metric.
 pub(super) fn parse_query(metric: &str, [window, group, region, nodes, step]: [&str; 5]) -> Option<Query> {
     let non_empty = |name: &str| (!name.is_empty()).then(|| name.to_string());
-    let narrow = Narrow {
+    let narrow = QueryFilter {
         window: non_empty(window).filter(|name| name != "all"),
         client: non_empty(group).or(non_empty(region).map(|name| format!("{REGION_PREFIX}{name}"))),
         nodes: non_empty(nodes).map(|nodes| nodes.split(' ').map(String::from).collect()),
@@ -133,7 +133,7 @@ fn row_from_summary(run: &SingleRunSummary, columns: &BTreeMap<String, Metric>) 
         .map(|client| (Some("during".into()), client));
     let client_values = run.clients.0.iter().map(|client| (None, client)).chain(during);
     let node_values = run.nodes.0.iter().flat_map(|(node, values)| {
-        let narrow = Narrow { nodes: Some(vec![node.clone()]), ..Narrow::default() };
+        let narrow = QueryFilter { nodes: Some(vec![node.clone()]), ..QueryFilter::default() };
         summary_values(columns, values)
             .into_iter()
             .map(move |(metric, value)| (Query { metric, narrow: narrow.clone() }, value))
@@ -168,7 +168,7 @@ fn summary_values(columns: &BTreeMap<String, Metric>, values: &Named<Value>) -> 
 /// Marks hint and gossip durations that were still in progress at the end of a run, which formats before 12 omit.
 fn with_unfinished_times(mut row: Row) -> Row {
     let pending = Metric::Hints(HintCount::Pending);
-    let settle = Narrow { window: Some("settle".into()), ..Narrow::default() };
+    let settle = QueryFilter { window: Some("settle".into()), ..QueryFilter::default() };
     let hints = row.value(&pending, &settle).and_then(MetricValue::number).or(row.number(&pending));
     let has_split_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
     for (metric, is_unfinished) in [
@@ -177,7 +177,7 @@ fn with_unfinished_times(mut row: Row) -> Row {
         (Metric::GossipConvergenceTime, has_split_rings),
     ] {
         if is_unfinished {
-            row.replace(Query { metric, narrow: Narrow::default() }, MetricValue::Never);
+            row.replace(Query { metric, narrow: QueryFilter::default() }, MetricValue::Never);
         }
     }
     row

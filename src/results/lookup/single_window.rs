@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Cell, MissingReason, ReduceOptions, Statistic};
 use super::{LookupError, MetricReader, ValueWithInterval};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::reader::{SweepFiles, Table};
@@ -65,7 +65,7 @@ impl MetricReader<'_> {
     /// other time spans.
     pub fn restrict_to_window(&self, sweep: &SweepFiles, window: &str) -> Result<SweepFiles, LookupError> {
         self.parts.check_window(window)?;
-        let narrow = Narrow { window: Some(window.into()), ..Narrow::default() };
+        let narrow = QueryFilter { window: Some(window.into()), ..QueryFilter::default() };
         let slices = self.collect_slices(
             &figure_metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() }).collect::<Vec<_>>(),
         )?;

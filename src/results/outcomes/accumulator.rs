@@ -7,7 +7,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
 use crate::campaign::statistics::quantile::PooledQuantile;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::measure::number::plain;
 use crate::measure::{Metric, MetricValue};
@@ -21,7 +21,7 @@ pub(super) struct RunData<'a> {
     pub clients: Vec<String>,
     pub has_phases: bool,
     pub latencies: &'a Distributions,
-    pub metric_value: &'a dyn Fn(&Metric, &Narrow) -> Option<f64>,
+    pub metric_value: &'a dyn Fn(&Metric, &QueryFilter) -> Option<f64>,
     /// The run's row, if the table needs its throughput.
     pub throughput_row: Option<&'a Row>,
 }
@@ -74,9 +74,9 @@ pub(super) struct IntervalAccumulator<'a> {
 impl RunData<'_> {
     /// Returns the scopes of this run that contribute to a row. A run in which no random fault occurred counts as
     /// `before`.
-    fn scopes(&self, window: Window, clients: &str) -> Vec<Narrow> {
+    fn scopes(&self, window: Window, clients: &str) -> Vec<QueryFilter> {
         // `has_phases` does not imply a fault, since membership changes have phases too.
-        let has_fault = || (self.metric_value)(&Metric::FaultsHits, &Narrow::default()).is_some();
+        let has_fault = || (self.metric_value)(&Metric::FaultsHits, &QueryFilter::default()).is_some();
         let windows: &[Window] = match (window, self.has_phases) {
             (Window::Whole, _) | (Window::Before, false) => &[Window::Whole],
             (Window::Before | Window::During | Window::After, true) => &[window],
@@ -86,14 +86,14 @@ impl RunData<'_> {
         windows.iter().map(|window| window.to_filter(clients)).collect()
     }
 
-    fn failures(&self, class: OpClass, scopes: &[Narrow]) -> Option<EventCount> {
+    fn failures(&self, class: OpClass, scopes: &[QueryFilter]) -> Option<EventCount> {
         sum_events(scopes, |scope| {
             let count = (self.metric_value)(&class.count_metric(), scope)?;
             Some(events_from_rate(1.0 - (self.metric_value)(&class.success_metric(), scope)?, count))
         })
     }
 
-    fn stale_reads(&self, scopes: &[Narrow]) -> Option<EventCount> {
+    fn stale_reads(&self, scopes: &[QueryFilter]) -> Option<EventCount> {
         sum_events(scopes, |scope| {
             let successful_reads =
                 (self.metric_value)(&GETS.count_metric(), scope)? * (self.metric_value)(&GETS.success_metric(), scope)?;
@@ -107,7 +107,7 @@ fn events_from_rate(rate: f64, operations: f64) -> EventCount {
 }
 
 /// Sums events over `scopes`. Returns `None` if no scope had such operations.
-fn sum_events(scopes: &[Narrow], scope_events: impl Fn(&Narrow) -> Option<EventCount>) -> Option<EventCount> {
+fn sum_events(scopes: &[QueryFilter], scope_events: impl Fn(&QueryFilter) -> Option<EventCount>) -> Option<EventCount> {
     let sum = EventCount::sum(&scopes.iter().filter_map(scope_events).collect::<Vec<_>>());
     (sum.operations > 0).then_some(sum)
 }
@@ -117,7 +117,7 @@ fn count_affected_runs(runs: &[EventCount]) -> u64 {
 }
 
 /// Adds the latencies in `scopes` to `pool`, and returns whether there were any.
-fn add_latencies(pool: &mut LatencyPool, latencies: &Distributions, class: OpClass, scopes: &[Narrow]) -> bool {
+fn add_latencies(pool: &mut LatencyPool, latencies: &Distributions, class: OpClass, scopes: &[QueryFilter]) -> bool {
     if latencies.latency.is_empty() {
         return false;
     }
@@ -162,7 +162,7 @@ impl OutcomeAccumulator {
         }
         if self.compares_phases {
             self.add_to_row(Window::FromFault, ALL_CLIENTS, run);
-            self.sample_factor = (run.metric_value)(&Metric::RunSample, &Narrow::default()).unwrap_or(1.0) as u64;
+            self.sample_factor = (run.metric_value)(&Metric::RunSample, &QueryFilter::default()).unwrap_or(1.0) as u64;
         }
     }
 
@@ -275,7 +275,7 @@ impl RowAccumulator {
         }
     }
 
-    fn add_run(&mut self, run: &RunData<'_>, scopes: &[Narrow]) {
+    fn add_run(&mut self, run: &RunData<'_>, scopes: &[QueryFilter]) {
         if let Some(row) = run.throughput_row {
             self.add_throughput(row, scopes);
         }
@@ -288,7 +288,7 @@ impl RowAccumulator {
         }
     }
 
-    fn add_throughput(&mut self, row: &Row, scopes: &[Narrow]) {
+    fn add_throughput(&mut self, row: &Row, scopes: &[QueryFilter]) {
         const THROUGHPUT: Metric = Metric::Throughput(MetricOp::Ops);
         for scope in scopes {
             let rate = row.value(&THROUGHPUT, scope).and_then(MetricValue::number);
@@ -339,7 +339,7 @@ impl ClassAccumulator {
         }
     }
 
-    fn add_run(&mut self, run: &RunData<'_>, scopes: &[Narrow]) {
+    fn add_run(&mut self, run: &RunData<'_>, scopes: &[QueryFilter]) {
         let Some(failures) = run.failures(self.class, scopes) else { return };
         let has_success_metric = self.class.single_op().is_some() || failures.count == 0;
         if let ([], [scope]) = (&self.failures[..], scopes)
@@ -357,7 +357,7 @@ impl ClassAccumulator {
         }
     }
 
-    fn add_peer_timeouts(&mut self, run: &RunData<'_>, scopes: &[Narrow]) {
+    fn add_peer_timeouts(&mut self, run: &RunData<'_>, scopes: &[QueryFilter]) {
         let metric = match self.class {
             super::GETS => Metric::PeerTimeoutReads,
             super::PUTS => Metric::PeerTimeoutWrites,

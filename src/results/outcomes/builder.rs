@@ -11,10 +11,10 @@ use crate::campaign::aggregate::subsets::stored_client_subsets;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::runs::names::scope;
 use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::{Measured, Metric};
+use crate::measure::{Metric, RunMetrics};
 
 /// The operation classes of a single run, whose details also report updates.
 const SINGLE_RUN_CLASSES: [OpClass; 5] = [GETS, PUTS, UPDATES, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
@@ -48,8 +48,8 @@ pub(in crate::results) fn filter_for_storage(mut table: Vec<Outcome>) -> Vec<Out
     table
 }
 
-pub(in crate::results) fn build_run_table(config: &RunConfig, measured: &Measured) -> Vec<Outcome> {
-    let open_scope = |narrow: &Narrow| scope(config, narrow).filter(|scope| measured.was_open(scope.window));
+pub(in crate::results) fn build_run_table(config: &RunConfig, measured: &RunMetrics) -> Vec<Outcome> {
+    let open_scope = |narrow: &QueryFilter| scope(config, narrow).filter(|scope| measured.was_open(scope.window));
     let mut sums = OutcomeAccumulator::new(&SINGLE_RUN_CLASSES, false);
     sums.add_run(&RunData {
         clients: stored_client_subsets(config).into_iter().map(|(name, _)| name).collect(),
@@ -136,7 +136,7 @@ fn with_run_data(row: &Row, latencies: &Distributions, has_throughput: bool, f: 
         }
     }
     let has_phases = row.windows.iter().any(|(name, _)| name == Window::During.key());
-    let metric_value = &|metric: &Metric, narrow: &Narrow| row.value(metric, narrow)?.number();
+    let metric_value = &|metric: &Metric, narrow: &QueryFilter| row.value(metric, narrow)?.number();
     f(&RunData { clients, has_phases, latencies, metric_value, throughput_row: has_throughput.then_some(row) });
 }
 
@@ -164,7 +164,7 @@ fn build_whole_run_table(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
     for (setting, seeds) in columns[&OPERATIONS.count_metric()].iter().enumerate() {
         let mut sums = OutcomeAccumulator::new(&CLASSES, false);
         for seed in 0..seeds.len() {
-            let number = |metric: &Metric, _: &Narrow| columns.get(metric)?[setting][seed];
+            let number = |metric: &Metric, _: &QueryFilter| columns.get(metric)?[setting][seed];
             let run = RunData {
                 clients: Vec::new(),
                 has_phases: false,

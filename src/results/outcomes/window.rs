@@ -1,6 +1,6 @@
 //! The time windows that the outcome table distinguishes.
 
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use crate::encoding::keyed;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,9 +29,9 @@ impl Window {
     }
 
     /// Returns the query filter for this window and these clients.
-    pub fn to_filter(self, clients: &str) -> Narrow {
+    pub fn to_filter(self, clients: &str) -> QueryFilter {
         let window = if self != Window::Whole { Some(self.key().into()) } else { None };
         let client = if clients != super::ALL_CLIENTS { Some(clients.into()) } else { None };
-        Narrow { window, client, ..Narrow::default() }
+        QueryFilter { window, client, ..QueryFilter::default() }
     }
 }

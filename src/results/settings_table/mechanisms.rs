@@ -5,7 +5,7 @@ use std::io;
 
 use super::{Column, requested, varying};
 use crate::campaign::aggregate::Aggregate;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::MetricFamily;
 use crate::scenario::Loaded;
@@ -37,7 +37,7 @@ pub(in crate::results) fn metric_columns(
     let axis_metrics = varying::find_axis_metrics(loaded, &families);
     let mut queries: Vec<_> = ranked.into_iter().cloned().collect();
     for metric in axis_metrics.iter().map(|(_, metric)| metric).chain(&step_metrics) {
-        let query = Query { metric: metric.clone(), narrow: Narrow::default() };
+        let query = Query { metric: metric.clone(), narrow: QueryFilter::default() };
         if !queries.contains(&query) {
             queries.push(query);
         }
@@ -46,7 +46,7 @@ pub(in crate::results) fn metric_columns(
     let mechanism_count = queries.len();
     let involved: Vec<_> = queries.iter().map(|query| query.metric.clone()).collect();
     for metric in varying::most_varying_metrics(&families, &involved).into_iter().take(VARYING_MAX) {
-        queries.push(Query { metric, narrow: Narrow::default() });
+        queries.push(Query { metric, narrow: QueryFilter::default() });
     }
 
     let mut built = requested::sweep_columns(loaded, &queries, aggregate)?;

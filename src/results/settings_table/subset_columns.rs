@@ -10,7 +10,7 @@ use crate::campaign::advice::evidence::ALL;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::{MessageClass, MetricOp, Stat};
@@ -42,7 +42,8 @@ impl ColumnScope {
     }
 
     fn to_query(&self, metric: Metric) -> Query {
-        let narrow = Narrow { window: Some(self.window.clone()), client: self.clients.clone(), ..Narrow::default() };
+        let narrow =
+            QueryFilter { window: Some(self.window.clone()), client: self.clients.clone(), ..QueryFilter::default() };
         normalize_window(&Query { metric, narrow })
     }
 

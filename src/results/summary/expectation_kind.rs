@@ -1,6 +1,6 @@
 //! The subject of a stored expectation: a metric or a property.
 
-use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Subject};
+use crate::check::expectation::{BoundKind, Expectation, QueryFilter, SeedAggregation, Subject};
 use crate::encoding::record;
 
 const ALL_PROPERTIES: &str = "all properties";
@@ -32,7 +32,7 @@ impl ExpectationSubject {
                 (None, Some(named.map_or(ALL_PROPERTIES, |property| property.name()).into()), *must_break)
             }
         };
-        let is_of_mean = expectation.over == Some(Over::Mean);
+        let is_of_mean = expectation.over == Some(SeedAggregation::Mean);
         let (upper_limit, window) = upper_limit(expectation).unzip();
         ExpectationSubject { metric, property, must_break, is_of_mean, upper_limit, window: window.flatten() }
     }
@@ -58,8 +58,8 @@ impl ExpectationSubject {
 fn upper_limit(expectation: &Expectation) -> Option<(f64, Option<String>)> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     let window = query.narrow.window.clone();
-    let is_general =
-        expectation.points.is_empty() && query.narrow == Narrow { window: window.clone(), ..Narrow::default() };
+    let is_general = expectation.points.is_empty()
+        && query.narrow == QueryFilter { window: window.clone(), ..QueryFilter::default() };
     let bound = bounds.iter().find(|bound| is_general && matches!(bound.kind, BoundKind::Below | BoundKind::AtMost))?;
     Some((expectation.bound_at(bound, 0)?, window))
 }

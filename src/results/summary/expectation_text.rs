@@ -4,8 +4,8 @@ use crate::campaign::Campaign;
 use crate::campaign::advice::bounds::COMPARISONS;
 use crate::campaign::runs::facts::RunsWithFacts;
 use crate::campaign::verdicts::bound_rule;
-use crate::check::Judgement;
-use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};
+use crate::check::ExpectationResult;
+use crate::check::expectation::{BoundKind, Comparison, Query, SeedAggregation, Subject, Tolerance};
 use crate::encoding::record;
 use crate::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
 use crate::measure::metrics::Unit;
@@ -42,7 +42,7 @@ record! {
 impl SeedValue {
     /// Returns the lowest and highest values across seeds. Empty for a single seed, and for an expectation on a mean or
     /// median, whose verdict already shows the checked value.
-    pub fn min_and_max(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
+    pub fn min_and_max(judgement: &ExpectationResult, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
         let Some(expectation) = campaign.expectations.get(judgement.expectation as usize) else { return Vec::new() };
         let Some([mut low, mut high]) = bound_rule::range_across_seeds(expectation, judgement.setting, runs) else {
             return Vec::new();
@@ -60,7 +60,7 @@ impl SeedValue {
                 Some(bounds) if value == f64::INFINITY => ("≥ ", bounds[index]),
                 _ => ("", value),
             };
-            let seed_judgement = Judgement { value: Some(shown), ..judgement.clone() };
+            let seed_judgement = ExpectationResult { value: Some(shown), ..judgement.clone() };
             if let Some(text) = ExpectationText::from_judgement(&seed_judgement, campaign) {
                 extremes.push(SeedValue {
                     value: value.is_finite().then_some(value),
@@ -74,7 +74,7 @@ impl SeedValue {
 
 impl ExpectationText {
     /// Returns `None` for a property expectation.
-    pub fn from_judgement(judgement: &Judgement, campaign: &Campaign) -> Option<ExpectationText> {
+    pub fn from_judgement(judgement: &ExpectationResult, campaign: &Campaign) -> Option<ExpectationText> {
         let expectation = campaign.expectations.get(judgement.expectation as usize)?;
         let Subject::Metric { query, versus, bounds, within } = &expectation.subject else { return None };
         let index = expectation.settings.binary_search(&judgement.setting).ok()?;
@@ -134,10 +134,10 @@ fn format_exact(value: f64, unit: Unit) -> String {
     exact_with_unit(value / divisor, unit) + suffix
 }
 
-fn format_measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
+fn format_measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Tolerance>, unit: Unit) -> String {
     let limits = bounds.iter().flat_map(|(kind, limit)| match (kind, within) {
-        (BoundKind::CloseTo, Some(Within::Absolute(tolerance))) => [limit - tolerance, limit + tolerance],
-        (BoundKind::CloseTo, Some(Within::Relative(tolerance))) => {
+        (BoundKind::CloseTo, Some(Tolerance::Absolute(tolerance))) => [limit - tolerance, limit + tolerance],
+        (BoundKind::CloseTo, Some(Tolerance::Relative(tolerance))) => {
             [limit * (1.0 - tolerance), limit * (1.0 + tolerance)]
         }
         _ => [*limit; 2],
@@ -147,19 +147,19 @@ fn format_measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Withi
     distinct_from_limit(value / divisor, nearest / divisor, unit) + suffix
 }
 
-fn format_target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
+fn format_target(bounds: &[(BoundKind, f64)], within: Option<Tolerance>, unit: Unit) -> String {
     let format_bound = |(kind, limit): &(BoundKind, f64)| match (kind, within, format_exact(*limit, unit)) {
-        (BoundKind::CloseTo, Some(Within::Absolute(tolerance)), limit) => {
+        (BoundKind::CloseTo, Some(Tolerance::Absolute(tolerance)), limit) => {
             format!("{limit} ± {}", format_exact(tolerance, unit))
         }
         // For a fraction, print an absolute tolerance, since a relative percentage would be read as percentage points.
-        (BoundKind::CloseTo, Some(Within::Relative(tolerance)), text) if unit == Unit::Fraction => {
+        (BoundKind::CloseTo, Some(Tolerance::Relative(tolerance)), text) if unit == Unit::Fraction => {
             format!("{text} ± {}", format_exact(tolerance * limit.abs(), unit))
         }
-        (BoundKind::CloseTo, Some(Within::Relative(tolerance)), limit) => {
+        (BoundKind::CloseTo, Some(Tolerance::Relative(tolerance)), limit) => {
             format!("{limit} ± {}", format_exact(tolerance, Unit::Fraction))
         }
-        (BoundKind::CloseTo, Some(Within::StandardErrors(tolerance)), limit) => {
+        (BoundKind::CloseTo, Some(Tolerance::StandardErrors(tolerance)), limit) => {
             format!("{limit} ± {} standard errors", compact_number(tolerance))
         }
         (BoundKind::CloseTo | BoundKind::Equals, _, limit) => limit,
@@ -178,12 +178,12 @@ fn format_target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit
     }
 }
 
-fn aggregation_suffix(over: Option<Over>) -> String {
+fn aggregation_suffix(over: Option<SeedAggregation>) -> String {
     match over {
-        None | Some(Over::Each) => String::new(),
-        Some(Over::Mean) => " (mean)".into(),
-        Some(Over::Median) => " (median)".into(),
-        Some(Over::Some) => " in at least one seed".into(),
-        Some(Over::Share(fraction)) => format!(" in {} of seeds", exact_with_unit(fraction, Unit::Fraction)),
+        None | Some(SeedAggregation::Each) => String::new(),
+        Some(SeedAggregation::Mean) => " (mean)".into(),
+        Some(SeedAggregation::Median) => " (median)".into(),
+        Some(SeedAggregation::Some) => " in at least one seed".into(),
+        Some(SeedAggregation::Share(fraction)) => format!(" in {} of seeds", exact_with_unit(fraction, Unit::Fraction)),
     }
 }

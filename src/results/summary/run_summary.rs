@@ -22,14 +22,14 @@ use crate::campaign::verdicts::expect::Inspection;
 use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::campaign::{Campaign, Status};
 use crate::check::expectation::Subject;
-use crate::check::{Finding, Judgement, Verdict};
+use crate::check::{ExpectationResult, PropertyResult, Verdict};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
 use crate::cluster::notice::HasNotices;
 use crate::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
-use crate::measure::metrics::{Narrowing, Unit};
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::metrics::{FilterDimension, Unit};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::protocol::disk::DiskFate;
 use crate::results::outcomes::builder;
 use crate::results::overview::RunOverview;
@@ -47,7 +47,7 @@ pub struct RunDescription<'a> {
     /// The setting's `(axis, label)` pairs.
     pub setting: &'a [(String, String)],
     /// The verdicts on the expectations.
-    pub judgements: &'a [Judgement],
+    pub judgements: &'a [ExpectationResult],
     /// The properties that the run was checked for.
     pub properties: &'a [Inspection],
     /// Caveats about the scenario.
@@ -61,7 +61,7 @@ pub fn number(value: f64, unit: Unit) -> Json {
 
 /// Returns the metrics of a scope that `filter` accepts.
 pub(in crate::results) fn scope_metrics(
-    measured: &Measured,
+    measured: &RunMetrics,
     scope: &Scope,
     filter: fn(&Metric) -> bool,
 ) -> Named<Value> {
@@ -100,11 +100,11 @@ fn is_cluster_wide_metric(metric: &Metric) -> bool {
 
 fn is_client_metric(metric: &Metric) -> bool {
     let is_global = matches!(metric, Metric::RoutingExtraHops | Metric::RoutingMisrouted | Metric::RoutingRedirects);
-    metric.narrowing() == Narrowing::Client && !is_global
+    metric.narrowing() == FilterDimension::Client && !is_global
 }
 
 fn is_node_metric(metric: &Metric) -> bool {
-    metric.narrowing() == Narrowing::Node && !is_cluster_wide_metric(metric)
+    metric.narrowing() == FilterDimension::Node && !is_cluster_wide_metric(metric)
 }
 
 /// Builds the complete summary of one run of a campaign.
@@ -116,17 +116,16 @@ pub(crate) fn build_summary(
     notices: &[String],
     config: &RunConfig,
     run: &RunResult,
-    judgements: &[Judgement],
+    judgements: &[ExpectationResult],
 ) -> SingleRunSummary {
     let Campaign { loaded, expectations, .. } = campaign;
     let setting = &loaded.settings[run.setting as usize];
     let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
     let properties = &expect::inspections(loaded, expectations, run);
-    let description =
-        RunDescription { scenario: &loaded.name, setting: &values, judgements, properties, notices };
+    let description = RunDescription { scenario: &loaded.name, setting: &values, judgements, properties, notices };
     let opportunities = OpportunityCheck { expectations, opportunities: &|_| run.opportunities() };
     let base_summary = build_base_summary(&description, config, run);
-    let with_subject = |judgement: &Judgement| RunExpectation {
+    let with_subject = |judgement: &ExpectationResult| RunExpectation {
         subject: expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
         words: expectation_text(judgement, campaign, &base_summary),
         decision: Some(opportunities.decision(judgement)),
@@ -168,7 +167,11 @@ pub(crate) fn build_summary(
 }
 
 /// Formats an expectation. For a duration that never ended, a single run can report the elapsed time.
-fn expectation_text(judgement: &Judgement, campaign: &Campaign, run: &SingleRunSummary) -> Option<ExpectationText> {
+fn expectation_text(
+    judgement: &ExpectationResult,
+    campaign: &Campaign,
+    run: &SingleRunSummary,
+) -> Option<ExpectationText> {
     let mut text = ExpectationText::from_judgement(judgement, campaign)?;
     if let Subject::Metric { query, versus: None, .. } = &campaign.expectations[judgement.expectation as usize].subject
         && let Some(time) = unfinished::find(&run.unfinished_times, query)
@@ -259,7 +262,7 @@ pub(crate) fn build_base_summary(
 fn summarize_fault(
     config: &RunConfig,
     fault: &FaultResult,
-    measured: &Measured,
+    measured: &RunMetrics,
     recoveries: &[RecoveryResult],
 ) -> FaultOutcome {
     // Use a binary search: recoveries are sorted by start time, and there may be a million.
@@ -330,7 +333,7 @@ fn summarize_step(config: &RunConfig, step: &StepResult) -> StepOutcome {
     }
 }
 
-fn summarize_expectation(judgement: &Judgement) -> RunExpectation {
+fn summarize_expectation(judgement: &ExpectationResult) -> RunExpectation {
     RunExpectation {
         text: judgement.text.clone(),
         value: judgement.value.map(|value| Value::new(Some(value), judgement.unit)),
@@ -347,9 +350,9 @@ fn summarize_expectation(judgement: &Judgement) -> RunExpectation {
 
 fn summarize_property(inspection: &Inspection) -> PropertyOutcome {
     let (violations, detail) = match &inspection.finding {
-        Finding::Held => (Some(0), None),
-        Finding::Violated { violations, example } => (Some(*violations), Some(example.as_str())),
-        Finding::NotJudged(because) => (None, Some(*because)),
+        PropertyResult::Held => (Some(0), None),
+        PropertyResult::Violated { violations, example } => (Some(*violations), Some(example.as_str())),
+        PropertyResult::NotJudged(because) => (None, Some(*because)),
     };
     PropertyOutcome {
         name: inspection.property.name().into(),

@@ -5,7 +5,7 @@ use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedOp};
 use crate::cluster::known_keys::Literal;
-use crate::cluster::outcome::{RunEnd, StepResult};
+use crate::cluster::outcome::{RunOutcome, StepResult};
 use crate::cluster::transcript::{self, TranscriptEntry};
 use crate::encoding::record;
 use crate::measure::Metric;
@@ -35,11 +35,11 @@ record! {
     }
 }
 
-pub(super) fn run_transcript(config: &RunConfig, end: &RunEnd) -> Vec<ScriptLine> {
+pub(super) fn run_transcript(config: &RunConfig, end: &RunOutcome) -> Vec<ScriptLine> {
     end.transcript.iter().map(|entry| script_line(config, end, entry)).collect()
 }
 
-fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> ScriptLine {
+fn script_line(config: &RunConfig, end: &RunOutcome, entry: &TranscriptEntry) -> ScriptLine {
     let TranscriptEntry { step, started_at, observed, .. } = entry;
     let names = TraceFormatter { config };
     let step_result = end.steps.iter().find(|result| result.step == *step);

@@ -164,7 +164,7 @@ impl Builder<'_> {
                 storage: slow.storage,
                 network: slow.network,
             }),
-            cut: chaos.cut.as_on().map(|cut| to::Cut {
+            cut: chaos.cut.as_on().map(|cut| to::NetworkPartition {
                 occurs: self.build_occurrence("cut", &cut.every, Some(&cut.for_), &cut.among),
                 shapes: vec![
                     (to::Shape::Halves, cut.shapes.halves),

@@ -114,25 +114,25 @@ impl Builder<'_> {
         }
     }
 
-    fn build_key_choice(&self, arrival: &to::Arrival, group: &from::ClientGroup) -> to::KeyChoice {
+    fn build_key_choice(&self, arrival: &to::Arrival, group: &from::ClientGroup) -> to::KeyDistribution {
         if let to::Arrival::Trace(trace) = arrival {
             let mut keys = trace.keys.to_vec();
             keys.sort_unstable();
-            return to::KeyChoice::Only(keys);
+            return to::KeyDistribution::Only(keys);
         }
         let count = u64::from(group.keys.count().unwrap_or(0));
         match &group.keys {
-            from::KeyChoice::Uniform(_) => to::KeyChoice::Uniform { count },
+            from::KeyChoice::Uniform(_) => to::KeyDistribution::Uniform { count },
             from::KeyChoice::Zipf(keys) if group.scrambled => {
-                to::KeyChoice::ScrambledZipf { count, exponent: keys.exponent }
+                to::KeyDistribution::ScrambledZipf { count, exponent: keys.exponent }
             }
-            from::KeyChoice::Zipf(keys) => to::KeyChoice::Zipf { count, exponent: keys.exponent },
-            from::KeyChoice::Latest(keys) => to::KeyChoice::Latest { count, exponent: keys.exponent },
-            from::KeyChoice::Hot(keys) => to::KeyChoice::Hot { count, hot: keys.hot.into(), share: keys.share.0 },
-            from::KeyChoice::Sequential(_) => to::KeyChoice::Sequential { count },
-            from::KeyChoice::New => to::KeyChoice::New,
+            from::KeyChoice::Zipf(keys) => to::KeyDistribution::Zipf { count, exponent: keys.exponent },
+            from::KeyChoice::Latest(keys) => to::KeyDistribution::Latest { count, exponent: keys.exponent },
+            from::KeyChoice::Hot(keys) => to::KeyDistribution::Hot { count, hot: keys.hot.into(), share: keys.share.0 },
+            from::KeyChoice::Sequential(_) => to::KeyDistribution::Sequential { count },
+            from::KeyChoice::New => to::KeyDistribution::New,
             from::KeyChoice::Only(names) => {
-                to::KeyChoice::Only(names.iter().filter_map(|name| self.keys.id(name)).collect())
+                to::KeyDistribution::Only(names.iter().filter_map(|name| self.keys.id(name)).collect())
             }
         }
     }

@@ -5,7 +5,7 @@
 //! a name in the `keys` section refers to the generated key.
 
 use super::Builder;
-use crate::cluster::known_keys::{FirstValue, Place};
+use crate::cluster::known_keys::{InitialValue, KeyPosition};
 use crate::kernel::ids::{GroupId, KeyId};
 use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice};
 
@@ -39,18 +39,18 @@ impl Builder<'_> {
                         ),
                     );
                 }
-                self.keys.put(id, Place::First(node));
+                self.keys.put(id, KeyPosition::First(node));
             } else if let Some(position) = key.at {
-                self.keys.put(id, Place::At(position.0));
+                self.keys.put(id, KeyPosition::At(position.0));
             }
             if let Some(value) = &key.value {
                 let literal = self.texts.intern_literal(value);
-                self.keys.preload([id], FirstValue::Literal(literal));
+                self.keys.preload([id], InitialValue::Literal(literal));
             }
         }
         for (index, group) in spec.clients.iter().enumerate() {
             // A key's initial value comes from the file's `keys`, or else from the first group that uses the key.
-            let value = FirstValue::OfGroup(GroupId(index as u16));
+            let value = InitialValue::OfGroup(GroupId(index as u16));
             let keys: Vec<KeyId> = match (&group.arrival, &group.keys) {
                 (Arrival::Trace(trace), _) => {
                     files.traces[&trace.file].keys.iter().map(|key| self.keys.enter(key)).collect()

@@ -47,7 +47,7 @@ use crate::scenario::input_error::InputError;
 const NO_FAILURES_WITHOUT_DURATION: &str = "failures: no failures are simulated because `duration` is not set; `dynamo-sim nines` computes their risks \
      without a duration";
 
-/// Converts an entry of [`Built::notices`] to a `Notice`, restoring its subject from the text. That field is released
+/// Converts an entry of [`BuiltRun::notices`] to a `Notice`, restoring its subject from the text. That field is released
 /// API and holds only strings, so it cannot store the subject.
 pub(crate) fn typed_notice(text: String) -> Notice {
     if text == NO_FAILURES_WITHOUT_DURATION {
@@ -61,8 +61,7 @@ pub(crate) fn typed_notice(text: String) -> Notice {
 
 /// A run of one setting with one seed, ready to be simulated.
 #[derive(Clone, Debug)]
-#[doc(alias = "BuiltRun")]
-pub struct Built {
+pub struct BuiltRun {
     /// The configuration of the run.
     pub config: RunConfig,
     /// The names of nodes, racks, regions, client groups and scripted clients, in id order.
@@ -78,7 +77,7 @@ pub struct Built {
 ///
 /// # Errors
 /// Returns the problems that passed validation but still prevent a run, each as one sentence with its path.
-pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<BuiltRun, Vec<String>> {
     match spec.sample {
         Some(sample) => sample::run_config(spec, sample, seed, files),
         None => build_without_sampling(spec, seed, files),
@@ -86,7 +85,7 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
 }
 
 /// Builds a run without applying `sample`. The `failures` section, if any, is expanded.
-fn build_without_sampling(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+fn build_without_sampling(spec: &Spec, seed: u64, files: &Files) -> Result<BuiltRun, Vec<String>> {
     if spec.failures.is_some() {
         build_with_failures(spec, seed, files)
     } else {
@@ -110,7 +109,7 @@ pub(crate) fn config_from_template(
 }
 
 /// Builds a run. If there is a `template`, its ring and network are copied instead of rebuilt.
-fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built, Vec<String>> {
+fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<BuiltRun, Vec<String>> {
     let Builder { spec, seed, files, .. } = builder;
     builder.register_keys();
     builder.register_cluster_quorums();
@@ -185,7 +184,7 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         precomputed: template.map_or_else(Default::default, |template| template.precomputed.clone()),
         shared_samples: files.shared_samples(),
     };
-    Ok(Built { config, world: builder.name_table, script_steps, notices: builder.notices })
+    Ok(BuiltRun { config, world: builder.name_table, script_steps, notices: builder.notices })
 }
 
 /// Builds only the run configuration. All errors are joined into one, with a line for each.
@@ -202,7 +201,7 @@ pub(crate) fn ring_layout(spec: &Spec, seed: u64, files: &Files) -> Option<Layou
 
 /// Builds a run that has a `failures` section. The generated steps get their names only after the build, because
 /// otherwise each name would define a measurement window.
-fn build_with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+fn build_with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<BuiltRun, Vec<String>> {
     let expanded = failures::expand_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
     let mut built = build_without_sampling(&expanded.spec, seed, files)?;
     let mut counts = BTreeMap::new();
@@ -421,15 +420,15 @@ impl<'a> Builder<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::config::When;
-    use crate::cluster::known_keys::{FirstValue, Place};
+    use crate::cluster::config::StepTrigger;
+    use crate::cluster::known_keys::{InitialValue, KeyPosition};
     use crate::kernel::ids::{GroupId, KeyId, OpId};
     use crate::kernel::time::Span;
-    use crate::network::Site;
+    use crate::network::ClientSite;
     use crate::scenario::source::Memory;
 
     /// Builds the run of a scenario's only setting.
-    pub(super) fn build_scenario(text: &str, seed: u64) -> Result<Built, Vec<String>> {
+    pub(super) fn build_scenario(text: &str, seed: u64) -> Result<BuiltRun, Vec<String>> {
         let loaded =
             crate::scenario::load(&Memory::new("test.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
         run_config(&loaded.settings[0].spec, seed, &loaded.files)
@@ -447,7 +446,7 @@ mod tests {
         let group = &config.groups[0];
         assert_eq!((group.stop, group.timeout), (SimTime(10_000_000_000), Some(Span::from_secs(2))));
         assert_eq!((config.keys.count(), config.keys.name(KeyId(0)).as_str()), (1000, "k1"));
-        assert_eq!(config.network.groups, [Site::Spread]);
+        assert_eq!(config.network.groups, [ClientSite::Spread]);
         assert_eq!(config.windows.iter().map(|window| window.name.as_str()).collect::<Vec<_>>(), ["all", "settle"]);
         assert_eq!(config.node.membership.seeds, [NodeId(0)]);
     }
@@ -466,7 +465,11 @@ mod tests {
         let config = build_scenario(text, 1).expect("it is a run").config;
         assert_eq!(config.texts, ["x", "y", "z"]);
         assert_eq!(config.scripted, ["amy", "zoe"]);
-        assert_eq!(config.keys.place(KeyId(1000)), Place::First(NodeId(1)), "named keys follow those that are counted");
+        assert_eq!(
+            config.keys.place(KeyId(1000)),
+            KeyPosition::First(NodeId(1)),
+            "named keys follow those that are counted"
+        );
         let Action::Fault(Fault::Crash { nodes, .. }) = &config.steps[0].action else { panic!("a crash") };
         assert_eq!(*nodes, [NodeId(1), NodeId(2), NodeId(0)], "the list of a key begins at its first node");
         let Action::Operation(put) = &config.steps[1].action else { panic!("a put") };
@@ -475,7 +478,7 @@ mod tests {
             (SessionId(4), KeyId(1000), Some(OpId::of_session(SessionId(1), 34)))
         );
         assert_eq!(config.node.profiles[usize::from(put.profile.0)].w, 1);
-        assert!(matches!(config.steps[1].when, When::After { step: 0, .. }));
+        assert!(matches!(config.steps[1].when, StepTrigger::After { step: 0, .. }));
         let Action::Operation(get) = &config.steps[2].action else { panic!("a get") };
         assert_eq!((get.session, get.key, get.profile.0), (SessionId(3), KeyId(1), 0));
         assert!(
@@ -527,7 +530,7 @@ mod tests {
         for seed in 0..30 {
             let config = build_scenario(text, seed).expect("no draw puts a node into two groups").config;
             let Action::Fault(Fault::Cut(cuts)) = &config.steps[0].action else { panic!("a cut") };
-            let crate::network::CutSpec::Between(groups) = &cuts[0] else { panic!("between groups") };
+            let crate::network::PartitionSpec::Between(groups) = &cuts[0] else { panic!("between groups") };
             assert_eq!(groups.iter().map(|group| group.nodes.len()).collect::<Vec<_>>(), [2, 1, 1]);
         }
         let text = r#"{ "version": 1, "duration": "9s", "cluster": { "nodes": 4, "regions": ["e", "w"] }, "network": { "between_regions": "1ms" },
@@ -554,9 +557,9 @@ mod tests {
             (&names[..], has_value),
             (&["b1", "b2", "b3", "other"].map(String::from)[..], [true, true, false, false])
         );
-        assert_eq!(config.keys.first_value(KeyId(0)), Some(&FirstValue::OfGroup(GroupId(1))));
-        assert_eq!(config.keys.place(KeyId(1)), Place::At(1 << 126));
-        let only = crate::workload::config::KeyChoice::Only(vec![KeyId(2), KeyId(3)]);
+        assert_eq!(config.keys.first_value(KeyId(0)), Some(&InitialValue::OfGroup(GroupId(1))));
+        assert_eq!(config.keys.place(KeyId(1)), KeyPosition::At(1 << 126));
+        let only = crate::workload::config::KeyDistribution::Only(vec![KeyId(2), KeyId(3)]);
         assert_eq!((config.groups[1].first_key, &config.groups[2].keys), (KeyId(0), &only));
     }
 
@@ -564,7 +567,7 @@ mod tests {
     fn chaos_steps_come_after_the_script_and_depend_on_the_seed() {
         let text = r#"{ "version": 1, "duration": "60s", "cluster": { "nodes": 5 }, "chaos": { "present": 1, "crash": "off" },
             "script": [ { "at": "1s", "inspect": { "node": "n1" } } ] }"#;
-        let runs: Vec<Built> = (1..=2).map(|seed| build_scenario(text, seed).expect("it is a run")).collect();
+        let runs: Vec<BuiltRun> = (1..=2).map(|seed| build_scenario(text, seed).expect("it is a run")).collect();
         for built in &runs {
             assert_eq!(built.script_steps, 1);
             let faults = &built.config.steps[1..];

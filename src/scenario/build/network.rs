@@ -6,7 +6,7 @@ use super::Builder;
 use super::cluster::bytes_per_second;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
-use crate::network::{Config, Delay, EndpointSet, LONGEST, LinkRule, Place, Site, Topology};
+use crate::network::{ClientSite, Config, Delay, EndpointSet, LONGEST, LinkRule, NodePlace, Topology};
 use crate::protocol::config::WriteCoordinator;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{ClientGroup, Location, Spec};
@@ -25,14 +25,14 @@ pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f
 }
 
 impl Builder<'_> {
-    fn resolve_place(&self, region: &str, rack: &str) -> Place {
-        Place { region: self.region_index(region).unwrap_or(0), rack: self.rack_index(region, rack).unwrap_or(0) }
+    fn resolve_place(&self, region: &str, rack: &str) -> NodePlace {
+        NodePlace { region: self.region_index(region).unwrap_or(0), rack: self.rack_index(region, rack).unwrap_or(0) }
     }
 
     /// Returns the location of each client group, followed by those of the scripted clients.
-    pub(super) fn client_sites(&mut self) -> Vec<Site> {
-        let mut groups: Vec<Site> = self.spec.clients.iter().map(|group| self.group_site(group)).collect();
-        groups.extend(self.name_table.scripted.iter().map(|_| Site::Nowhere));
+    pub(super) fn client_sites(&mut self) -> Vec<ClientSite> {
+        let mut groups: Vec<ClientSite> = self.spec.clients.iter().map(|group| self.group_site(group)).collect();
+        groups.extend(self.name_table.scripted.iter().map(|_| ClientSite::Nowhere));
         if groups.len() > usize::from(u16::MAX) {
             self.record_error(
                 "clients",
@@ -42,15 +42,15 @@ impl Builder<'_> {
         groups
     }
 
-    fn group_site(&self, group: &ClientGroup) -> Site {
+    fn group_site(&self, group: &ClientGroup) -> ClientSite {
         match &group.location {
-            Location::Spread => Site::Spread,
-            Location::Nowhere => Site::Nowhere,
-            Location::Region(name) => Site::Region(self.region_index(name).expect("the region is known")),
+            Location::Spread => ClientSite::Spread,
+            Location::Nowhere => ClientSite::Nowhere,
+            Location::Region(name) => ClientSite::Region(self.region_index(name).expect("the region is known")),
             Location::Rack(name) => {
                 let (rack, region) =
                     self.name_table.racks.iter().find(|(rack, _)| *rack == name.0).expect("the rack is known");
-                Site::Rack(self.resolve_place(region, rack))
+                ClientSite::Rack(self.resolve_place(region, rack))
             }
         }
     }
@@ -211,13 +211,13 @@ fn format_ns(ns: u64) -> String {
 mod tests {
     use crate::kernel::ids::{Endpoint, GroupId, NodeId};
     use crate::network::{Leg, Network};
-    use crate::scenario::build::{Built, run_config};
+    use crate::scenario::build::{BuiltRun, run_config};
     use crate::scenario::errors::Errors;
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
     /// Builds a run with one node in each of `regions` and the given round-trip table.
-    fn build_with_round_trips(regions: &[String], table: String) -> Result<Built, Errors> {
+    fn build_with_round_trips(regions: &[String], table: String) -> Result<BuiltRun, Errors> {
         let text = format!(
             r#"{{ "version": 1, "duration": "1s", "cluster": {{ "nodes": {}, "regions": {regions:?}, "replication": {{ "n": 2 }} }},
             "network": {{ "round_trips": {{ "file": "rtt.csv" }} }} }}"#,

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::Builder;
 use super::selectors::SelectedEndpoint;
 use crate::kernel::ids::GroupId;
-use crate::network::{CutSpec, EndpointSet};
+use crate::network::{EndpointSet, PartitionSpec};
 use crate::scenario::spec::Location;
 use crate::scenario::values::names::Selector;
 
@@ -18,10 +18,10 @@ impl Builder<'_> {
         between: &Option<Vec<Selector>>,
         from: &Option<Selector>,
         to: &Option<Selector>,
-    ) -> CutSpec {
+    ) -> PartitionSpec {
         match (between, from, to) {
-            (Some(groups), ..) => CutSpec::Between(self.disjoint_groups(path, groups)),
-            (None, Some(from), Some(to)) => CutSpec::OneWay {
+            (Some(groups), ..) => PartitionSpec::Between(self.disjoint_groups(path, groups)),
+            (None, Some(from), Some(to)) => PartitionSpec::OneWay {
                 from: self.resolve_endpoints(&format!("{path}.from"), from),
                 to: self.resolve_endpoints(&format!("{path}.to"), to),
             },

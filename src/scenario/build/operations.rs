@@ -1,7 +1,7 @@
 //! Builds the operations of scripted clients, including their session, coordinator and source of randomness.
 
 use super::Builder;
-use crate::cluster::config::{ContextSource, Fates, ScriptedKind, ScriptedOp};
+use crate::cluster::config::{ContextSource, MessageOverrides, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::network::Leg;
@@ -67,7 +67,7 @@ impl Builder<'_> {
         SessionId(first + index as u32)
     }
 
-    fn build_fates(&self, operation: &from::Operation<'_>) -> Fates {
+    fn build_fates(&self, operation: &from::Operation<'_>) -> MessageOverrides {
         let mut legs = Vec::new();
         for (name, fates) in operation.legs.iter().flat_map(from::Map::iter) {
             let leg = Leg::named(name).expect("the leg is known");
@@ -78,7 +78,7 @@ impl Builder<'_> {
                 }
             }
         }
-        Fates { reaches: operation.reaches.as_ref().map(|nodes| self.node_ids(nodes)), legs }
+        MessageOverrides { reaches: operation.reaches.as_ref().map(|nodes| self.node_ids(nodes)), legs }
     }
 
     /// Resolves a step's `draws` field to the request whose random values it reuses.

@@ -1,7 +1,7 @@
 //! Implements `in_turn`, which expands a fault into one step per node or rack.
 
 use super::Builder;
-use crate::cluster::config::{Action, Fault, RollingTurn, Step, When};
+use crate::cluster::config::{Action, Fault, RollingTurn, Step, StepTrigger};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::scenario::spec::{InTurn, TurnBy};
@@ -25,14 +25,14 @@ impl Builder<'_> {
                 }
                 let previous = std::mem::replace(&mut last_turns[first], steps.len() as u32);
                 let when = match in_turn.wait.0 {
-                    Some(wait) => When::After { step: previous, plus: Dist::Constant(wait.0) },
-                    None => When::Recovered { step: previous, plus: Dist::Constant(0) },
+                    Some(wait) => StepTrigger::After { step: previous, plus: Dist::Constant(wait.0) },
+                    None => StepTrigger::Recovered { step: previous, plus: Dist::Constant(0) },
                 };
                 steps.push(Step { when, ..step });
             }
         }
         for step in &mut steps[..last_turns.len()] {
-            if let When::After { step, .. } | When::Recovered { step, .. } = &mut step.when {
+            if let StepTrigger::After { step, .. } | StepTrigger::Recovered { step, .. } = &mut step.when {
                 *step = last_turns[*step as usize];
             }
         }

@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use strata::KeySample;
 
 use super::distributions::build_checked_dist;
-use super::{Built, build_without_sampling};
+use super::{BuiltRun, build_without_sampling};
 use crate::cluster::config::{Action, RunConfig, StreamingConfig};
-use crate::cluster::known_keys::FirstValue;
+use crate::cluster::known_keys::InitialValue;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, Fanout, Hedge};
@@ -59,14 +59,14 @@ fn changes_membership(spec: &Spec) -> bool {
 }
 
 /// Returns a group's distribution over its real keys, or `None` if it has no key count or uses `latest`.
-fn real_key_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::KeyChoice> {
+fn real_key_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::KeyDistribution> {
     let count = keys.count()?.into();
     Some(match keys {
-        KeyChoice::Uniform(_) => to::KeyChoice::Uniform { count },
-        KeyChoice::Sequential(_) => to::KeyChoice::Sequential { count },
-        KeyChoice::Zipf(keys) if *scrambled => to::KeyChoice::ScrambledZipf { count, exponent: keys.exponent },
-        KeyChoice::Zipf(keys) => to::KeyChoice::Zipf { count, exponent: keys.exponent },
-        KeyChoice::Hot(keys) => to::KeyChoice::Hot { count, hot: keys.hot.into(), share: keys.share.0 },
+        KeyChoice::Uniform(_) => to::KeyDistribution::Uniform { count },
+        KeyChoice::Sequential(_) => to::KeyDistribution::Sequential { count },
+        KeyChoice::Zipf(keys) if *scrambled => to::KeyDistribution::ScrambledZipf { count, exponent: keys.exponent },
+        KeyChoice::Zipf(keys) => to::KeyDistribution::Zipf { count, exponent: keys.exponent },
+        KeyChoice::Hot(keys) => to::KeyDistribution::Hot { count, hot: keys.hot.into(), share: keys.share.0 },
         KeyChoice::Latest(_) | KeyChoice::New | KeyChoice::Only(_) => return None,
     })
 }
@@ -94,7 +94,7 @@ pub(crate) fn scale_down<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
 }
 
 /// Builds the run of a setting that has a `sample`.
-pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> Result<BuiltRun, Vec<String>> {
     let scaled = scale_down(spec, files);
     let keys: u64 = scaled.clients.iter().filter_map(|group| group.keys.count()).map(u64::from).sum();
     if keys > MAX_KEYS {
@@ -123,7 +123,7 @@ fn apply_key_weights(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
     for ((group, group_spec), sampled) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
         if let Some((real, sampled)) = real_key_choice(group_spec).zip(sampled) {
             let strata = keys.strata[sampled.strata].to_vec();
-            group.keys = to::KeyChoice::Sampled { real: Box::new(real), strata, sample: config.sample };
+            group.keys = to::KeyDistribution::Sampled { real: Box::new(real), strata, sample: config.sample };
         }
     }
     config.keys.set_sample(keys.strata, config.sample);
@@ -173,8 +173,8 @@ fn too_few_detector_requests_notice(config: &RunConfig) -> Option<String> {
 fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<String>) -> Result<(), Vec<String>> {
     let sizes: Vec<f64> = config.groups.iter().map(|group| group.value_size.mean()).collect();
     let size = |key| match config.keys.first_value(KeyId(key))? {
-        FirstValue::OfGroup(group) => Some(sizes[group.index()] + KEY_OVERHEAD_BYTES),
-        FirstValue::Literal(_) => Some(KEY_OVERHEAD_BYTES),
+        InitialValue::OfGroup(group) => Some(sizes[group.index()] + KEY_OVERHEAD_BYTES),
+        InitialValue::Literal(_) => Some(KEY_OVERHEAD_BYTES),
     };
     let bytes: f64 = (0..config.keys.count()).filter_map(size).sum();
     let weight = match spec.cluster.data {

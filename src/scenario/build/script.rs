@@ -1,12 +1,12 @@
 //! Builds the steps of the `script` section, including their faults and admin commands.
 
 use super::Builder;
-use crate::cluster::config::{self as to, When};
+use crate::cluster::config::{self as to, StepTrigger};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
-use crate::network::CutSpec;
 use crate::network::Degrade;
+use crate::network::PartitionSpec;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
 use crate::protocol::membership_rules::Command;
@@ -26,15 +26,15 @@ impl Builder<'_> {
         let name = step.name.as_ref().map(|name| name.to_string());
         let path = format!("script.{}", name.clone().unwrap_or_else(|| index.to_string()));
         let when = match &step.after {
-            None => When::At(SimTime(step.at.expect("a step is `at` a time or `after` another").0)),
+            None => StepTrigger::At(SimTime(step.at.expect("a step is `at` a time or `after` another").0)),
             Some(after) => {
                 let awaited = self.step_index(after);
                 let plus =
                     step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.build_dist(&format!("{path}.plus"), plus));
                 if step.awaits_recovery {
-                    When::Recovered { step: awaited, plus }
+                    StepTrigger::Recovered { step: awaited, plus }
                 } else {
-                    When::After { step: awaited, plus }
+                    StepTrigger::After { step: awaited, plus }
                 }
             }
         };
@@ -146,9 +146,9 @@ impl Builder<'_> {
             from::Action::Wipe(wipe) => to::Fault::Wipe {
                 nodes: self.resolve_nodes(&path, &wipe.nodes),
                 what: match (&wipe.keys, wipe.fraction) {
-                    (Some(keys), _) => to::WipeWhat::Keys(keys.iter().map(|key| self.key_id(key)).collect()),
-                    (None, Some(fraction)) => to::WipeWhat::Fraction(fraction.0),
-                    (None, None) => to::WipeWhat::All,
+                    (Some(keys), _) => to::WipeScope::Keys(keys.iter().map(|key| self.key_id(key)).collect()),
+                    (None, Some(fraction)) => to::WipeScope::Fraction(fraction.0),
+                    (None, None) => to::WipeScope::All,
                 },
             },
             from::Action::Pause(pause) => to::Fault::Pause { nodes: self.resolve_nodes(&path, &pause.nodes) },
@@ -168,7 +168,7 @@ impl Builder<'_> {
             }
             from::Action::Cut(cut) => {
                 let mut links = self.build_cut(action_path, &cut.between, &cut.from, &cut.to);
-                if let CutSpec::Between(sides) = &mut links {
+                if let PartitionSpec::Between(sides) = &mut links {
                     self.add_unassigned_nodes(sides);
                 }
                 to::Fault::Cut(vec![links])

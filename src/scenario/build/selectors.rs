@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::Builder;
-use crate::cluster::known_keys::Place;
+use crate::cluster::known_keys::KeyPosition;
 use crate::kernel::ids::{GroupId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::network::EndpointSet;
@@ -155,12 +155,12 @@ impl Builder<'_> {
     }
 
     pub(super) fn key_segment(&mut self, path: &str, key: &str) -> Option<SegmentId> {
-        let place = self.keys.id(key).map_or(Place::Hash, |key| self.keys.place(key));
+        let place = self.keys.id(key).map_or(KeyPosition::Hash, |key| self.keys.place(key));
         let (layout, ring) = self.first_ring();
         let position = match place {
-            Place::Hash => layout.position(key.as_bytes()),
-            Place::At(position) => position,
-            Place::First(node) => match layout.position_owned_by(ring, node) {
+            KeyPosition::Hash => layout.position(key.as_bytes()),
+            KeyPosition::At(position) => position,
+            KeyPosition::First(node) => match layout.position_owned_by(ring, node) {
                 Some(position) => position,
                 None => {
                     let message = format!(

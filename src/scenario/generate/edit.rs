@@ -7,7 +7,6 @@ use serde_json::Value as Json;
 use crate::scenario::decode::{Decode, decoded};
 use crate::scenario::spec::{Map, Seed, Seeds, Spec, Sweep};
 
-
 impl Spec {
     /// Returns a standalone scenario for one run of this setting, without axes, claims, digest or name.
     pub fn single(&self, seed: u64) -> Spec {

@@ -5,8 +5,8 @@ use std::ops::Range;
 use super::catalog::NameCatalog;
 use super::entry::{TopicSplit, collect_successes, topic_metric_names};
 use super::options::{FigureKind, FigureOptions};
-use crate::check::expectation::Narrow;
 use crate::check::expectation::Query;
+use crate::check::expectation::QueryFilter;
 use crate::check::query::QueryError;
 use crate::check::query::REGION_PREFIX;
 use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass, Topic};
@@ -34,7 +34,7 @@ pub(crate) enum Dimension {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct PlottedQuantity {
     pub source: DataSource,
-    pub narrow: Narrow,
+    pub narrow: QueryFilter,
     /// The column name in `summary.csv`. The file may not have that column.
     pub column: String,
 }
@@ -116,7 +116,7 @@ impl Dimension {
 }
 
 impl PlottedQuantity {
-    pub fn new(source: DataSource, narrow: Narrow) -> PlottedQuantity {
+    pub fn new(source: DataSource, narrow: QueryFilter) -> PlottedQuantity {
         let column = match &source {
             DataSource::Metric(metric) => metric.column(),
             DataSource::Failures(class) => format!("{POOLED_PREFIX}{}.failed.fraction", class.as_str()),
@@ -128,7 +128,7 @@ impl PlottedQuantity {
 
     /// Parses the name of a metric, a distribution or a column of `summary.csv`.
     pub fn from_name(text: &str, other_columns: &[String]) -> Result<PlottedQuantity, InputError> {
-        let (name, narrow) = Narrow::split(text).unwrap_or_default();
+        let (name, narrow) = QueryFilter::split(text).unwrap_or_default();
         if let Some(distribution) = Distribution::from_path(name) {
             return Ok(PlottedQuantity::new(DataSource::Samples(distribution), narrow));
         }
@@ -165,7 +165,7 @@ impl PlottedQuantity {
         quantity.narrow.window = quantity.narrow.window.or(window.map(String::from)).filter(|name| name != "all");
         match quantity.query_for(&Split::new()) {
             Some(query) => check_filters(query.clone()).and_then(|()| catalog.check_query(&query))?,
-            None if (Narrow { window: None, ..quantity.narrow.clone() }) != Narrow::default() => {
+            None if (QueryFilter { window: None, ..quantity.narrow.clone() }) != QueryFilter::default() => {
                 return Err(quantity.unsplittable_column_error());
             }
             None => {}
@@ -439,8 +439,8 @@ fn missing_axis_error() -> InputError {
 }
 
 /// Parses an entry of `y` as a topic. In `y`, `siblings` means the distribution rather than the topic.
-pub(crate) fn parse_topic(text: &str) -> Option<(Topic, Narrow)> {
-    let (name, narrow) = Narrow::split(text).ok()?;
+pub(crate) fn parse_topic(text: &str) -> Option<(Topic, QueryFilter)> {
+    let (name, narrow) = QueryFilter::split(text).ok()?;
     if Distribution::from_path(name).is_some() {
         return None;
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::catalog::NameCatalog;
 use super::tail;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::metrics::{Metric, Stat, Topic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::parse_query;
@@ -13,7 +13,7 @@ use crate::scenario::metrics::parse_query;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ShowEntry {
     Metric(Query),
-    Topic(Topic, Narrow),
+    Topic(Topic, QueryFilter),
     /// The entry `tail`, which requests the latency breakdown for a window.
     Tail {
         window: String,
@@ -22,7 +22,7 @@ pub(crate) enum ShowEntry {
 
 impl ShowEntry {
     pub fn parse(text: &str) -> Result<ShowEntry, InputError> {
-        if let Ok((name, narrow)) = Narrow::split(text)
+        if let Ok((name, narrow)) = QueryFilter::split(text)
             && let Some(topic) = Topic::from_name(name)
         {
             return Ok(ShowEntry::Topic(topic, narrow));
@@ -70,7 +70,7 @@ pub(crate) struct TopicSplit {
 /// Returns the names of a topic's metrics with the filter `narrow` applied, whether or not runs measure them.
 pub(crate) fn topic_metric_names(
     topic: Topic,
-    narrow: &Narrow,
+    narrow: &QueryFilter,
     split: TopicSplit,
     catalog: &NameCatalog,
 ) -> Vec<String> {

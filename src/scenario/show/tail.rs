@@ -2,7 +2,7 @@
 
 use super::custom_figure::OptionError;
 use super::options::{FigureKind, FigureOptions};
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use crate::scenario::input_error::InputError;
 
 pub(crate) const TAIL: &str = "tail";
@@ -10,12 +10,12 @@ pub(crate) const TAIL: &str = "tail";
 /// Parses `tail` or `tail in WINDOW`, and returns the window, which defaults to `all`. Returns `None` for any other
 /// name.
 pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
-    let Ok((name, mut narrow)) = Narrow::split(text) else { return Ok(None) };
+    let Ok((name, mut narrow)) = QueryFilter::split(text) else { return Ok(None) };
     if !name.eq_ignore_ascii_case(TAIL) {
         return Ok(None);
     }
     let window = narrow.window.take().unwrap_or_else(|| "all".into());
-    if narrow != Narrow::default() {
+    if narrow != QueryFilter::default() {
         return Err(InputError::new("`tail` can be filtered only by window, as in `tail in during`"));
     }
     Ok(Some(window))

@@ -10,7 +10,7 @@ use super::super::decode::{
 };
 use super::super::errors::Errors;
 use super::distribution::DistSpec;
-use super::driver::{FailuresKnown, Reach, RetriesRepr, RetryRule};
+use super::driver::{FailuresKnown, Reach, RetriesRepr, RetryPolicy};
 use super::level_choice::LevelChoice;
 use super::levels::{Level, QuorumSizeRepr};
 use super::policy::NamedPolicy;
@@ -26,7 +26,7 @@ use crate::scenario::values::scalars::{Rate, SignedSpan, Size};
 use crate::version::MergeRule;
 pub use crate::workload::config::Data;
 use crate::workload::config::ReplicaOrder;
-use crate::workload::config::{ContextRule, Failover, Pick, Spacing};
+use crate::workload::config::{ContextRule, Failover, LoadBalancingStrategy, Spacing};
 
 object! {
     /// A group of identical sessions that issue random operations.
@@ -89,7 +89,7 @@ object! {
         timeout: OrNever = "2s",
         /// The number of retries after a failure; a retried write is a new write. An object also sets which failures
         /// are retried, where and when.
-        retries: u32 as RetriesRepr and retry_rule: RetryRule = 0,
+        retries: u32 as RetriesRepr and retry_rule: RetryPolicy = 0,
         /// When an unanswered get is also sent to a second node: never, always, after a fixed time, or after a
         /// percentile of the group's get latency, such as `"95p"`.
         hedge: Hedge = "never",
@@ -422,7 +422,7 @@ object! {
         /// The candidate nodes. `"near"` is the session's region, or all nodes for `"nowhere"`.
         among: Among = "near",
         /// How a node is picked: at random, round robin, or always the same for a session.
-        pick: Pick = "random",
+        pick: LoadBalancingStrategy = "random",
         /// Only with `"near"`: where requests go while no node of the region is reachable. With `"never"` they fail as
         /// `no_coordinator`.
         failover: Failover = "nearest",
@@ -474,6 +474,6 @@ object! {
 words! {
     Spacing { Poisson = "poisson", Even = "even" }
     ContextRule { LastSeen = "last_seen", LastRead = "last_read", None = "none" }
-    Pick { Random = "random", InTurn = "in_turn", Sticky = "sticky" }
+    LoadBalancingStrategy { Random = "random", RoundRobin = "in_turn", Sticky = "sticky" }
     Failover { Nearest = "nearest", Never = "never" }
 }

@@ -8,7 +8,7 @@ use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::syntax::json::{Node, Value};
 use crate::scenario::values::containers::Mechanism;
-pub use crate::workload::config::{Backoff, RetryRule};
+pub use crate::workload::config::{Backoff, RetryPolicy};
 use crate::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 
 object! {
@@ -52,17 +52,17 @@ object! {
 }
 
 impl Retries {
-    fn into_rule(self) -> RetryRule {
+    fn into_rule(self) -> RetryPolicy {
         let budget = |&RetryBudget { ratio, burst }| RetryBudgetConfig {
             deposit: (ratio * RetryBudgetConfig::UNITS_PER_TOKEN as f64).round() as u64,
             burst,
         };
         let backoff = self.backoff.as_on().copied();
         let budget = self.budget.as_on().map(budget);
-        RetryRule { on: self.on, to: self.to, backoff, budget }
+        RetryPolicy { on: self.on, to: self.to, backoff, budget }
     }
 
-    fn from_rule(times: u32, RetryRule { on, to, backoff, budget }: RetryRule) -> Retries {
+    fn from_rule(times: u32, RetryPolicy { on, to, backoff, budget }: RetryPolicy) -> Retries {
         let to_budget = |RetryBudgetConfig { deposit, burst }| RetryBudget {
             ratio: deposit as f64 / RetryBudgetConfig::UNITS_PER_TOKEN as f64,
             burst,
@@ -81,18 +81,18 @@ fn check_retries(retries: &Retries, node: &Node, cx: &mut Errors) {
 
 /// The file representation of `retries`: a count, or an object that also sets the retry rule.
 #[derive(Clone, Debug, PartialEq)]
-pub struct RetriesRepr(pub u32, pub RetryRule);
+pub struct RetriesRepr(pub u32, pub RetryPolicy);
 
 impl Decode for RetriesRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
             Value::Map(_) => Retries::decode(node, cx).map(|retries| RetriesRepr(retries.times, retries.into_rule())),
-            _ => u32::decode(node, cx).map(|times| RetriesRepr(times, RetryRule::default())),
+            _ => u32::decode(node, cx).map(|times| RetriesRepr(times, RetryPolicy::default())),
         }
     }
     fn encode(&self) -> Json {
         match self.clone() {
-            RetriesRepr(times, rule) if rule == RetryRule::default() => times.encode(),
+            RetriesRepr(times, rule) if rule == RetryPolicy::default() => times.encode(),
             RetriesRepr(times, rule) => Retries::from_rule(times, rule).encode(),
         }
     }

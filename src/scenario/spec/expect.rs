@@ -4,8 +4,8 @@ use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, decode_word, decoded, object, words, wrong};
 use super::super::errors::Errors;
-use crate::check::expectation::{Comparison, Over};
-pub use crate::cluster::config::Measure;
+use crate::check::expectation::{Comparison, SeedAggregation};
+pub use crate::cluster::config::MeasurementConfig;
 use crate::kernel::time::Span;
 use crate::scenario::syntax::json::{Node, Origin, Value};
 use crate::scenario::values::containers::{Map, OneOrMany};
@@ -14,7 +14,7 @@ use crate::scenario::values::numbers::{Fraction, Seeds};
 
 object! {
     /// How results are measured.
-    spells Measure {
+    spells MeasurementConfig {
         /// The resolution of the timeline. If omitted, it is increased as needed to keep a run within 10 000 rows.
         bucket: Span = "1s",
         /// The period over which `imbalanced` compares loads.
@@ -70,7 +70,7 @@ object! {
         /// The name of an axis; bounds may then be lists with one value per point.
         along: Option<Name>,
         /// How the seeds are combined.
-        over: Option<Over>,
+        over: Option<SeedAggregation>,
         /// The name of a property, or `"all"` for those that the configuration guarantees.
         property: Option<String>,
         /// With `"break"`, a violation must be found in at least one seed, or in more if `over` requires it.
@@ -190,19 +190,23 @@ object! {
     }
 }
 
-const OVER_KEYWORDS: [(&str, Over); 4] =
-    [("each", Over::Each), ("mean", Over::Mean), ("median", Over::Median), ("some", Over::Some)];
+const OVER_KEYWORDS: [(&str, SeedAggregation); 4] = [
+    ("each", SeedAggregation::Each),
+    ("mean", SeedAggregation::Mean),
+    ("median", SeedAggregation::Median),
+    ("some", SeedAggregation::Some),
+];
 
-impl Decode for Over {
+impl Decode for SeedAggregation {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match &node.value {
-            Value::Map(_) => OverShare::decode(node, cx).map(|over| Over::Share(over.share.0)),
+            Value::Map(_) => OverShare::decode(node, cx).map(|over| SeedAggregation::Share(over.share.0)),
             _ => decode_word(node, &OVER_KEYWORDS, cx),
         }
     }
     fn encode(&self) -> Json {
         match (self, OVER_KEYWORDS.iter().find(|(_, over)| over == self)) {
-            (Over::Share(share), _) => OverShare { share: Fraction(*share) }.encode(),
+            (SeedAggregation::Share(share), _) => OverShare { share: Fraction(*share) }.encode(),
             (_, word) => json!(word.expect("every other form has a word").0),
         }
     }

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words};
 use super::super::errors::Errors;
-use crate::cluster::config::LegFate as Fate;
+use crate::cluster::config::MessageOverride as Fate;
 use crate::kernel::time::Span;
 use crate::protocol::admin::Task;
 use crate::protocol::disk::{DiskFate, FailingAccess};

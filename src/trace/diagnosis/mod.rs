@@ -14,9 +14,9 @@ use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_while;
 use crate::campaign::shrink::case::{Candidate, observe, parse_candidate};
 use crate::campaign::shrink::record::Recorder;
-use crate::check::{Finding, Property};
+use crate::check::{Property, PropertyResult};
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::{FaultResult, MoveResult, RunEnd};
+use crate::cluster::outcome::{FaultResult, MembershipChangeResult, RunOutcome};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
@@ -120,7 +120,9 @@ impl Examiner<'_> {
         let mut tracker = key.map(|key| WriteTracker::new(config, Some(key)));
         let observers = tracker.iter_mut().map(|tracker| tracker as _).collect();
         let run = simulate_while(config, 0, &checks, false, observers, &mut |_| !(self.is_stopped)())?;
-        let Finding::Violated { violations: count, .. } = *run.findings.get(&self.property)? else { return None };
+        let PropertyResult::Violated { violations: count, .. } = *run.findings.get(&self.property)? else {
+            return None;
+        };
         let site = run.end.violations.get(self.property.name())?;
         let found_key = site.keys.first().copied();
         if found_key.is_some() && found_key != key {
@@ -140,7 +142,7 @@ impl Examiner<'_> {
     }
 
     /// Returns whether the first violation in a run comes about by `mechanism`. `end` is that run's result.
-    pub fn has_mechanism(&self, config: &RunConfig, end: &RunEnd, mechanism: &str) -> bool {
+    pub fn has_mechanism(&self, config: &RunConfig, end: &RunOutcome, mechanism: &str) -> bool {
         let key = end.violations.get(self.property.name()).and_then(|site| site.keys.first().copied());
         let explanation = self.examine(config, key).and_then(|violation| violation.explanation);
         explanation.is_some_and(|explanation| explanation.cause.mechanism == mechanism)
@@ -155,7 +157,7 @@ impl Examiner<'_> {
         Some(self.prepare(&scenario.to_string())?.built.config)
     }
 
-    fn observe(&self, config: &RunConfig, recorder: &mut Recorder) -> Option<RunEnd> {
+    fn observe(&self, config: &RunConfig, recorder: &mut Recorder) -> Option<RunOutcome> {
         observe(config, &mut [recorder], self.is_stopped)
     }
 
@@ -179,12 +181,12 @@ impl Examiner<'_> {
     }
 }
 
-fn concurrent_faults(config: &RunConfig, end: &RunEnd, explanation: &Explanation) -> Vec<TimedClause> {
+fn concurrent_faults(config: &RunConfig, end: &RunOutcome, explanation: &Explanation) -> Vec<TimedClause> {
     let is_concurrent = |fault: &&FaultResult| {
         explanation.told.periods().any(|(from, to)| fault.from <= to && fault.to.is_none_or(|end| end >= from))
     };
     let faults = Vec::from_iter(end.faults.iter().filter(is_concurrent).cloned());
-    let is_earlier = |change: &&MoveResult| explanation.told.periods().any(|(_, to)| change.from <= to);
+    let is_earlier = |change: &&MembershipChangeResult| explanation.told.periods().any(|(_, to)| change.from <= to);
     let moves = Vec::from_iter(end.moves.iter().filter(is_earlier).cloned());
     replay::describe_faults(config, (&faults, &moves), explanation)
 }

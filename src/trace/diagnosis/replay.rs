@@ -11,7 +11,7 @@ use crate::campaign::shrink::case::{Candidate, is_seen_on_the_way};
 use crate::campaign::shrink::record::Recorder;
 use crate::campaign::shrink::{faults, requests, retries, script};
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::{FaultResult, MoveResult};
+use crate::cluster::outcome::{FaultResult, MembershipChangeResult};
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize;
@@ -141,7 +141,7 @@ impl Replay {
 /// Describes a run's faults and membership changes, except for the faults that `explanation` tells.
 pub(super) fn describe_faults(
     config: &RunConfig,
-    (faults, moves): (&[FaultResult], &[MoveResult]),
+    (faults, moves): (&[FaultResult], &[MembershipChangeResult]),
     explanation: &Explanation,
 ) -> Vec<TimedClause> {
     let is_told = |fault: &FaultResult| match &config.steps[fault.step as usize].action {

@@ -3,7 +3,7 @@
 
 use super::{Arrow, BracketKind, Delivery, Diagram, DiagramRow};
 use crate::kernel::time::SimTime;
-use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
+use crate::plot::{self, Align, BLACK, Canvas, CanvasPoint, GRAY, GRID, PAPER, SMALL, SOLID, Sheet, TITLE};
 use crate::scenario::input_error::InputError;
 use dynamo_sim_data::narration::formatting::format_duration;
 
@@ -126,7 +126,7 @@ impl<'a> Layout<'a> {
         for outage in &self.diagram.outages {
             let x = self.columns[outage.column];
             let to = outage.to.map_or(self.height - MARGIN, |to| self.rows[to].anchor);
-            canvas.line(&[(x, self.rows[outage.from].anchor), (x, to)], GRID, 7.0, WHOLE);
+            canvas.line(&[(x, self.rows[outage.from].anchor), (x, to)], GRID, 7.0, SOLID);
         }
         // Text is drawn after all lines, so that no line covers it.
         for (row, row_layout) in self.diagram.rows.iter().zip(&self.rows) {
@@ -152,7 +152,7 @@ impl<'a> Layout<'a> {
         for (index, bracket) in self.diagram.brackets.iter().enumerate() {
             let x = self.width - MARGIN - BRACKET_WIDTH * (index as f64 + 0.2);
             let (from, to) = (self.rows[bracket.rows.0].anchor, self.rows[bracket.rows.1].anchor);
-            let dashes = if bracket.kind == BracketKind::Missed { DASHED } else { WHOLE };
+            let dashes = if bracket.kind == BracketKind::Missed { DASHED } else { SOLID };
             canvas.line(&[(x - 5.0, from), (x, from), (x, to), (x - 5.0, to)], BLACK, 1.2, dashes);
         }
     }
@@ -160,7 +160,7 @@ impl<'a> Layout<'a> {
     fn draw_columns(&self, canvas: &mut dyn Canvas) {
         let top = self.rows.first().map_or(self.height, |row| row.top) - 4.0;
         if let Some(title) = self.title {
-            let shown = plot::fitting(title, TITLE, self.width - 2.0 * MARGIN);
+            let shown = plot::truncate(title, TITLE, self.width - 2.0 * MARGIN);
             canvas.text(&shown, (MARGIN, MARGIN + TITLE * 0.8), Align::Left, TITLE, BLACK);
         }
         let rows = self.diagram.rows.iter().zip(&self.rows);
@@ -170,12 +170,12 @@ impl<'a> Layout<'a> {
             let mut line = |from: f64, to: f64, dashes| canvas.line(&[(*x, from), (*x, to)], GRAY, 0.8, dashes);
             let mut drawn_to = top;
             for pause in pauses.clone() {
-                line(drawn_to, pause.top, WHOLE);
+                line(drawn_to, pause.top, SOLID);
                 line(pause.top, pause.bottom, DOTTED);
                 drawn_to = pause.bottom;
             }
-            line(drawn_to, self.height - MARGIN, WHOLE);
-            let name = plot::fitting(&participant.name, SMALL, spacing - 8.0);
+            line(drawn_to, self.height - MARGIN, SOLID);
+            let name = plot::truncate(&participant.name, SMALL, spacing - 8.0);
             let half_width = (plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(spacing / 2.0 - 1.0);
             let (fill, edge) = if participant.is_client { (GRID, GRID) } else { (PAPER, BLACK) };
             draw_box((*x, top - HEADER_HEIGHT / 2.0), (half_width, HEADER_HEIGHT / 2.0), fill, edge, canvas);
@@ -190,13 +190,13 @@ impl<'a> Layout<'a> {
         let length = (dx * dx + dy * dy).sqrt();
         let ux = dx / length;
         let uy = dy / length;
-        let dashes = if arrow.is_response { DASHED } else { WHOLE };
+        let dashes = if arrow.is_response { DASHED } else { SOLID };
         if arrow.delivery == Delivery::Lost {
             // A lost message ends just before its receiver. Ending halfway would leave the receiver unclear.
             let end = (to.0 - 14.0 * dx.signum(), from.1);
             canvas.line(&[from, end], BLACK, 1.2, dashes);
             for slope in [-4.0, 4.0] {
-                canvas.line(&[(end.0 - 4.0, end.1 - slope), (end.0 + 4.0, end.1 + slope)], BLACK, 1.6, WHOLE);
+                canvas.line(&[(end.0 - 4.0, end.1 - slope), (end.0 + 4.0, end.1 + slope)], BLACK, 1.6, SOLID);
             }
             return;
         }
@@ -226,7 +226,7 @@ impl<'a> Layout<'a> {
                     column.map_or(full_span, |column| (clamp_x(self.columns[column]), half_width));
                 let corners = corners((middle, row_layout.anchor), (half_width, text_height / 2.0 + 3.0));
                 canvas.area(&corners, PAPER);
-                canvas.line(&corners, VIOLATION_COLOR, 2.0, WHOLE);
+                canvas.line(&corners, VIOLATION_COLOR, 2.0, SOLID);
                 (middle, row_layout.anchor - text_height / 2.0, BLACK)
             }
             DiagramRow::Message(arrow) => {
@@ -256,7 +256,7 @@ impl<'a> Layout<'a> {
 }
 
 /// Returns the closed outline of a rectangle with the given centre, half width and half height.
-fn corners((x, y): At, (half_width, half_height): At) -> [At; 5] {
+fn corners((x, y): CanvasPoint, (half_width, half_height): CanvasPoint) -> [CanvasPoint; 5] {
     let first = (x - half_width, y - half_height);
     [
         first,
@@ -267,10 +267,16 @@ fn corners((x, y): At, (half_width, half_height): At) -> [At; 5] {
     ]
 }
 
-fn draw_box(center: At, half_size: At, fill: plot::Color, edge: plot::Color, canvas: &mut dyn Canvas) {
+fn draw_box(
+    center: CanvasPoint,
+    half_size: CanvasPoint,
+    fill: plot::Color,
+    edge: plot::Color,
+    canvas: &mut dyn Canvas,
+) {
     let corners = corners(center, half_size);
     canvas.area(&corners[..4], fill);
     if edge != fill {
-        canvas.line(&corners, edge, 0.9, WHOLE);
+        canvas.line(&corners, edge, 0.9, SOLID);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::labels;
 use super::scope::Scope;
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::MoveResult;
+use crate::cluster::outcome::MembershipChangeResult;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
@@ -54,7 +54,7 @@ struct IncidentCollector<'a> {
 pub(super) fn collect_incidents(
     recording: &Recording,
     config: &RunConfig,
-    moves: &[MoveResult],
+    moves: &[MembershipChangeResult],
     scope: &Scope,
 ) -> Vec<Incident> {
     let names = TraceFormatter { config };

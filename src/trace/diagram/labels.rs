@@ -7,7 +7,7 @@ use crate::cluster::observation::Reception;
 use crate::kernel::ids::KeyId;
 use crate::measure::humanize::pluralize;
 use crate::network::Leg;
-use crate::plot::{SMALL, fitting};
+use crate::plot::{SMALL, truncate};
 use crate::protocol::operation::Outcome;
 use crate::trace::op_kind_name;
 use crate::trace::recording::{ListingPurpose, Message, MessageStatus, Operation, Recording};
@@ -125,7 +125,7 @@ pub fn version_ids(names: TraceFormatter<'_>, versions: &[Version]) -> String {
 pub fn value_label(names: TraceFormatter<'_>, version: &Version) -> String {
     /// The maximum width of a value in pixels, so that it fits into a column of a printed paper.
     const WIDTH_MAX: f64 = 160.0;
-    fitting(&names.value(version.value()), SMALL, WIDTH_MAX)
+    truncate(&names.value(version.value()), SMALL, WIDTH_MAX)
 }
 
 /// Formats a version's value and ID.

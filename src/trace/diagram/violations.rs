@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::campaign::runs::result::RunResult;
-use crate::check::Finding;
+use crate::check::PropertyResult;
 use crate::cluster::config::{Action, Inspect, RunConfig, Step};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
@@ -40,7 +40,7 @@ pub(crate) fn collect_violations(recording: &Recording, config: &RunConfig, run:
     let names = TraceFormatter { config };
     let mut found = Vec::new();
     for (property, finding) in &run.findings {
-        let Finding::Violated { example, .. } = finding else { continue };
+        let PropertyResult::Violated { example, .. } = finding else { continue };
         let site = run.end.violations.get(property.name()).cloned().unwrap_or_default();
         found.push(Violation {
             at: site.at.unwrap_or(recording.end),

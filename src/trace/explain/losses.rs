@@ -2,7 +2,7 @@
 
 use super::tracker::{ClockSkew, TrackedOp, WriteTracker};
 use super::{Cause, EQUAL_TIMESTAMPS, Explanation, REPEATED_WRITE, TimedClause, join_with_and};
-use crate::check::judge::{Incident, Loss, is_hidden_by_truncation};
+use crate::check::checker::{Incident, Loss, is_hidden_by_truncation};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;

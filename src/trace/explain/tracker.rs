@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use super::StaleReadCause;
-use crate::check::judge::is_cut_between;
+use crate::check::checker::is_cut_between;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception, ResendKind};
+use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer, Reception, ResendKind};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -227,7 +227,7 @@ impl<'a> WriteTracker<'a> {
         }
     }
 
-    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+    fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let Some(operation) = self.operations.get_mut(&finished.op).filter(|operation| operation.kind == finished.kind)
         else {
             return;

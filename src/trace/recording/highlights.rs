@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::{Highlight, HighlightKind, Operation, Recording};
-use crate::check::judge::Loss;
+use crate::check::checker::Loss;
 use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};

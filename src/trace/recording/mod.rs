@@ -18,7 +18,7 @@ use smallvec::SmallVec;
 
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Reception;
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -33,7 +33,7 @@ use dynamo_sim_data::narration::key_filter::KeyFilter;
 pub(crate) use recorder::Recorder;
 
 /// Simulates a run and records it.
-pub(crate) fn record(config: &RunConfig) -> (Recording, RunEnd) {
+pub(crate) fn record(config: &RunConfig) -> (Recording, RunOutcome) {
     let mut recorder = Recorder::new(config);
     let mut checker = recorder.checker();
     let end = crate::cluster::run(config, &mut [&mut recorder, &mut checker]);

@@ -10,10 +10,10 @@ use super::{
     CreatedVersion, Hint, HintOutcome, KeyBatch, KeyListing, ListingPurpose, Message, MessageRole, MessageStatus,
     Operation, PreferenceList, Recording, SpanKind, StateSpan, StorageChange,
 };
-use crate::check::judge::{Judge, Wants};
+use crate::check::checker::{Checker, CheckerOptions};
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
+use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer, Reception};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -93,14 +93,14 @@ impl<'a> Recorder<'a> {
     }
 
     /// Creates the checker that must observe the same run, because it decides which writes are lost.
-    pub fn checker(&self) -> Judge<'a> {
-        let mut checker = Judge::new(self.config, Wants::default());
+    pub fn checker(&self) -> Checker<'a> {
+        let mut checker = Checker::new(self.config, CheckerOptions::default());
         checker.list_lost_writes();
         checker
     }
 
     /// Returns the recording of a run that finished at `end`.
-    pub fn finish(mut self, end: SimTime, checker: Judge<'_>) -> Recording {
+    pub fn finish(mut self, end: SimTime, checker: Checker<'_>) -> Recording {
         self.recording.end = end;
         for span in &mut self.recording.spans {
             span.has_ended = span.to != SimTime::MAX;
@@ -149,7 +149,7 @@ impl<'a> Recorder<'a> {
         });
     }
 
-    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+    fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let is_update = finished.kind == OpKind::Update;
         let op = if is_update { parent_op(finished.op) } else { finished.op };
         let Some(&index) = self.operations.get(&(op, is_update)) else { return };

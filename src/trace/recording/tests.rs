@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
-use crate::check::judge::{Judge, Wants};
+use crate::check::checker::{Checker, CheckerOptions};
 use crate::cluster::Simulation;
 use crate::cluster::observation::Observer;
 use crate::scenario::build::run_config;
@@ -71,7 +71,7 @@ impl Snapshot {
 fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(SimTime, Snapshot)>, u64) {
     let events = crate::cluster::run(config, &mut []).events;
     let mut recorder = Recorder::new(config);
-    let mut judge = Judge::new(config, Wants::default());
+    let mut judge = Checker::new(config, CheckerOptions::default());
     let mut checker = recorder.checker();
     let mut snapshots = Vec::new();
     let end = {

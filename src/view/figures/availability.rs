@@ -4,7 +4,7 @@ use super::common::{OPERATIONS, axis, describe_window, distinct, pluralize_op, s
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::{Metric, MetricOp};
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::lookup::{Cell, Statistic};
 
 /// Returns the fault window with the lowest success rate, and that rate.
@@ -122,7 +122,7 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
         notes.push(RARE.into());
     }
 
-    let x = axis("Success rate", Scale::Linear, Form::Percent);
+    let x = axis("Success rate", Scale::Linear, NumberFormat::Percent);
     Some(Figure {
         name: "availability".into(),
         title,

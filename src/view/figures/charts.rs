@@ -7,7 +7,7 @@ use super::settings::{Setting, Settings};
 use super::{Request, SINGLE_SIDE_CURVES, drawings, metric, visibility};
 use crate::campaign::harms::HarmKind;
 use crate::plot::Drawing;
-use crate::plot::figure::{Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
+use crate::plot::figure::{Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::reader::Results;
 
 /// Returns all figures that the results have data for and that can be drawn as plain charts.
@@ -59,7 +59,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
         name: name.into(),
         title: format!("{operation} latency vs. stale reads"),
         about: settings.subtitle_with_keys("Dominated settings are faded."),
-        x: axis(format!("{operation} latency, {} (ms)", latencies.name()), Scale::Log, Form::Plain),
+        x: axis(format!("{operation} latency, {} (ms)", latencies.name()), Scale::Log, NumberFormat::Plain),
         panels: [stale].into_iter().chain(failed).collect(),
         shades: Vec::new(),
         notes: latencies.notes(settings, &settings.list.iter().collect::<Vec<_>>(), &[side]),
@@ -97,5 +97,5 @@ fn harm_panel(
 
     let mut series = vec![dominated, frontier];
     series.retain(|series| !series.points.is_empty());
-    Some(Panel { title: String::new(), y: axis(label, Scale::Log, Form::Percent), series })
+    Some(Panel { title: String::new(), y: axis(label, Scale::Log, NumberFormat::Percent), series })
 }

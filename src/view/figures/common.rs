@@ -7,7 +7,7 @@ use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
-use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
+use crate::plot::figure::{Axis, NumberFormat, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::lookup::ValueWithInterval;
 use crate::results::lookup::{Cell, MissingReason};
 use crate::results::reader::{Row, RunFiles};
@@ -126,7 +126,7 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
 }
 
 /// Creates an axis without fixed limits, which spans the plotted values.
-pub fn axis(label: impl Into<String>, scale: Scale, form: Form) -> Axis {
+pub fn axis(label: impl Into<String>, scale: Scale, form: NumberFormat) -> Axis {
     Axis { label: label.into(), scale, form, least: None, most: None }
 }
 
@@ -150,12 +150,12 @@ pub(super) fn parse_metric(column: &str) -> Option<Metric> {
 }
 
 /// Returns a metric's number format: a percentage for fractions, otherwise a plain number.
-fn metric_format(column: &str) -> Form {
+fn metric_format(column: &str) -> NumberFormat {
     let is_fraction = match parse_metric(column) {
         Some(metric) => metric.unit() == Unit::Fraction,
         None => column.ends_with(".fraction"),
     };
-    if is_fraction { Form::Percent } else { Form::Plain }
+    if is_fraction { NumberFormat::Percent } else { NumberFormat::Plain }
 }
 
 /// Returns a column's label, including its unit.

@@ -9,7 +9,7 @@ use super::settings::{Setting, Settings};
 use super::trade_off::operation_name;
 use crate::campaign::harms::HarmKind::FailedOperations;
 use crate::kernel::math::ln;
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::outcomes::Window;
 use crate::results::summary::Levels;
 use crate::view::cell::unseen_zeros_note;
@@ -57,7 +57,7 @@ fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
     // The most nines that the runs can measure are those of one failure among all operations. End the axis just beyond
     // that.
     let x_max = 1.1 * to_nines(1.0 / max_operations as f64);
-    let x = axis("Availability (nines: 1 is 90%, 3 is 99.9%)", Scale::Linear, Form::Plain);
+    let x = axis("Availability (nines: 1 is 90%, 3 is 99.9%)", Scale::Linear, NumberFormat::Plain);
     let interval_note = if settings.seed_count_range.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };
     let fault = if settings.numbers.has_single_fault() { "the fault" } else { "faults" };
     Some(Figure {
@@ -118,7 +118,7 @@ fn panel(healthy: &PhaseRow, faults: &[PhaseRow], side: Parameter, notes: &mut V
     // The best settings crowd at the bottom, so their labels get room below them.
     let latencies = all_series.iter().flat_map(|series| &series.points).map(|point| point.y);
     let y_min = latencies.reduce(f64::min).map(|fastest| fastest / 2.0);
-    let y = Axis { least: y_min, ..axis(latency + " (ms)", Scale::Log, Form::Plain) };
+    let y = Axis { least: y_min, ..axis(latency + " (ms)", Scale::Log, NumberFormat::Plain) };
     Some(Panel { title: String::new(), y, series: all_series })
 }
 

@@ -6,7 +6,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 use crate::results::lookup::MIN_REPORTED_FAILURE_RATE;
 use crate::results::reader::RunFiles;
 
@@ -17,7 +17,7 @@ fn figure(name: &str, title: String, subtitle: String, panels: Vec<Panel>, notes
         name: name.into(),
         title,
         about: subtitle,
-        x: axis("Latency (ms)", Scale::Log, Form::Plain),
+        x: axis("Latency (ms)", Scale::Log, NumberFormat::Plain),
         panels,
         shades: Vec::new(),
         notes,
@@ -38,7 +38,7 @@ pub fn run_figure(run: &RunFiles) -> Option<Figure> {
     if lines.is_empty() {
         return None;
     }
-    let y = axis("Fraction of operations above this latency", Scale::Log, Form::Percent);
+    let y = axis("Fraction of operations above this latency", Scale::Log, NumberFormat::Percent);
     let panel = Panel { title: String::new(), y, series: lines };
     let subtitle = run_subtitle(run, &format!("Successful operations only; {LINE_END_NOTE}."));
     Some(figure("latency", "Latency distribution".into(), subtitle, vec![panel], Vec::new()))
@@ -76,7 +76,7 @@ pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     if !failing.is_empty() {
         notes.push(format!("Lines level off at the failure rate: {}.", format_list(&failing)));
     }
-    let y = axis(format!("Fraction of {} above this latency", pluralize_op(op)), Scale::Log, Form::Percent);
+    let y = axis(format!("Fraction of {} above this latency", pluralize_op(op)), Scale::Log, NumberFormat::Percent);
     let subtitle = if has_failures {
         "Pooled over all seeds; a failed request counts as slower than any successful one.".into()
     } else {

@@ -10,7 +10,7 @@ use super::{Request, custom};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::plot::Drawing;
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 use crate::results::lookup::{Cell, LookupError, MissingReason};
 use crate::results::reader::SweepFiles;
 use crate::scenario::show::custom_figure::PlottedQuantity;
@@ -194,8 +194,11 @@ pub fn balance_figure(settings: &Settings) -> Option<Figure> {
             sizes.push(point.x);
         }
     }
-    figure.x =
-        common::axis(format!("Size of the metadata: nodes × {axis}"), choose_scale(sizes.into_iter()), Form::Plain);
+    figure.x = common::axis(
+        format!("Size of the metadata: nodes × {axis}"),
+        choose_scale(sizes.into_iter()),
+        NumberFormat::Plain,
+    );
     let title = "Ring balance vs. metadata size (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }

@@ -1,10 +1,10 @@
 //! Builds the labels and axes for the metrics in custom figures.
 
 use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Unit};
-use crate::plot::figure::{Axis, Form, Scale};
+use crate::plot::figure::{Axis, NumberFormat, Scale};
 use crate::scenario::show::custom_figure::{DataSource, POOLED_PREFIX, PlottedQuantity};
 use crate::view::percentile::Percentile;
 use crate::view::scope_labels::describe_filters;
@@ -57,7 +57,7 @@ impl PlottedQuantity {
     }
 
     pub(super) fn axis(&self) -> Axis {
-        let form = if self.unit() == Unit::Fraction { Form::Percent } else { Form::Plain };
+        let form = if self.unit() == Unit::Fraction { NumberFormat::Percent } else { NumberFormat::Plain };
         axis(self.with_scope(append_unit(self.name_and_unit())), Scale::Linear, form)
     }
 }
@@ -81,7 +81,7 @@ pub fn shared_label(metrics: &[&PlottedQuantity]) -> String {
 
 /// Returns every label that a figure may give the metric named `text`.
 pub fn possible_labels(text: &str) -> Vec<String> {
-    let median_label = text.parse::<Query>().ok().filter(|query| query.narrow == Narrow::default());
+    let median_label = text.parse::<Query>().ok().filter(|query| query.narrow == QueryFilter::default());
     let median_label = median_label.map(|query| append_unit(metric_name(&query.metric.column())));
     let labels = PlottedQuantity::from_name(text, &[])
         .into_iter()

@@ -4,7 +4,7 @@ use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, truncate
 use super::numeric_axis::NumericAxis;
 use crate::campaign::nines::{Bias, RiskOutcome, SettingRisks};
 use crate::measure::metrics::RiskKind;
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 
 /// Builds one figure per axis that has several values.
 pub fn figures(scenario: &str, rows: &[SettingRisks]) -> Vec<Figure> {
@@ -43,7 +43,11 @@ fn risk_figure(
             }
         }
         if !lines.is_empty() {
-            panels.push(Panel { title: title.into(), y: axis("nines", Scale::Linear, Form::Plain), series: lines });
+            panels.push(Panel {
+                title: title.into(),
+                y: axis("nines", Scale::Linear, NumberFormat::Plain),
+                series: lines,
+            });
         }
     }
 
@@ -120,14 +124,14 @@ impl SweptAxis<'_> {
             return axis(
                 name,
                 Scale::Names(self.labels.iter().map(|label| truncate_label(label)).collect()),
-                Form::Plain,
+                NumberFormat::Plain,
             );
         };
         let positions = self.labels.iter().map(|label| self.position(label));
         let min = positions.clone().fold(f64::INFINITY, f64::min);
         let max = positions.fold(0.0, f64::max);
         let scale = if min > 0.0 && max >= 10.0 * min { Scale::Log } else { Scale::Linear };
-        axis(numeric.label(), scale, Form::Plain)
+        axis(numeric.label(), scale, NumberFormat::Plain)
     }
 }
 

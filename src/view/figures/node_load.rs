@@ -1,7 +1,7 @@
 //! Plots how a run's work and data are distributed over its nodes.
 
 use super::common::{axis, run_subtitle, series};
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 use crate::results::reader::RunFiles;
 
 const LOAD_METRICS: [(&str, &str); 3] = [
@@ -28,7 +28,7 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
         let line = ends.map(|x| Point { x, y: mean, ..Point::default() }).to_vec();
         panels.push(Panel {
             title: String::new(),
-            y: Axis { least: Some(0.0), ..axis(label, Scale::Linear, Form::Percent) },
+            y: Axis { least: Some(0.0), ..axis(label, Scale::Linear, NumberFormat::Percent) },
             series: vec![series("", 0, SeriesStyle::Bars, points), series("mean", 6, SeriesStyle::Dashed, line)],
         });
     }
@@ -39,7 +39,7 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
         name: "load".into(),
         title: "Load per node".into(),
         about: run_subtitle(run, "One bar per node; the dashed line is the mean."),
-        x: axis("Node", Scale::Names(names), Form::Plain),
+        x: axis("Node", Scale::Names(names), NumberFormat::Plain),
         panels,
         shades: Vec::new(),
         notes: Vec::new(),

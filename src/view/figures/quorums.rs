@@ -9,8 +9,8 @@ use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::check::evaluate::median;
 use crate::measure::humanize::round_significant;
-use crate::plot::apart;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
+use crate::plot::group_digits;
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::lookup::{Cell, ZeroMeaning};
 use crate::view::numbers::format_failure_range;
@@ -222,7 +222,7 @@ fn format_margin(tails: &[Cell]) -> String {
 fn format_two_digits(value: f64) -> String {
     let rounded = round_significant(value, 2);
     let scaled = std::iter::successors(Some(rounded), |value| Some(value * 10.0));
-    apart(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
+    group_digits(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
 }
 
 fn cell(setting: &Setting, estimate: Option<ValueWithInterval>, zero: &str) -> GridCell {

@@ -13,11 +13,11 @@ use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::statistics::level;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::share::percent;
-use crate::plot::apart;
-use crate::plot::figure::{Axis, Form, Point, Scale};
+use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
+use crate::plot::group_digits;
 use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingSummary};
@@ -90,7 +90,7 @@ impl<'a> Setting<'a> {
 }
 
 pub(crate) fn window_query(metric: Metric, window: &str) -> Query {
-    Query { metric, narrow: Narrow { window: (window != "all").then(|| window.into()), ..Narrow::default() } }
+    Query { metric, narrow: QueryFilter { window: (window != "all").then(|| window.into()), ..QueryFilter::default() } }
 }
 
 /// Returns an axis name for a title. If the name is only the last segment of a field's path, such as `every`, it says
@@ -304,7 +304,7 @@ impl<'a> Settings<'a> {
         // The names hold only values, since the axis title names the parameters.
         let separator = if self.only_quorums_vary { "/" } else { ", " };
         let names = self.list.iter().map(|setting| self.label_parts(setting).join(separator));
-        Some(axis(self.axis_title(), Scale::Names(names.collect()), Form::Plain))
+        Some(axis(self.axis_title(), Scale::Names(names.collect()), NumberFormat::Plain))
     }
 
     /// Returns the name of an axis, with its client group if there are several.
@@ -396,7 +396,7 @@ impl<'a> Settings<'a> {
     pub fn subtitle(&self, description: &str) -> String {
         let settings = match self.list.len() {
             1 => "one setting".to_string(),
-            count => format!("{} settings", apart(&count.to_string())),
+            count => format!("{} settings", group_digits(&count.to_string())),
         };
         let scenario = super::common::scenario_label(&self.files.values.scenario, self.files.values.setup.as_ref());
         let filters: String = self.request.filters.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();

@@ -10,7 +10,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::Bound;
 use crate::measure::humanize::{exact_with_unit, precise_percent};
 use crate::measure::metrics::{Metric, MetricOp, Unit};
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::results::lookup::{Cell, Statistic};
 use crate::results::tables::POOLED_PREFIX;
 use crate::scenario::values::quantity::AxisUnit;
@@ -109,7 +109,7 @@ pub fn figure(settings: &Settings) -> Option<Figure> {
         name: "throughput-latency".into(),
         title,
         about: settings.subtitle(&statistics_note(settings, are_pooled)),
-        x: axis(label, scale, Form::Plain),
+        x: axis(label, scale, NumberFormat::Plain),
         panels,
         shades,
         notes,
@@ -136,7 +136,7 @@ fn statistics_note(settings: &Settings, are_pooled: bool) -> String {
 fn panel(label: String, series: Vec<Series>) -> Panel {
     let scale = choose_scale(series.iter().flat_map(|series| &series.points).map(|point| point.y));
     let least = if scale == Scale::Linear { Some(0.0) } else { None };
-    Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
+    Panel { title: String::new(), y: Axis { least, ..axis(label, scale, NumberFormat::Plain) }, series }
 }
 
 /// Builds the throughput panel, with a note if it could be misread.

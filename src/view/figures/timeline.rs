@@ -3,8 +3,8 @@
 use super::common::{axis, finite_value, run_subtitle, series};
 use super::metric::choose_scale;
 use crate::measure::number::plain;
-use crate::plot::apart;
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle, Shade};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle, Shade};
+use crate::plot::group_digits;
 use crate::results::lookup::{MetricReader, ResultFiles};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::summary::FaultOutcome;
@@ -28,11 +28,12 @@ fn panel_specs(run: &RunFiles) -> Vec<PanelSpec> {
     } else {
         ("P99, failures included (ms)", &P99_OF_ALL)
     };
-    let percent = |label: &str, min, max| Axis { least: min, most: max, ..axis(label, Scale::Linear, Form::Percent) };
-    let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, Form::Plain) };
+    let percent =
+        |label: &str, min, max| Axis { least: min, most: max, ..axis(label, Scale::Linear, NumberFormat::Percent) };
+    let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, NumberFormat::Plain) };
     vec![
         (count("Operations per second"), &[("ops.rate_per_s", "all operations")]),
-        (axis(p99, Scale::Log, Form::Plain), p99_columns),
+        (axis(p99, Scale::Log, NumberFormat::Plain), p99_columns),
         (percent("Success rate", None, Some(1.0)), &[("get.success", "get"), ("put.success", "put")]),
         (percent("Stale reads", Some(0.0), None), &[("stale.fraction", "")]),
         (count("Pending hints"), &[("hints.pending", "")]),
@@ -49,7 +50,7 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
     if let (Some(visible_count), Some(run_end)) = (bucket_count_without_idle_tail(&rows), end) {
         end = finite_value(&rows[visible_count], "at_ms").map(|ms| ms / 1e3);
         rows.truncate(visible_count);
-        notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(run_end))));
+        notes.push(format!("Not drawn: the idle end of the run, up to {} s.", group_digits(&plain(run_end))));
     }
     if let Some(from) = drain_bucket_start(&rows, end) {
         end = Some(from);
@@ -105,7 +106,7 @@ pub fn figure(run: &RunFiles) -> Option<Figure> {
                 .into(),
         );
     }
-    let x = axis("Virtual time (s)", Scale::Linear, Form::Plain);
+    let x = axis("Virtual time (s)", Scale::Linear, NumberFormat::Plain);
     Some(Figure {
         name: "timeline".into(),
         title: format!("Run timeline{}", if run.values.faults.is_empty() { "" } else { ", faults shaded" }),

@@ -11,7 +11,7 @@ use crate::check::evaluate::median;
 use crate::measure::Metric;
 use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
-use crate::plot::figure::{Form, Point, Scale};
+use crate::plot::figure::{NumberFormat, Point, Scale};
 use crate::plot::legend::LegendSymbol;
 use crate::results::outcomes::QUORUM_OPS;
 use crate::results::summary::expectation_kind::ExpectationSubject;
@@ -226,7 +226,7 @@ fn assemble_figure(
             label += ", or failure rate";
         }
         let scale = if latencies.contains(&0.0) { Scale::Linear } else { Scale::Log };
-        x_axes.push(axis(label, scale, Form::Plain));
+        x_axes.push(axis(label, scale, NumberFormat::Plain));
     }
 
     let mut notes = Vec::new();
@@ -245,7 +245,7 @@ fn assemble_figure(
         title: String::new(),
         subtitle: settings.subtitle(interval_note),
         x: x_axes,
-        y: vec![axis(y_label, if span > LINEAR_SPAN_MAX { Scale::Log } else { Scale::Linear }, Form::Percent)],
+        y: vec![axis(y_label, if span > LINEAR_SPAN_MAX { Scale::Log } else { Scale::Linear }, NumberFormat::Percent)],
         is_stacked: false,
         has_axis_per_panel: false,
         rows,

@@ -11,7 +11,7 @@ use crate::kernel::math::ln;
 use crate::measure::share::percent;
 use crate::plot::Drawing;
 use crate::plot::facets::{self, Dot, Facet, Facets, LabelPlacement, Line, LineKind};
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::reader::{Row, RunFiles};
 use crate::view::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, zero_label_index};
@@ -87,13 +87,13 @@ pub fn sweep_chart(settings: &Settings) -> Option<Figure> {
 }
 
 fn chart(subtitle: String, lines: Vec<Series>) -> Figure {
-    let y = Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, Form::Percent) };
+    let y = Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, NumberFormat::Percent) };
     let panel = |chunk: &[Series]| Panel { title: String::new(), y: y.clone(), series: chunk.to_vec() };
     Figure {
         name: NAME.into(),
         title: TITLE.into(),
         about: subtitle,
-        x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, Form::Plain),
+        x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, NumberFormat::Plain),
         panels: lines.chunks(LINES_MAX).map(panel).collect(),
         shades: Vec::new(),
         notes: Vec::new(),
@@ -176,7 +176,7 @@ pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
     }
 
     let band = describe_band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
-    let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, Form::Plain);
+    let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, NumberFormat::Plain);
     let highest = lines(&rows).flat_map(|line| &line.dots).map(|dot| dot.point.y).fold(0.0, f64::max);
     Some(Facets {
         name: NAME.into(),
@@ -185,7 +185,7 @@ pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
         x: vec![Axis { least: Some(0.0), most: (x_max > 0.0 && !is_sparse).then_some(x_max), ..time }],
         y: vec![Axis {
             most: (highest > 0.1).then_some(1.0),
-            ..axis(settings.label_with_window("Stale reads", "all"), Scale::Log, Form::Percent)
+            ..axis(settings.label_with_window("Stale reads", "all"), Scale::Log, NumberFormat::Percent)
         }],
         is_stacked: false,
         has_axis_per_panel: false,

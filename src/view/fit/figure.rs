@@ -1,7 +1,7 @@
 //! Plots the measured quantiles as dots on the simulated latency distribution.
 
 use crate::campaign::fit::{ComparedSeries, FitResult};
-use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 use crate::view::figures::common::{LINES_MAX, PANELS_MAX, axis, distinct, not_drawn_note, series, uppercase_first};
 
 fn point(fraction: f64, ms: f64) -> Point {
@@ -42,7 +42,7 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
             &operation_series.iter().map(|series| series.name.clone()).collect::<Vec<_>>(),
             LINES_MAX,
         ));
-        let y = axis(format!("{}s above this latency", uppercase_first(operation)), Scale::Log, Form::Percent);
+        let y = axis(format!("{}s above this latency", uppercase_first(operation)), Scale::Log, NumberFormat::Percent);
         panels.push(Panel { title: String::new(), y, series: lines });
     }
     let paths: Vec<&str> = fitted.delays.iter().map(|delay| delay.path.as_str()).collect();
@@ -61,7 +61,7 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
             "{name}, {model}. Dots are measured and lines are simulated; thin dashes extend beyond the last \
              measured quantile."
         ),
-        x: axis("Latency (ms)", Scale::Log, Form::Plain),
+        x: axis("Latency (ms)", Scale::Log, NumberFormat::Plain),
         panels,
         shades: Vec::new(),
         notes,

@@ -5,7 +5,7 @@ use super::labels::RowKey;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind};
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::humanize::{capitalize, pluralize, precise_percent};
 use crate::results::lookup::{Cell, Statistic};
 use crate::results::outcomes::{ALL_CLIENTS, Window};
@@ -103,7 +103,7 @@ fn harm_column(sweep: &SweepSummary, keys: &[RowKey<'_>], kind: CheckHarmKind) -
     let unit = if is_fraction { "" } else { per_run_suffix(sweep) };
     let mut column = SheetColumn { name: vec![adjective.into(), format!("{noun}{unit}")], ..SheetColumn::default() };
     for metric in [&declaration.metric].into_iter().chain(&declaration.related) {
-        column.queries.push(Query { metric: metric.clone(), narrow: Narrow::default() });
+        column.queries.push(Query { metric: metric.clone(), narrow: QueryFilter::default() });
     }
 
     for key in keys {

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use super::labels::settings_sheet;
 use super::{Sheet, SheetColumn, SheetRow};
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
-use crate::plot::apart;
+use crate::plot::group_digits;
 use crate::results::summary::latency_breakdown::{
     ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary,
 };
@@ -235,5 +235,5 @@ fn decimal_places(bands: &[&LatencyBand]) -> usize {
 }
 
 fn format_ms(ms: f64, decimals: usize) -> String {
-    if ms == 0.0 { "0".into() } else { apart(&format!("{ms:.decimals$}")) }
+    if ms == 0.0 { "0".into() } else { group_digits(&format!("{ms:.decimals$}")) }
 }

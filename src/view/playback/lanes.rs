@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
-use crate::network::{CutSpec, EndpointSet, Site};
+use crate::network::{ClientSite, EndpointSet, PartitionSpec};
 use crate::trace::recording::Operation;
 use crate::workload::config::{GroupConfig, Routing};
 use dynamo_sim_data::narration::names::TraceFormatter;
@@ -140,15 +140,15 @@ impl<'a> Lanes<'a> {
     }
 
     /// Returns the lanes on each side of a network partition.
-    pub fn partition_lanes(&self, cut: &CutSpec) -> Vec<Vec<i64>> {
+    pub fn partition_lanes(&self, cut: &PartitionSpec) -> Vec<Vec<i64>> {
         let lane = |owner: &LaneOwner| self.lane_by_owner.get(owner).copied();
         self.sides(cut).iter().map(|side| side.iter().filter_map(lane).collect()).collect()
     }
 
-    fn sides(&self, cut: &CutSpec) -> Vec<Vec<LaneOwner>> {
+    fn sides(&self, cut: &PartitionSpec) -> Vec<Vec<LaneOwner>> {
         match cut {
-            CutSpec::Between(sets) => sets.iter().map(|set| self.members(set)).collect(),
-            CutSpec::OneWay { from, to } => vec![self.members(from), self.members(to)],
+            PartitionSpec::Between(sets) => sets.iter().map(|set| self.members(set)).collect(),
+            PartitionSpec::OneWay { from, to } => vec![self.members(from), self.members(to)],
         }
     }
 
@@ -159,8 +159,8 @@ impl<'a> Lanes<'a> {
         });
         let is_member = |group: GroupId| {
             let region = match network.groups.get(group.index()) {
-                Some(Site::Region(region)) => Some(*region),
-                Some(Site::Rack(rack)) => Some(rack.region),
+                Some(ClientSite::Region(region)) => Some(*region),
+                Some(ClientSite::Rack(rack)) => Some(rack.region),
                 _ => None,
             };
             set.groups.contains(&group) || region.is_some_and(|region| set.regions.contains(&region))
@@ -195,7 +195,7 @@ impl<'a> Lanes<'a> {
 }
 
 /// Returns the first network partition in the script, whose sides determine the order of the lanes.
-fn first_cut(config: &RunConfig) -> Option<&CutSpec> {
+fn first_cut(config: &RunConfig) -> Option<&PartitionSpec> {
     config.steps.iter().find_map(|step| match &step.action {
         Action::Fault(Fault::Cut(cuts)) => cuts.first(),
         _ => None,

@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::tokens::angle;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::cluster::config::RunConfig;
-use crate::cluster::inspector::Inspected;
+use crate::cluster::inspector::NodeInspector;
 use crate::cluster::observation::{Header, Interest, NodeStep, Observation, Observer};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::kernel::time::SimTime;
@@ -80,7 +80,7 @@ impl MechanismRecorder<'_> {
         self.push_event(now, event);
     }
 
-    fn stored(&mut self, now: SimTime, node: Inspected<'_>, keys: &Directory) {
+    fn stored(&mut self, now: SimTime, node: NodeInspector<'_>, keys: &Directory) {
         let stored_keys = node.table().keys_sorted();
         if self.stored.get(&node.id()) != Some(&stored_keys) {
             let numbers: Vec<_> = stored_keys.iter().map(|key| key.0).collect();
@@ -91,7 +91,7 @@ impl MechanismRecorder<'_> {
     }
 
     /// Returns the Merkle hashes of the first key's range, level by level from the root.
-    fn merkle_hashes(&self, node: Inspected<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
+    fn merkle_hashes(&self, node: NodeInspector<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
         let depth = u32::from(self.config.node.anti_entropy?.depth);
         if depth > MAX_TREE_DEPTH || keys.is_empty() {
             return None;

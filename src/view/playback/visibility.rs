@@ -6,8 +6,8 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::config::{Action, Fates, RunConfig, ScriptedKind, ScriptedOp, Step, When};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::config::{Action, MessageOverrides, RunConfig, ScriptedKind, ScriptedOp, Step, StepTrigger};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::measure::models::scene::{Question, trial_setup};
@@ -41,7 +41,7 @@ impl VisibilityProbe {
     pub fn from_config(config: &RunConfig) -> Option<VisibilityProbe> {
         let mut found: Option<(VisibilityProbe, &ScriptedOp)> = None;
         for (number, step) in (0..).zip(&config.steps) {
-            let (Action::Operation(read), When::After { step: write, plus: Dist::Constant(after) }) =
+            let (Action::Operation(read), StepTrigger::After { step: write, plus: Dist::Constant(after) }) =
                 (&step.action, &step.when)
             else {
                 continue;
@@ -77,7 +77,7 @@ impl VisibilityProbe {
         Ok(counts)
     }
 
-    fn record_run(&self, end: &RunEnd, counts: &mut VisibilityCounts) {
+    fn record_run(&self, end: &RunOutcome, counts: &mut VisibilityCounts) {
         for result in end.steps.iter().filter(|result| result.outcome == Some(Outcome::Ok)) {
             counts.successful_writes += u32::from(result.step == self.write);
             if let Some(index) = self.reads.iter().position(|(step, _)| *step == result.step) {
@@ -101,7 +101,7 @@ impl VisibilityProbe {
         let is_modelled = |(number, step): (u32, &Step)| match &step.action {
             Action::Operation(operation) => {
                 let is_measured = number == self.write || self.reads.iter().any(|(read, _)| *read == number);
-                is_measured && operation.fates == Fates::default()
+                is_measured && operation.fates == MessageOverrides::default()
             }
             Action::Fault(_)
             | Action::Admin { .. }

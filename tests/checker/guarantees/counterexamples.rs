@@ -1,6 +1,6 @@
 //! Tests that known counterexamples have no guarantee, and that a guarantee is withdrawn if a run violates it.
 
-use dynamo_sim::check::assumptions::Threat;
+use dynamo_sim::check::assumptions::ViolatedPrecondition;
 use serde_json::Value as Json;
 
 use super::conditions::BY_GUARANTEE;
@@ -60,7 +60,7 @@ fn guarantee_lost_to_speed_change_is_only_a_note() {
     let folder = copy_fixtures(&["verdicts"]);
     folder.run_ok("sweep plain.json --seeds 8 -o old");
     let note = "not guaranteed";
-    let retried = Threat::TimestampsRenewed.reason();
+    let retried = ViolatedPrecondition::TimestampsRenewed.reason();
     for (set, code, expected) in [
         ("cluster.cpu=1us", 0, note),
         ("network.bandwidth=100Gbit/s", 0, note),
@@ -79,7 +79,7 @@ fn guarantee_lost_to_speed_change_is_only_a_note() {
 #[test]
 fn notice_for_named_property_lists_all_violated_preconditions() {
     let command = format!(r#"check r4.json --as-is --seeds 5..5 --where n=4 --set expect=["{NO_LOST_WRITES}"]"#);
-    let notice = format!("configuration: {}", Threat::TimestampsOfForwards.reason());
+    let notice = format!("configuration: {}", ViolatedPrecondition::TimestampsOfForwards.reason());
     copy_fixtures(&["verdicts"]).assert_exit(&command, 1, &[&notice]);
 }
 

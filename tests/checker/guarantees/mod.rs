@@ -1,5 +1,5 @@
 //! Tests the preconditions of guarantees. They are written by hand, so they are tested in both directions: no run
-//! violates a guarantee, and each violated precondition (`Threat`) causes harm in some run.
+//! violates a guarantee, and each violated precondition (`ViolatedPrecondition`) causes harm in some run.
 
 mod conditions;
 mod counterexamples;

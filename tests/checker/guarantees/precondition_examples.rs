@@ -1,4 +1,4 @@
-//! Tests that each `Threat` (a violated precondition of a guarantee) has an example that violates the property.
+//! Tests that each `ViolatedPrecondition` (a violated precondition of a guarantee) has an example that violates the property.
 //!
 //! The examples are the rows of `tests/data/witnesses.json`. In each row, `set` has the overrides that add the threat
 //! to the base scenario, and `violates` lists the properties that the run then violates. `with` names a second threat

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_sim::campaign::runs::facts::{Fact, FactValue};
 use dynamo_sim::campaign::runs::late_writes::LateWrite;
 use dynamo_sim::campaign::{Campaign, RunResult, RunSummaries, simulate};
-use dynamo_sim::check::assumptions::{Guarantee, Threat};
-use dynamo_sim::check::{Finding, Property, Verdict};
+use dynamo_sim::check::assumptions::{Guarantee, ViolatedPrecondition};
+use dynamo_sim::check::{Property, PropertyResult, Verdict};
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::spec::{Action, Spec, Versioning};
 use dynamo_sim::scenario::{Loaded, load};
@@ -79,7 +79,7 @@ fn generate_scenario(number: u64) -> (Memory, Loaded) {
 }
 
 fn violation(run: &RunResult, property: Property) -> Option<&str> {
-    if let Finding::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
+    if let PropertyResult::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
 }
 
 /// Returns whether all properties agree on which of two writes is newer. Under timestamps they may not: linearizability
@@ -87,8 +87,8 @@ fn violation(run: &RunResult, property: Property) -> Option<&str> {
 /// detected by each version's dot (node and counter), which some settings reuse for different writes.
 fn has_unambiguous_write_order(spec: &Spec, run: &RunResult) -> bool {
     let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
-    let has_one_writer =
-        spec.guarantee(Property::Linearizable) == Guarantee::NotGuaranteed(Threat::TimestampsDecide.reason());
+    let has_one_writer = spec.guarantee(Property::Linearizable)
+        == Guarantee::NotGuaranteed(ViolatedPrecondition::TimestampsDecide.reason());
     let has_late_write = run.facts.get(&Fact::LateWrite) != Some(&FactValue::LateWrite(LateWrite::None));
     if has_timestamps { has_one_writer && !has_late_write } else { violation(run, Property::DotsUnique).is_none() }
 }
@@ -110,7 +110,7 @@ fn may_differ_from_linearizability(spec: &Spec, run: &RunResult, property: Prope
 fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
     let (mut found, spec) = (Vec::new(), &campaign.loaded.settings[0].spec);
     let is_linearizable =
-        run.findings[&Property::Linearizable] == Finding::Held && has_unambiguous_write_order(spec, run);
+        run.findings[&Property::Linearizable] == PropertyResult::Held && has_unambiguous_write_order(spec, run);
     for (property, example) in
         Property::ALL.iter().filter_map(|&candidate| Some((candidate, violation(run, candidate)?)))
     {
@@ -176,10 +176,12 @@ fn no_random_scenario_violates_a_guaranteed_property() {
 fn saved_counterexamples_have_no_contradictions() {
     for directory in entries(root().join("tests/data/contradictions")) {
         let first: u64 = directory.file_name().unwrap().to_str().unwrap().parse().unwrap();
-        let campaign =
-            Campaign::from_scenario(load_file(directory.join("drawn.json"), &[("measure.check_budget", "20000")]), None)
-                .unwrap()
-                .with_all_properties();
+        let campaign = Campaign::from_scenario(
+            load_file(directory.join("drawn.json"), &[("measure.check_budget", "20000")]),
+            None,
+        )
+        .unwrap()
+        .with_all_properties();
         for seed in first..first + SEEDS_IF_NEAR_MISS {
             let run = simulate(&campaign.config(0, seed).unwrap().0, 0, &campaign.checks, true);
             assert_eq!(contradictions(&campaign, &run), [""; 0], "seed {seed}");

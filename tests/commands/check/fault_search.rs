@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::cluster::config::{Action, Fault, RunConfig, When};
-use dynamo_sim::network::CutSpec;
+use dynamo_sim::cluster::config::{Action, Fault, RunConfig, StepTrigger};
+use dynamo_sim::network::PartitionSpec;
 use dynamo_sim::protocol::disk::DiskFate;
 use dynamo_sim::scenario::generate::swarm;
 use dynamo_sim::scenario::source::Memory;
@@ -27,7 +27,9 @@ type TimedFault = (f64, f64, Fault);
 
 fn faults_of(config: RunConfig) -> Vec<TimedFault> {
     let timed = config.steps.into_iter().map(|step| match (step.when, step.lasts, step.action) {
-        (When::At(at), Some(lasts), Action::Fault(fault)) => (at.as_ms(), at.as_ms() + lasts.mean() / 1e6, fault),
+        (StepTrigger::At(at), Some(lasts), Action::Fault(fault)) => {
+            (at.as_ms(), at.as_ms() + lasts.mean() / 1e6, fault)
+        }
         other => panic!("{other:?}"),
     });
     timed.collect()
@@ -102,7 +104,8 @@ fn given_presence_selects_same_runs_as_without_check() {
 fn only_check_isolates_racks_and_only_without_given_shapes() {
     let rack_cuts = |runs: Vec<Vec<TimedFault>>| {
         let racks: Vec<_> = [0, 3, 6].map(|first| dynamo_sim::network::EndpointSet::of_nodes(first..first + 3)).into();
-        let isolates_rack = |cut: &CutSpec| matches!(cut, CutSpec::Between(sides) if racks.contains(&sides[0]));
+        let isolates_rack =
+            |cut: &PartitionSpec| matches!(cut, PartitionSpec::Between(sides) if racks.contains(&sides[0]));
         runs.concat().iter().filter(|(.., fault)| matches!(fault, Fault::Cut(cuts) if isolates_rack(&cuts[0]))).count()
     };
     assert!(rack_cuts(checked_runs(r#"["cut"]"#)) > SEEDS.count());

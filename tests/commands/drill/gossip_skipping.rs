@@ -2,7 +2,7 @@
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::cluster::outcome::RunEnd;
+use dynamo_sim::cluster::outcome::RunOutcome;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::node_event::NodeEvent;
 use serde_json::{Value as Json, json};
@@ -43,7 +43,7 @@ fn partition_scenario(detector: Json) -> Json {
     scenario
 }
 
-fn run(scenario: &Json, set: &[(&str, &str)]) -> (SuspicionLog, RunEnd) {
+fn run(scenario: &Json, set: &[(&str, &str)]) -> (SuspicionLog, RunOutcome) {
     let (config, mut log) = (config(&scenario.to_string(), set, 1), SuspicionLog::default());
     let end = cluster::run(&config, &mut [&mut log]);
     assert_eq!(end, cluster::run(&config, &mut []), "the calm ends whether or not anybody hears of a suspicion");

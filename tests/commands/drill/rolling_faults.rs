@@ -1,13 +1,13 @@
 //! Tests faults that hit nodes one after another (`in_turn`), and steps that wait for recovery.
 
 use dynamo_sim::cluster::config::Action;
-use dynamo_sim::cluster::{self, outcome::RunEnd};
+use dynamo_sim::cluster::{self, outcome::RunOutcome};
 use serde_json::{Value as Json, json};
 
 use crate::common::config;
 
 /// Runs `script`. Returns the run's outcome and, for each fault, its nodes, start time and end time in seconds.
-fn simulate(script: Json) -> (RunEnd, Vec<(Vec<usize>, f64, f64)>) {
+fn simulate(script: Json) -> (RunOutcome, Vec<(Vec<usize>, f64, f64)>) {
     let mut scenario = super::cluster(&["east"], 20, 100);
     (scenario["duration"], scenario["script"]) = (json!({ "after_recovery": "1s", "at_most": "10min" }), script);
     let config = config(&scenario.to_string(), &[], 1);

@@ -13,7 +13,7 @@ mod old_formats;
 mod repair_times;
 mod write_loss;
 
-use dynamo_sim::cluster::config::{Action, Fault, When};
+use dynamo_sim::cluster::config::{Action, Fault, StepTrigger};
 use dynamo_sim::protocol::disk::DiskFate;
 use dynamo_sim::{Bias, Nines, NinesSetting, Risk, Scenario, Status};
 
@@ -323,7 +323,9 @@ fn each_node_fails_at_its_own_rate_and_failures_overlap() {
     let config = config(RING, &[("failures", failures), ("cluster.nodes", "200"), ("duration", "1460d")], 1);
     let (mut counts, mut starts) = ([0.0; 2], Vec::new());
     for step in &config.steps {
-        let (When::At(time), Action::Fault(Fault::Crash { disk, .. })) = (&step.when, &step.action) else { panic!() };
+        let (StepTrigger::At(time), Action::Fault(Fault::Crash { disk, .. })) = (&step.when, &step.action) else {
+            panic!()
+        };
         counts[usize::from(*disk == DiskFate::Kept)] += 1.0;
         starts.push(time.as_ms() / 86_400e3);
     }

@@ -1,6 +1,6 @@
 //! Tests that no label in a figure overlaps another, leaves the sheet or is truncated.
 
-use dynamo_sim::plot::{Align, At, Canvas, Color, Dashes, Drawing, Sheet, width};
+use dynamo_sim::plot::{Align, Canvas, CanvasPoint, Color, Dashes, Drawing, Sheet, width};
 use serde_json::json;
 
 use super::trade_offs::{drawings, fixture, run_sweep};
@@ -14,16 +14,16 @@ const ASCENT: f64 = 0.76;
 const DESCENT: f64 = 0.21;
 
 impl Canvas for TextBoxes {
-    fn area(&mut self, _: &[At], _: Color) {}
-    fn line(&mut self, _: &[At], _: Color, _: f64, _: Dashes) {}
-    fn mark(&mut self, _: At, _: usize, _: bool, _: Color, _: Color) {}
+    fn area(&mut self, _: &[CanvasPoint], _: Color) {}
+    fn line(&mut self, _: &[CanvasPoint], _: Color, _: f64, _: Dashes) {}
+    fn mark(&mut self, _: CanvasPoint, _: usize, _: bool, _: Color, _: Color) {}
 
-    fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, _: Color) {
+    fn text(&mut self, text: &str, (x, y): CanvasPoint, align: Align, size: f64, _: Color) {
         let left = align.left(x, width(text, size));
         self.0.push((text.into(), [left, y - ASCENT * size, left + width(text, size), y + DESCENT * size]));
     }
 
-    fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, _: Color) {
+    fn vertical_text(&mut self, text: &str, (x, y): CanvasPoint, size: f64, _: Color) {
         let half = width(text, size) / 2.0;
         self.0.push((text.into(), [x - ASCENT * size, y - half, x + DESCENT * size, y + half]));
     }

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use dynamo_sim::plot;
 use dynamo_sim::plot::Sheet;
 use dynamo_sim::plot::figure::{Figure, Point, Scale, Series, SeriesStyle};
 use dynamo_sim::results::reader::Results;
 use dynamo_sim::results::run_dir::sealed;
-use dynamo_sim::plot;
 use dynamo_sim::view::figures;
 use serde_json::json;
 

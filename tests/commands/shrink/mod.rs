@@ -14,7 +14,7 @@ use dynamo_sim::campaign::shrink::record::{Recorder, Request};
 use dynamo_sim::campaign::shrink::{faults, requests, script};
 use dynamo_sim::cluster;
 use dynamo_sim::protocol::operation::Outcome;
-use dynamo_sim::scenario::build::{Built, run_config};
+use dynamo_sim::scenario::build::{BuiltRun, run_config};
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
@@ -24,7 +24,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{self, Folder, copy_fixtures, folder_with_scenario, one_line, run, status, text};
 
-fn build(spec: &Spec) -> Built {
+fn build(spec: &Spec) -> BuiltRun {
     let text = spec.to_string();
     let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     let spec = &loaded.settings[0].spec;
@@ -32,7 +32,7 @@ fn build(spec: &Spec) -> Built {
 }
 
 /// Runs a scenario, and returns its digest and recorded requests.
-fn simulate(built: &Built) -> (u128, Recorder) {
+fn simulate(built: &BuiltRun) -> (u128, Recorder) {
     let mut recorder = Recorder::default();
     let end = cluster::run(&built.config, &mut [&mut recorder]);
     (end.digest, recorder)
@@ -41,14 +41,14 @@ fn simulate(built: &Built) -> (u128, Recorder) {
 /// A request as its client saw it: start time, kind, key, contacted node, and end time with outcome.
 type ObservedRequest = (u64, OpKind, String, Option<String>, Option<(u64, Outcome)>);
 
-fn observe_request(built: &Built, request: &Request) -> ObservedRequest {
+fn observe_request(built: &BuiltRun, request: &Request) -> ObservedRequest {
     let config = &built.config;
     let via = request.via.map(|node| config.node_names[node.index()].clone());
     let ended = request.ended.map(|(time, outcome)| (time.0, outcome));
     (request.began_at.0, request.kind, config.keys.name(request.key), via, ended)
 }
 
-fn observed_requests(built: &Built, recorder: &Recorder) -> Vec<ObservedRequest> {
+fn observed_requests(built: &BuiltRun, recorder: &Recorder) -> Vec<ObservedRequest> {
     let mut observed: Vec<ObservedRequest> =
         recorder.requests.iter().map(|request| observe_request(built, request)).collect();
     observed.sort();

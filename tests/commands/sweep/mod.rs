@@ -22,7 +22,7 @@ use dynamo_sim::campaign::aggregate::{Record, Rows};
 use dynamo_sim::campaign::statistics::MedianInterval;
 use dynamo_sim::campaign::statistics::{median_interval, paired};
 use dynamo_sim::results::journal::{self, Codec, DamagePolicy, Journal, Shelf};
-use dynamo_sim::results::provenance::{Header};
+use dynamo_sim::results::provenance::Header;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 
@@ -249,7 +249,9 @@ fn read_journal_runs(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, 
         runs.push(run);
         is_new
     };
-    journal::read_with(path, |_| None, DamagePolicy::Reject, codec, each).map(|_| runs).map_err(|error| error.to_string())
+    journal::read_with(path, |_| None, DamagePolicy::Reject, codec, each)
+        .map(|_| runs)
+        .map_err(|error| error.to_string())
 }
 
 #[test]
@@ -266,7 +268,8 @@ fn journal_detects_corruption_and_drops_only_torn_last_line() {
     for seed in 1..=3 {
         for setting in 0..campaign.loaded.settings.len() {
             let mut run = crate::common::simulate_record(&campaign, setting, seed);
-            let position = written.append(run.summary.setting, run.summary.seed, &codec.encode(&run)).expect("it can be written");
+            let position =
+                written.append(run.summary.setting, run.summary.seed, &codec.encode(&run)).expect("it can be written");
             all_runs.push((setting as u32, seed));
             // `Shelf::row` does not decode these fields, so clear them in the expected row.
             run.row.parts.clear();

@@ -1,7 +1,7 @@
 //! Tests client options: operation mix and timing, request routing, and sibling merging.
 
 use dynamo_sim::cluster;
-use dynamo_sim::cluster::observation::{Finished, Interest, Observation, Observer};
+use dynamo_sim::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
 
 use super::{
@@ -161,7 +161,7 @@ impl Observer for WrittenValues {
         Interest { operations: true, ..Interest::default() }
     }
     fn observe(&mut self, _now: SimTime, observation: &Observation<'_>) {
-        if let Observation::Finished(Finished { written: Some(version), .. }) = observation {
+        if let Observation::Finished(FinishedOperation { written: Some(version), .. }) = observation {
             self.0.insert(format!("{:?}", version.value()));
         }
     }

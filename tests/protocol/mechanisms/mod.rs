@@ -13,8 +13,8 @@ mod replica_selection;
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::Observer;
-use dynamo_sim::cluster::outcome::RunEnd;
-use dynamo_sim::measure::{Measured, Recorder, Scope};
+use dynamo_sim::cluster::outcome::RunOutcome;
+use dynamo_sim::measure::{Recorder, RunMetrics, Scope};
 use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::metrics;
@@ -22,8 +22,8 @@ use dynamo_sim::scenario::metrics;
 use crate::common::{OverrideList, assert_terms, load_text};
 
 struct SimulatedRun {
-    end: RunEnd,
-    measured: Measured,
+    end: RunOutcome,
+    measured: RunMetrics,
 }
 
 impl SimulatedRun {

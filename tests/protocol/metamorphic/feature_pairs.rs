@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim::campaign::{Checks, simulate, verdicts::expect::expectations};
-use dynamo_sim::check::Finding;
+use dynamo_sim::check::PropertyResult;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, cases, push};
@@ -95,7 +95,7 @@ fn audit_random_scenario(mut rng: CaseRng) -> (BTreeSet<Feature>, Vec<String>) {
     let run = simulate(&build_run_config(&loaded, 0, rng.seed), 0, &checks, false);
     assert!(run.findings.len() > 30, "the contracts of the mechanisms are guaranteed");
     let overrides: Vec<String> = set.iter().map(|(path, value)| format!("--set '{path}={value}'")).collect();
-    let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, Finding::Violated { .. }));
+    let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, PropertyResult::Violated { .. }));
     let describe = |found| format!("seed {}: {found:?}\n{scenario} {}", rng.seed, overrides.join(" "));
     (features, violated.map(describe).collect())
 }

@@ -19,30 +19,30 @@ mod vector_clocks;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::campaign::{runs::simulate::simulate_observed};
+use dynamo_sim::campaign::runs::simulate::simulate_observed;
 use dynamo_sim::cluster::observation::Observer;
-use dynamo_sim::measure::{Measured, Scope};
+use dynamo_sim::measure::{RunMetrics, Scope};
 use dynamo_sim::scenario::metrics;
 use serde_json::Value as Json;
 
 use crate::common::{OverrideList, config};
 
-fn run(scenario: &Json, set: OverrideList<'_>) -> Measured {
+fn run(scenario: &Json, set: OverrideList<'_>) -> RunMetrics {
     run_with_observers(scenario, set, Vec::new())
 }
 
-fn run_with_observers(scenario: &Json, set: OverrideList<'_>, observers: Vec<&mut dyn Observer>) -> Measured {
+fn run_with_observers(scenario: &Json, set: OverrideList<'_>, observers: Vec<&mut dyn Observer>) -> RunMetrics {
     let config = config(&scenario.to_string(), set, scenario["seed"].as_u64().expect("it has a seed"));
     simulate_observed(&config, 0, &Default::default(), true, observers).measured.expect("all is kept")
 }
 
-fn metric(run: &Measured, path: &str) -> f64 {
+fn metric(run: &RunMetrics, path: &str) -> f64 {
     let value = run.value(&metrics::parse(path).expect("it is a metric"), &Scope::default());
     value.number().unwrap_or_else(|| panic!("{path} is {value:?}"))
 }
 
 /// Asserts that two runs agree on every metric whose path `is_compared` accepts.
-fn assert_same_metrics(scenario: &Json, runs: [&Measured; 2], is_compared: impl Fn(&str) -> bool) {
+fn assert_same_metrics(scenario: &Json, runs: [&RunMetrics; 2], is_compared: impl Fn(&str) -> bool) {
     let mut pairs: BTreeMap<String, [Option<f64>; 2]> = BTreeMap::new();
     for (side, run) in runs.into_iter().enumerate() {
         for (metric, value) in run.values(&Scope::default(), |metric| is_compared(&metric.to_string())) {

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use dynamo_sim::campaign::runs::sampling_error::{SamplingErrorGroup, imprecise_quantities};
 use dynamo_sim::kernel::ids::GroupId;
-use dynamo_sim::measure::{Measured, Scope};
+use dynamo_sim::measure::{RunMetrics, Scope};
 use dynamo_sim::scenario::metrics;
 use serde_json::{Value as Json, json};
 
@@ -137,7 +137,7 @@ fn add_cold_data(scenario: &mut Json) {
 }
 
 /// Simulates every operation and every key. An idle client group provides the cold keys.
-fn run_in_full(scenario: &Json, seed: u64) -> Measured {
+fn run_in_full(scenario: &Json, seed: u64) -> RunMetrics {
     let mut scenario = scenario.clone();
     scenario["seed"] = json!(seed);
     if !scenario["cluster"]["data"].take().is_null() {
@@ -150,7 +150,7 @@ fn run_in_full(scenario: &Json, seed: u64) -> Measured {
 }
 
 /// Returns the metrics to compare. Failure rates below 1 % count as 1 %, because a sample misses brief failures.
-fn metric_values(run: &Measured, scenario: &Json, limit: Bottleneck) -> Vec<(&'static str, SamplingErrorGroup, f64)> {
+fn metric_values(run: &RunMetrics, scenario: &Json, limit: Bottleneck) -> Vec<(&'static str, SamplingErrorGroup, f64)> {
     let number = |path: &str, client| {
         let value = run.value(&metrics::parse(path).expect("it is a metric"), &Scope { client, ..Scope::default() });
         value.number().unwrap_or_else(|| panic!("{path} is {value:?}\n{scenario}"))

@@ -51,8 +51,8 @@ fn assert_buckets_equal_windows(count: u64) {
             scenario["windows"][format!("b{bucket}")] = json!({ "from": from, "to": to });
         }
         let series_json = Json::from_iter(series.iter().map(Query::to_string)).to_string();
-        let campaign =
-            Campaign::from_scenario(load_text(&scenario.to_string(), &[("series", &series_json)]), None).expect("it is valid");
+        let campaign = Campaign::from_scenario(load_text(&scenario.to_string(), &[("series", &series_json)]), None)
+            .expect("it is valid");
         let (config, _) = campaign.config(0, rng.seed).expect("it makes a run");
         let run = simulate(&config, 0, &campaign.checks, true).measured.expect("all is kept");
         assert_eq!((run.end().digest, run.series().len()), (digest, series.len()));

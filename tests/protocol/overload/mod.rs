@@ -4,8 +4,8 @@ mod closed_forms;
 mod coordinators;
 mod replica_selection;
 
-use dynamo_sim::campaign::{simulate};
-use dynamo_sim::measure::{Measured, Metric, Scope};
+use dynamo_sim::campaign::simulate;
+use dynamo_sim::measure::{Metric, RunMetrics, Scope};
 use serde_json::{Value as Json, json};
 
 use crate::common::{OverrideList, config};
@@ -31,7 +31,7 @@ fn scenario(nodes: u32, workers: Json, rate: u32) -> Json {
 }
 
 /// The measurements of a scenario, one per seed.
-struct Runs(Vec<Measured>);
+struct Runs(Vec<RunMetrics>);
 
 impl Runs {
     fn simulate(scenario: &Json, set: OverrideList<'_>) -> Runs {

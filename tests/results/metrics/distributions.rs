@@ -1,7 +1,7 @@
 //! Tests arbitrary percentiles, distributions and gauges over time against calculated values, and how `plot` draws
 //! them.
 
-use dynamo_sim::measure::metrics::{Kind, Metric, Narrowing};
+use dynamo_sim::measure::metrics::{FilterDimension, Kind, Metric};
 use serde_json::json;
 
 use super::{assert_near, assert_output, csv_column, plotted_values};
@@ -208,7 +208,9 @@ fn figure_for_view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
     let is_timed = is_level || metric.kind() == Kind::Distribution && !name.starts_with("atomicity");
     match view {
         "window" | "time" => (json!({ "y": name, "x": view }), is_timed || metric.has_windows()),
-        "region" => (json!({ "y": name, "x": view }), metric.narrowing() == Narrowing::Client && metric.has_groups()),
+        "region" => {
+            (json!({ "y": name, "x": view }), metric.narrowing() == FilterDimension::Client && metric.has_groups())
+        }
         "node" => {
             (json!({ "y": name, "x": view }), metric.has_nodes() && metric.is_of_balance() == metric.needs_node())
         }

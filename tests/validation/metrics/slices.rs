@@ -1,11 +1,11 @@
 //! Checks on random scenarios that each metric of a slice (window, client group, operation kind or step) is consistent
 //! with its value for the whole run.
 
-use dynamo_sim::check::judge::{Judge, Wants};
+use dynamo_sim::check::checker::{Checker, CheckerOptions};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::ids::GroupId;
-use dynamo_sim::measure::metrics::{Kind, LevelStat, MetricOp, Narrowing, Stat};
-use dynamo_sim::measure::{Measured, Metric, MetricValue, Recorder, Scope};
+use dynamo_sim::measure::metrics::{FilterDimension, GaugeStat, Kind, MetricOp, Stat};
+use dynamo_sim::measure::{Metric, MetricValue, Recorder, RunMetrics, Scope};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
@@ -48,9 +48,10 @@ fn random_scenario(rng: &mut TestRng) -> Json {
     })
 }
 
-fn measure(config: &RunConfig) -> Measured {
+fn measure(config: &RunConfig) -> RunMetrics {
     let levels = Metric::all_where(Metric::has_windows_on_request);
-    let (mut recorder, mut judge) = (Recorder::new(config).with_levels(&levels), Judge::new(config, Wants::default()));
+    let (mut recorder, mut judge) =
+        (Recorder::new(config).with_gauges(&levels), Checker::new(config, CheckerOptions::default()));
     judge.measure_levels(&levels);
     let end = dynamo_sim::cluster::run(config, &mut [&mut recorder, &mut judge]);
     recorder.finish(config, &end, Some(judge.finish().1))
@@ -63,7 +64,7 @@ fn is_near(a: f64, b: f64) -> bool {
 /// Returns whether the metric, without a window, covers the whole run including warm-up or `settle`, as documented in
 /// the reference. A suspicion is counted when it ends, which may be during `settle`.
 fn extends_beyond_measured_window(metric: &Metric) -> bool {
-    let is_extreme_or_last = matches!(metric.kind(), Kind::Level(LevelStat::Max | LevelStat::Min | LevelStat::End));
+    let is_extreme_or_last = matches!(metric.kind(), Kind::Level(GaugeStat::Max | GaugeStat::Min | GaugeStat::End));
     metric.has_windows_on_request()
         && (is_extreme_or_last || matches!(metric, Metric::DetectionLatency(_) | Metric::DetectionMistake(_)))
 }
@@ -129,7 +130,7 @@ fn find_inconsistencies(draw: u64) -> Vec<String> {
             let sliced = overall(&Metric::from_path(&format!("{}.{rest}", op.word())).unwrap());
             check(sliced == whole, format!("{sliced:?} of its only kind, {op:?}"));
         }
-        if metric.narrowing() == Narrowing::Step {
+        if metric.narrowing() == FilterDimension::Step {
             let sliced = value_in(&metric, Scope { step: Some(0), ..Scope::default() });
             check(sliced.number() <= whole.number(), format!("{sliced:?} of its only step"));
         }

@@ -26,7 +26,7 @@ mod source_rules;
 mod vnodes;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::cluster::outcome::RunEnd;
+use dynamo_sim::cluster::outcome::RunOutcome;
 use dynamo_sim::kernel::ids::Endpoint;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::network::Leg;
@@ -128,7 +128,7 @@ impl Observer for MessageRecorder<'_> {
 
 /// A finished run and the messages it sent, excluding gossip and heartbeats.
 struct Execution {
-    end: RunEnd,
+    end: RunOutcome,
     names: Vec<String>,
     sent: Vec<SentMessage>,
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use dynamo_sim::cluster::config::{Action, Fault, RunConfig};
 use dynamo_sim::kernel::ids::{KeyId, NodeId, OpId};
 use dynamo_sim::kernel::time::Span;
-use dynamo_sim::network::CutSpec;
+use dynamo_sim::network::PartitionSpec;
 use dynamo_sim::protocol::admin::Admin;
 use dynamo_sim::protocol::operation::Outcome;
 use dynamo_sim::ring::Placement;
@@ -196,7 +196,7 @@ enum Allowed {
 const RING_DELAY: Span = Span::from_secs(30);
 
 /// Returns the faults that had lasted for the ring delay at `from`, and were still active at `to`.
-fn long_faults<'a>(config: &'a RunConfig, end: &RunEnd, from: SimTime, to: SimTime) -> Vec<&'a Fault> {
+fn long_faults<'a>(config: &'a RunConfig, end: &RunOutcome, from: SimTime, to: SimTime) -> Vec<&'a Fault> {
     let mut faults = Vec::new();
     for result in &end.faults {
         if let Action::Fault(fault) = &config.steps[result.step as usize].action
@@ -210,12 +210,16 @@ fn long_faults<'a>(config: &'a RunConfig, end: &RunEnd, from: SimTime, to: SimTi
 }
 
 fn separates(fault: &Fault, first: NodeId, second: NodeId) -> bool {
-    let [CutSpec::Between(sides)] = fault.links() else { return false };
+    let [PartitionSpec::Between(sides)] = fault.links() else { return false };
     sides[0].nodes.contains(&first) != sides[0].nodes.contains(&second)
 }
 
 /// Returns whether a change completed between the write and the read, while it ignored a member that holds their key.
-fn has_ignored_replica(StaleRead { read, missed_write: write }: &StaleRead, config: &RunConfig, end: &RunEnd) -> bool {
+fn has_ignored_replica(
+    StaleRead { read, missed_write: write }: &StaleRead,
+    config: &RunConfig,
+    end: &RunOutcome,
+) -> bool {
     let mut replicas = [&write.replicas[..], &read.replicas].concat();
     for change in &end.moves {
         let Some(completed_at) = change.to else { continue };
@@ -229,7 +233,7 @@ fn has_ignored_replica(StaleRead { read, missed_write: write }: &StaleRead, conf
     false
 }
 
-fn explain(stale: &StaleRead, config: &RunConfig, end: &RunEnd) -> Option<Allowed> {
+fn explain(stale: &StaleRead, config: &RunConfig, end: &RunOutcome) -> Option<Allowed> {
     let StaleRead { read, missed_write: write } = stale;
     let is_read_behind = write.placement.in_force.iter().any(|change| !read.placement.in_force.contains(change));
     if config.store.as_deref() == Some("scylladb-6") {

@@ -13,7 +13,7 @@ use crate::campaign::statistics::reduction::RunContribution;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::sampled::SampleBasis;
 use crate::campaign::verdicts::unsettled::may_still_converge;
-use crate::check::Finding;
+use crate::check::PropertyResult;
 use crate::check::expectation::{BoundKind, Query};
 use crate::measure::metrics::{Kind, MetricOp};
 use crate::measure::{Metric, MetricValue};
@@ -221,14 +221,14 @@ impl Requirement {
                     run.checks.properties.iter().zip(&run.findings).filter(|(property, _)| asserted.contains(property));
                 let late_write = run.late_write();
                 let findings = findings.filter(|(property, _)| !(*is_all && late_write.exempts(**property)));
-                let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
+                let findings: Vec<&PropertyResult> = findings.map(|(_, finding)| finding).collect();
                 if asserted.is_empty() && !is_all {
                     Reading::Impossible
                 } else if !is_all && asserted.iter().any(|property| may_still_converge(*property, run)) {
                     Reading::Unknown
-                } else if findings.iter().any(|finding| matches!(finding, Finding::Violated { .. })) {
+                } else if findings.iter().any(|finding| matches!(finding, PropertyResult::Violated { .. })) {
                     Reading::Value(1.0)
-                } else if findings.iter().any(|finding| **finding != Finding::Held) {
+                } else if findings.iter().any(|finding| **finding != PropertyResult::Held) {
                     Reading::Unknown
                 } else if has_sampling_caveat.get(run.setting as usize) == Some(&true) {
                     Reading::Sampled { value: Some(0.0), events: None, basis: SampleBasis::NoEvent }

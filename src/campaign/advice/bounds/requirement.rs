@@ -9,7 +9,7 @@ use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::bound_rule::ClientSubset;
 use crate::campaign::verdicts::sampled::{SampledQuery, SamplingCaveat, caveats_affect_verdict};
 use crate::check::Property;
-use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
+use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 use crate::measure::metrics::Unit;
 use crate::measure::{Metric, humanize};
 use crate::scenario::Loaded;
@@ -27,9 +27,9 @@ pub struct Requirement {
     pub(super) settings: Option<Vec<u32>>,
     /// For each setting, the clients (all, or one group) who are guaranteed never to suffer the bounded harm, or `None`
     /// if there is no such guarantee. Empty if no guarantee can meet this kind of bound.
-    pub(super) guaranteed_clients: Vec<Option<Narrow>>,
+    pub(super) guaranteed_clients: Vec<Option<QueryFilter>>,
     /// The statistic over runs that the expectation names.
-    pub(super) over: Option<Over>,
+    pub(super) over: Option<SeedAggregation>,
     /// Whether a sweep passes only if every single run has enough samples for the metric. False for a bound from
     /// `--require`, where the samples of all runs count together.
     pub(super) needs_samples_per_run: bool,
@@ -63,7 +63,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
     let mut requirements = Vec::new();
     for (index, (declared, expectation)) in loaded.base.expect.iter().zip(expectations).enumerate() {
         let is_setting_specific = declared.where_.is_some() || declared.versus.is_some() || declared.along.is_some();
-        if is_setting_specific || matches!(expectation.over, Some(Over::Some | Over::Share(_))) {
+        if is_setting_specific || matches!(expectation.over, Some(SeedAggregation::Some | SeedAggregation::Share(_))) {
             continue;
         }
         match &expectation.subject {
@@ -161,10 +161,10 @@ impl Requirement {
     }
 
     /// Applies the bound to the mean or median of the runs, if it would otherwise apply to each run.
-    pub(super) fn over(mut self, over: Option<Over>) -> Requirement {
+    pub(super) fn over(mut self, over: Option<SeedAggregation>) -> Requirement {
         let suffix = match over {
-            Some(Over::Mean) => " (mean)",
-            Some(Over::Median) => " (median)",
+            Some(SeedAggregation::Mean) => " (mean)",
+            Some(SeedAggregation::Median) => " (median)",
             _ => return self,
         };
         if self.applies_to_each_run() && !self.forbids_any_event() {
@@ -180,7 +180,7 @@ impl Requirement {
         })
     }
 
-    fn find_guaranteed_clients(&self, loaded: &Loaded) -> Vec<Option<Narrow>> {
+    fn find_guaranteed_clients(&self, loaded: &Loaded) -> Vec<Option<QueryFilter>> {
         let properties = self.zero_guarantees();
         if properties.is_empty() || !self.bound.is_upper || !self.allows(0.0) {
             return Vec::new();
@@ -192,7 +192,7 @@ impl Requirement {
             };
             [None].into_iter().chain(group.map(Some)).find(has_all)
         });
-        clients.map(|group| Some(Narrow { client: group?.map(String::from), ..Narrow::default() })).collect()
+        clients.map(|group| Some(QueryFilter { client: group?.map(String::from), ..QueryFilter::default() })).collect()
     }
 
     fn mark_sampled_settings(&mut self, loaded: &Loaded) {
@@ -274,6 +274,6 @@ pub fn format_query(query: &Query) -> String {
 
 /// Formats the clients, nodes or step that a query is narrowed to.
 pub(super) fn format_scope(query: &Query) -> Option<String> {
-    let narrow = crate::check::expectation::Narrow { window: None, ..query.narrow.clone() };
+    let narrow = crate::check::expectation::QueryFilter { window: None, ..query.narrow.clone() };
     narrow.to_string().strip_prefix(' ').map(String::from)
 }

@@ -21,8 +21,8 @@ use crate::campaign::statistics::estimate::{
 };
 use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 use crate::campaign::verdicts::sampled::SamplingCaveat;
-use crate::check::expectation::{BoundKind, Over, Query};
-use crate::measure::metrics::{Kind, LevelStat, Unit};
+use crate::check::expectation::{BoundKind, Query, SeedAggregation};
+use crate::measure::metrics::{GaugeStat, Kind, Unit};
 use crate::measure::{Metric, MetricValue, humanize};
 
 /// The estimate that is compared with a bound's limit.
@@ -294,7 +294,7 @@ impl Requirement {
                 )
             }
             _ if values.is_empty() => BoundEstimate::default(),
-            (_, Some(Over::Median)) => across_runs(median(&values, tail)),
+            (_, Some(SeedAggregation::Median)) => across_runs(median(&values, tail)),
             (None, _) | (_, Some(_)) => across_runs(mean(&values, tail)),
             (Some(_), None) => from_estimate(self.estimate_from_events(readings, &events, tail)),
         };
@@ -449,7 +449,7 @@ impl Requirement {
 }
 
 fn is_per_run_metric(metric: &Metric) -> bool {
-    matches!(metric.kind(), Kind::PerRun | Kind::Level(LevelStat::Max | LevelStat::Min))
+    matches!(metric.kind(), Kind::PerRun | Kind::Level(GaugeStat::Max | GaugeStat::Min))
         || metric.quantile() == Some(1.0)
 }
 
@@ -557,7 +557,8 @@ mod tests {
             for beyond in [Reading::Value(6.0), Reading::AtLeast(6.0), Reading::Value(f64::INFINITY)] {
                 assert_eq!(interim_and_final_fit(&bound, &ending_with(beyond)), [Fit::Fails; 2]);
             }
-            let [mean_bound, median_bound] = [Over::Mean, Over::Median].map(|over| bound.clone().over(Some(over)));
+            let [mean_bound, median_bound] =
+                [SeedAggregation::Mean, SeedAggregation::Median].map(|over| bound.clone().over(Some(over)));
             assert_eq!(interim_and_final_fit(&mean_bound, &ending_with(Reading::Value(6.0)))[1], Fit::Meets);
             assert_eq!(interim_and_final_fit(&mean_bound, &ending_with(Reading::Value(f64::INFINITY)))[1], Fit::Fails);
             assert_eq!(

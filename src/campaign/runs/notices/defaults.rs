@@ -2,12 +2,12 @@
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::network::LinkRule;
 use crate::workload::config::{OperationKind, Routing};
 
 /// Returns one notice for each default that caused a harm.
-pub(super) fn harmful_default_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+pub(super) fn harmful_default_notices(config: &RunConfig, measured: &RunMetrics) -> impl Iterator<Item = String> {
     [packet_loss_notice, client_loss_notice, default_mix_notice, rolling_crash_notice]
         .map(|check| check(config, measured))
         .into_iter()
@@ -15,7 +15,7 @@ pub(super) fn harmful_default_notices(config: &RunConfig, measured: &Measured) -
 }
 
 /// Warns about unrecovered packet loss. Real stores use TCP, so users do not expect a lost packet to fail an operation.
-fn packet_loss_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn packet_loss_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     let network = &config.network;
     let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
     if !is_lossy || network.recovers_losses() || !times_out_without_fault(measured) {
@@ -30,7 +30,7 @@ fn packet_loss_notice(config: &RunConfig, measured: &Measured) -> Option<String>
 
 /// Warns that `network.loss` covers the clients' own links. Users who vary it to compare quorums expect it to affect
 /// only replication.
-fn client_loss_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn client_loss_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     const LOSSLESS_LINK: &str = r#"{"between":["clients","all"],"loss":0}"#;
     let network = &config.network;
     let sets_client_loss =
@@ -54,7 +54,7 @@ fn client_loss_notice(config: &RunConfig, measured: &Measured) -> Option<String>
 }
 
 /// Returns whether operations timed out, and some failed while no fault was active.
-fn times_out_without_fault(measured: &Measured) -> bool {
+fn times_out_without_fault(measured: &RunMetrics) -> bool {
     let count = |metric| measured.value(&metric, &Scope::default()).number().unwrap_or(0.0);
     let timeouts = count(Metric::Failures(MetricOp::Ops, FailureReason::Timeout));
     let failures: f64 = FailureReason::ALL.iter().map(|reason| count(Metric::Failures(MetricOp::Ops, *reason))).sum();
@@ -64,7 +64,7 @@ fn times_out_without_fault(measured: &Measured) -> bool {
 /// Warns if writes were lost because the default operation mix has updates (a read, then a write). Under last write
 /// wins, one of two overlapping updates is lost. Users who compare consistency levels expect plain writes, which are
 /// not lost this way.
-fn default_mix_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn default_mix_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     const DEFAULT_MIX: [(OperationKind, f64); 2] = [(OperationKind::Get, 0.9), (OperationKind::Update, 0.1)];
     let is_default = config.groups.iter().any(|group| group.operations_of_arrival().eq(DEFAULT_MIX));
     let has = |metric| measured.value(&metric, &Scope::default()).number() > Some(0.0);
@@ -78,7 +78,7 @@ fn default_mix_notice(config: &RunConfig, measured: &Measured) -> Option<String>
 
 /// Warns if operations failed during a rolling crash that is not announced. The user probably meant a rolling restart,
 /// in which an operator drains each node first so that clients notice nothing.
-fn rolling_crash_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn rolling_crash_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     // Don't suggest draining if an operation needs every replica. It would also fail while a node is drained, and
     // draining keeps the node away for longer.
     let mut profiles = config.groups.iter().map(|group| &config.node.profiles[usize::from(group.profile.0)]);

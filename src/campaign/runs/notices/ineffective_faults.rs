@@ -5,9 +5,9 @@ use std::mem::{Discriminant, discriminant};
 
 use super::kind::NoticeKind;
 use crate::campaign::runs::names::{describe_step, step_name};
-use crate::cluster::config::{Action, Fault, RunConfig, When, WindowSpan};
+use crate::cluster::config::{Action, Fault, RunConfig, StepTrigger, WindowSpan};
 use crate::cluster::notice::Notice;
-use crate::cluster::outcome::{FaultResult, RunEnd};
+use crate::cluster::outcome::{FaultResult, RunOutcome};
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::protocol::config::StampClock;
 use crate::scenario::Setting;
@@ -15,7 +15,7 @@ use crate::version::Scheme;
 
 const MAX_LISTED_FAULTS: usize = 5;
 
-pub(crate) fn step_names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
+pub(crate) fn step_names(config: &RunConfig, end: &RunOutcome) -> Vec<String> {
     let ineffective = end.faults.iter().filter(|fault| fault.hits == 0);
     let mut names: Vec<_> = ineffective.map(|fault| step_name(config, fault.step)).collect();
     names.dedup();
@@ -23,12 +23,12 @@ pub(crate) fn step_names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
 }
 
 /// Returns whether a fault waited for an earlier step until after the load had ended.
-fn started_after_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> bool {
-    let has_waited = !matches!(config.steps[fault.step as usize].when, When::At(_));
+fn started_after_load(config: &RunConfig, end: &RunOutcome, fault: &FaultResult) -> bool {
+    let has_waited = !matches!(config.steps[fault.step as usize].when, StepTrigger::At(_));
     has_waited && !config.groups.is_empty() && end.load_ended_at.is_some_and(|ended| fault.from >= ended)
 }
 
-pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
+pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunOutcome) -> Option<Notice> {
     let late: Vec<_> = end.faults.iter().filter(|fault| started_after_load(config, end, fault)).collect();
     let first = describe_step(config, late.first()?.step);
     let total = pluralize(end.faults.len(), "fault");
@@ -44,7 +44,7 @@ pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunEnd) -> Option<Not
     Some(Notice::new(NoticeKind::Untested, text))
 }
 
-pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
+pub(crate) fn notice(config: &RunConfig, end: &RunOutcome) -> Option<Notice> {
     let ineffective = || end.faults.iter().filter(|fault| fault.hits == 0 && !started_after_load(config, end, fault));
     let are_few =
         2 * ineffective().count() < end.faults.len() && !ineffective().any(|fault| is_named(config, fault.step));

@@ -9,10 +9,10 @@ use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::{self, pluralize, with_commas};
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::protocol::config::{Fanout, Quorum, Storage};
 use crate::scenario::spec::Store;
-use crate::workload::config::{Arrival, GroupConfig, KeyChoice, OperationKind};
+use crate::workload::config::{Arrival, GroupConfig, KeyDistribution, OperationKind};
 
 /// The utilization at which a disk or a link starts to cause long waits.
 pub(crate) const HIGH_UTILIZATION: f64 = 0.8;
@@ -70,7 +70,7 @@ const STALL_CYCLES: f64 = 10.0;
 
 /// Returns the notices for a finished run, such as overloaded resources, stalls that closed-loop clients hide, and idle
 /// client groups.
-pub(crate) fn post_run_notices(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
+pub(crate) fn post_run_notices(config: &RunConfig, measured: &RunMetrics) -> Vec<Notice> {
     let disk = utilization_notice(config, measured, "disk", |scope| {
         let (node, utilization) = measured.busiest_storage(scope)?;
         Some((format!("the disk of {}", config.node_names[node.index()]), utilization))
@@ -115,7 +115,7 @@ struct ResourceUsage {
 /// In that case the notice also names the other windows in which the resource was too busy.
 fn utilization_notice(
     config: &RunConfig,
-    measured: &Measured,
+    measured: &RunMetrics,
     resource: &str,
     busiest: impl Fn(&Scope) -> Option<(String, f64)>,
 ) -> Option<Notice> {
@@ -201,7 +201,7 @@ fn busy_window_names(config: &RunConfig, usages: &[ResourceUsage], threshold: f6
 
 /// Returns whether clients did as well in a window as before the faults, for example when only a transfer waits for a
 /// disk.
-fn clients_unaffected(config: &RunConfig, measured: &Measured, window: u32) -> bool {
+fn clients_unaffected(config: &RunConfig, measured: &RunMetrics, window: u32) -> bool {
     const SLOWDOWN_THRESHOLD: f64 = 1.5;
     let value = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() }).number();
     let mean = |window| value(Metric::Latency(MetricOp::Ops, Stat::Mean), window);
@@ -217,7 +217,7 @@ fn clients_unaffected(config: &RunConfig, measured: &Measured, window: u32) -> b
 
 /// Returns a notice if requests hit their coordinator's admission limit, or would hit it at the full load that a
 /// sampled run represents. Raising the limit is not a sure remedy, since the limit may be what protects the disks.
-fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn admission_limit_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
     let cause = format!(
         "each coordinator admits at most {} at a time (`cluster.coordination.admission.limit`)",
@@ -253,7 +253,7 @@ fn admission_limit_notice(config: &RunConfig, measured: &Measured) -> Option<Str
 }
 
 /// Returns a notice for each client group that started no operation, since properties hold trivially for such a group.
-fn idle_group_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+fn idle_group_notices(config: &RunConfig, measured: &RunMetrics) -> impl Iterator<Item = String> {
     let is_idle = |id: u16| measured.tally(0, Some(GroupId(id))).kinds.iter().all(|kind| kind.started == 0);
     let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
     let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
@@ -264,7 +264,7 @@ fn idle_group_notices(config: &RunConfig, measured: &Measured) -> impl Iterator<
 
 /// Returns a notice if replicas that are merely busy miss the peer timeout, so that requests to stand-ins add to the
 /// load. A longer timeout is not a sure remedy: requests then wait for a slow replica until they fail.
-fn stand_in_load_notice(config: &RunConfig, measured: &Measured) -> Option<String> {
+fn stand_in_load_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     let whole_run = Scope::default();
     let stats = measured.stats(&whole_run);
     let extra_per_request = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
@@ -293,7 +293,7 @@ fn stand_in_load_notice(config: &RunConfig, measured: &Measured) -> Option<Strin
 
 /// Detects coordinated omission: a closed-loop session sends nothing while it waits, so a stall has too few samples to
 /// show in a percentile.
-fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &RunMetrics) -> Option<String> {
     let Arrival::Closed { think } = &group.arrival else { return None };
     let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
     let cycle = think.mean() + latency.quantile(0.5) as f64;
@@ -317,7 +317,7 @@ fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &Meas
 /// Returns a notice if operations replayed from a trace had to wait for earlier ones of the same client. Each client in
 /// a trace is replayed as one sequential session. If that client really is a whole service, its operations queue even
 /// in an idle cluster, or behind each slow operation.
-fn trace_queueing_notice(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+fn trace_queueing_notice(group: &GroupConfig, id: GroupId, measured: &RunMetrics) -> Option<String> {
     // A short trace is a script, whose rows may be meant to wait.
     const MIN_ROWS: usize = 100;
     const MIN_LATENCY_FRACTION: f64 = 0.1;
@@ -432,7 +432,7 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Work
     let storage = &config.node.storage;
     let transfer = storage.transfer_ns(group.value_size.mean());
     let [read, mut write] = [&storage.read, &storage.write].map(|time| (time.mean() + transfer) / 1e9);
-    let has_old_values = group.preload && group.keys != KeyChoice::New;
+    let has_old_values = group.preload && group.keys != KeyDistribution::New;
     if storage.reads_before_writes && (has_old_values || !storage.keys_in_memory) {
         write += storage.read.mean() / 1e9;
     }

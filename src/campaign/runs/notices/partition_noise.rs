@@ -8,14 +8,14 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::math::{normal_quantile, sqrt};
 use crate::measure::humanize::{round_significant, with_commas};
 use crate::measure::metrics::LoadKind;
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::scenario::rules::MAX_PARTITIONS;
 
 /// The noise in `ring.max_over_mean` that is too small to mention. A perfectly fair hash has no imbalance but noise, so
 /// without this limit no number of partitions would be enough.
 const NEGLIGIBLE_NOISE: f64 = 0.025;
 
-pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
+pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
     let partitions = config.placement.as_ref()?.policy_partitions()? as f64;
     let ring = &config.ring;
     let nodes = ring.initial_members.iter().filter(|node| ring.nodes[node.index()].capacity > 0.0).count() as f64;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::config::{Action, RunConfig, When};
+use crate::cluster::config::{Action, RunConfig, StepTrigger};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
@@ -83,10 +83,10 @@ fn node_changes(config: &RunConfig) -> Vec<(SimTime, NodeChange, NodeId)> {
     let mut ends: Vec<Option<SimTime>> = Vec::with_capacity(config.steps.len());
     for step in &config.steps {
         let start = match &step.when {
-            When::At(time) => Some(*time),
+            StepTrigger::At(time) => Some(*time),
             // Assume that recovery is immediate. The awaited step may have no entry in `ends` yet, because the last
             // turn of a rolling fault can come later in the list.
-            When::After { step, plus } | When::Recovered { step, plus } => {
+            StepTrigger::After { step, plus } | StepTrigger::Recovered { step, plus } => {
                 ends.get(*step as usize).copied().flatten().map(|end| add_ns(end, plus.mean()))
             }
         };

@@ -4,14 +4,14 @@ use crate::campaign::runs::names::{is_unnamed, step_name};
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::FaultResult;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::judged::MIN_SETTLE;
-use crate::measure::{Measured, Metric, MetricValue, Scope};
+use crate::measure::checker_metrics::MIN_SETTLE;
+use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 use crate::protocol::config::Flush;
 
 /// Returns the name of a fault or membership change from which the cluster had not recovered when the load ended: it
 /// was still active, its hints or transfers were pending, or clients had barely started to read the stale copies that
 /// it left. Faults that are meant to be permanent are ignored.
-pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> Option<String> {
+pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
     let end = measured.end();
     let load_ends = end.load_ended_at?;
     if config.groups.is_empty() {
@@ -44,7 +44,7 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
     lagging.map(|step| step_name(config, step))
 }
 
-fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_ends: SimTime) -> Option<u32> {
+fn step_with_pending_hints(measured: &RunMetrics, faults: &[&FaultResult], load_ends: SimTime) -> Option<u32> {
     // Pending hints alone do not show that recovery is incomplete. They may be for a node that stays down, or for one
     // that was merely slow long after the fault.
     let (last, fault_end) =
@@ -59,7 +59,7 @@ fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_en
 /// Returns the step of a fault whose stale reads are mostly still to come when the load ends. This is assumed if some
 /// reads were stale, replicas still lacked writes from the fault, and the load continued after the fault for less than
 /// half of the fault's duration.
-fn step_with_unread_stale_copies(measured: &Measured, load_ends: SimTime) -> Option<u32> {
+fn step_with_unread_stale_copies(measured: &RunMetrics, load_ends: SimTime) -> Option<u32> {
     let stale_fraction = measured.value(&Metric::StaleFraction, &Scope::default()).number()?;
     if stale_fraction == 0.0 {
         return None;
@@ -86,7 +86,7 @@ pub(crate) fn notice(fault: &str) -> String {
 
 /// Returns whether the run ended with copies still missing after a fault, while a mechanism that may restore them was
 /// still active.
-pub(crate) fn ended_during_recovery(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> bool {
+pub(crate) fn ended_during_recovery(config: &RunConfig, measured: &RunMetrics, fault: &FaultResult) -> bool {
     let end = measured.end();
     let storage = &config.node.storage;
     let Some(fault_end) = fault.to else {

@@ -3,7 +3,7 @@
 
 use crate::cluster::config::RunConfig;
 use crate::measure::humanize::duration_ms;
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::{Metric, RunMetrics, Scope};
 use crate::protocol::stats::Stats;
 
 /// A single batch defeats the throttle if it takes more than this fraction of the total time.
@@ -16,7 +16,7 @@ const OVERSIZED_MS: f64 = 2_000.0;
 const LARGE_VALUES_CAUSE: &str = "values are";
 
 /// Returns a notice for each throttle where a single batch made up a large part of the work.
-pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &Measured) -> Vec<String> {
+pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &RunMetrics) -> Vec<String> {
     // Skip scaled-down runs, in which each simulated key represents more real data. The simulator chose their batch
     // sizes, not the user.
     if config.bulk.is_some() || !measured.has_full_load() {
@@ -45,7 +45,7 @@ pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &Measured) -
 }
 
 /// Returns the maximum of a counter over all nodes.
-fn max_over_nodes(measured: &Measured, counter: fn(&Stats) -> u64) -> f64 {
+fn max_over_nodes(measured: &RunMetrics, counter: fn(&Stats) -> u64) -> f64 {
     measured.end().nodes.iter().map(counter).max().unwrap_or(0) as f64
 }
 

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use super::fault_log::FaultLog;
 use super::step::{AuditContext, AuditedStep};
 use super::update_restarts::is_conflict;
-use crate::check::judge::Violations;
+use crate::check::checker::Violations;
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Header, Reception};
+use crate::cluster::observation::{FinishedOperation, Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -179,7 +179,7 @@ impl ClientAudit {
         });
     }
 
-    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &Finished<'_>, fault_log: &FaultLog) {
+    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &FinishedOperation<'_>, fault_log: &FaultLog) {
         let Some(operation) = self.in_flight.remove(&finished.op) else { return };
         let group = &ctx.config.groups[operation.group.index()];
         let outcome = finished.outcome;

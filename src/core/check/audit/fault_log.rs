@@ -2,10 +2,10 @@
 //! explained by a fault, a script or the network's configuration.
 
 use super::step::AuditContext;
-use crate::check::judge::{is_cut_between, stalled_until};
+use crate::check::checker::{is_cut_between, stalled_until};
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::observation::{Ending, Header, Reception};
+use crate::cluster::observation::{FinalState, Header, Reception};
 use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::timestamp;
@@ -157,7 +157,7 @@ impl FaultLog {
 
     /// Checks that a pending membership change progresses, unless the network is lossy or has limited bandwidth, or a
     /// fault other than a crash of dispensable nodes is active.
-    pub fn check_membership_progress(&self, ctx: &AuditContext<'_>, ending: &Ending<'_>) {
+    pub fn check_membership_progress(&self, ctx: &AuditContext<'_>, ending: &FinalState<'_>) {
         let config = ctx.protocol();
         let (Some(placement), Some(period)) = (ending.placement, config.membership.gossip_every) else { return };
         // A policy may need any number of rounds to spread a change.

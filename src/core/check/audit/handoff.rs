@@ -9,7 +9,7 @@ use super::detector::DetectorAudit;
 use super::step::{AuditContext, AuditedStep, PeerMessage};
 use super::stored_versions::ShadowTable;
 use super::throttle::ThrottleAudit;
-use crate::cluster::inspector::Inspected;
+use crate::cluster::inspector::NodeInspector;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -140,7 +140,7 @@ impl ShadowHints {
     pub fn on_data_lost(
         &mut self,
         ctx: &AuditContext<'_>,
-        node: Inspected<'_>,
+        node: NodeInspector<'_>,
         crash: Option<DiskFate>,
         table: &mut ShadowTable,
     ) {

@@ -6,16 +6,16 @@
 use std::ops::Range;
 
 use super::step::AuditContext;
-use crate::check::judge::Violations;
+use crate::check::checker::Violations;
 use crate::check::properties::Property;
 use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::cluster::observation::{Ending, Finished};
+use crate::cluster::observation::{FinalState, FinishedOperation};
 use crate::cluster::outcome::GroupActivity;
 use crate::kernel::ids::{GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
-use crate::measure::measured::{Measured, MetricValue, Scope};
 use crate::measure::metrics::{FailureReason, Metric, MetricOp, Stat};
+use crate::measure::run_metrics::{MetricValue, RunMetrics, Scope};
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
 
@@ -223,7 +223,7 @@ impl MetricsAudit {
         self.in_flight.insert((op, kind == OpKind::Update), operation);
     }
 
-    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &Finished<'_>, is_stale: bool) {
+    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &FinishedOperation<'_>, is_stale: bool) {
         let is_whole_update = finished.kind == OpKind::Update;
         // A whole update is registered under its get's ID.
         let op = if is_whole_update { OpId(finished.op.0 & !1) } else { finished.op };
@@ -266,7 +266,7 @@ impl MetricsAudit {
         }
     }
 
-    pub fn on_run_end(&mut self, now: SimTime, ending: &Ending<'_>) {
+    pub fn on_run_end(&mut self, now: SimTime, ending: &FinalState<'_>) {
         for window in 0..self.windows.len() as u32 {
             self.on_window_change(now, window, false);
         }
@@ -290,7 +290,7 @@ impl MetricsAudit {
     fn active_seconds(
         &self,
         scope: &Scope,
-        run: &crate::cluster::outcome::RunEnd,
+        run: &crate::cluster::outcome::RunOutcome,
         end: fn(&GroupActivity) -> SimTime,
     ) -> f64 {
         let activities =
@@ -312,7 +312,7 @@ impl MetricsAudit {
         (if active_ns > 0 { active_ns } else { total_ns }) as f64 / 1e9
     }
 
-    pub fn check_against(&self, config: &RunConfig, measured: &Measured, violations: &mut Violations) {
+    pub fn check_against(&self, config: &RunConfig, measured: &RunMetrics, violations: &mut Violations) {
         for scope_stats in self.by_scope.iter().filter(|scope_stats| measured.was_open(scope_stats.scope.window)) {
             let scope = &scope_stats.scope;
             let seconds = |end| self.active_seconds(scope, measured.end(), end);

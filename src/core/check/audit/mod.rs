@@ -72,14 +72,14 @@ mod versions;
 
 use std::cell::RefCell;
 
-use crate::check::judge::Violations;
+use crate::check::checker::Violations;
 use crate::check::properties::{Property, PropertyGroup};
 use crate::cluster::config::RunConfig;
-use crate::cluster::inspector::{Inspected, Inspector};
-use crate::cluster::observation::{Ending, Interest, NodeStep, Observation, Observer};
+use crate::cluster::inspector::{Inspector, NodeInspector};
+use crate::cluster::observation::{FinalState, Interest, NodeStep, Observation, Observer};
 use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::SimTime;
-use crate::measure::measured::Measured;
+use crate::measure::run_metrics::RunMetrics;
 use crate::node::outputs::Input;
 use crate::protocol::config::InitialPeerStatus;
 use crate::protocol::disk::DiskFate;
@@ -184,7 +184,7 @@ impl<'a> Auditor<'a> {
     }
 
     /// Returns all violations, after comparing `measured` with the recomputed metrics.
-    pub fn finish(self, measured: Option<&Measured>) -> Violations {
+    pub fn finish(self, measured: Option<&RunMetrics>) -> Violations {
         let mut violations = self.violations.into_inner();
         if let Some(measured) = measured {
             self.metrics.check_against(self.config, measured, &mut violations);
@@ -302,7 +302,7 @@ impl<'a> Auditor<'a> {
         }
     }
 
-    fn on_data_lost(&mut self, now: SimTime, node: Inspected<'_>, crash: Option<DiskFate>) {
+    fn on_data_lost(&mut self, now: SimTime, node: NodeInspector<'_>, crash: Option<DiskFate>) {
         let node_id = node.id();
         let config = self.config;
         let state = &mut self.nodes[node_id.index()];
@@ -326,7 +326,7 @@ impl<'a> Auditor<'a> {
         self.exchanges.mark_disturbed(node_id);
     }
 
-    fn on_run_end(&mut self, now: SimTime, ending: &Ending<'_>) {
+    fn on_run_end(&mut self, now: SimTime, ending: &FinalState<'_>) {
         for node_id in (0..self.nodes.len() as u32).map(NodeId) {
             self.check_deadlines(now, node_id);
             let Some(node) = ending.nodes.get(node_id) else { continue };

@@ -10,7 +10,7 @@ use smallvec::{SmallVec, smallvec};
 use super::step::AuditContext;
 use super::update_restarts::{UpdateRestartAudit, is_conflict};
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Observation, Reception, ResendKind};
+use crate::cluster::observation::{FinishedOperation, Observation, Reception, ResendKind};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -173,7 +173,7 @@ impl Operation {
         }
     }
 
-    fn on_finished(&self, ctx: &AuditContext<'_>, group: &GroupConfig, finished: &Finished<'_>) {
+    fn on_finished(&self, ctx: &AuditContext<'_>, group: &GroupConfig, finished: &FinishedOperation<'_>) {
         let name = ctx.names().key(finished.key);
         let outcome = finished.outcome;
         let has_cause = self.may_end(group, ctx.now, outcome);

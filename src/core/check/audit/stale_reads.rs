@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 
 use super::step::AuditContext;
 use super::stored_versions::ShadowTable;
-use crate::cluster::observation::Finished;
+use crate::cluster::observation::FinishedOperation;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -120,7 +120,12 @@ impl StaleReadAudit {
     }
 
     /// Audits a finished operation. Returns whether it was a stale read.
-    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &Finished<'_>, tables: &[ShadowTable]) -> bool {
+    pub fn on_op_finished(
+        &mut self,
+        ctx: &AuditContext<'_>,
+        finished: &FinishedOperation<'_>,
+        tables: &[ShadowTable],
+    ) -> bool {
         let Some(operation) = self.in_flight.remove(&finished.op) else { return false };
         let history = self.keys.entry(finished.key).or_default();
         if finished.read.iter().chain(finished.written).any(has_lossy_clock) {
@@ -250,7 +255,7 @@ impl KeyHistory {
 fn is_miss_allowed(
     acked: &AckedWrite,
     read: &InFlightOp,
-    finished: &Finished<'_>,
+    finished: &FinishedOperation<'_>,
     (tables, initial_placement): (&[ShadowTable], Option<&Placement>),
 ) -> bool {
     let initial_placement = if acked.version.is_initial() { initial_placement } else { None };

@@ -6,10 +6,10 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use crate::check::judge::{NameResolver, Violations, covers};
+use crate::check::checker::{NameResolver, Violations, covers};
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
-use crate::cluster::inspector::{Inspected, Inspector};
+use crate::cluster::inspector::{Inspector, NodeInspector};
 use crate::cluster::observation::NodeStep;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
@@ -139,12 +139,12 @@ impl<'a> AuditContext<'a> {
     }
 
     /// Returns the time on the node's skewed clock.
-    pub fn local_time(&self, node: Inspected<'_>) -> SimTime {
+    pub fn local_time(&self, node: NodeInspector<'_>) -> SimTime {
         SimTime(self.now.0.saturating_add_signed(node.hardware().skew))
     }
 
     /// Returns whether `version` is a tombstone that has expired at `node`.
-    pub fn has_expired(&self, version: &Version, node: Inspected<'_>) -> bool {
+    pub fn has_expired(&self, version: &Version, node: NodeInspector<'_>) -> bool {
         self.tombstone_expiry(version).is_some_and(|end| self.local_time(node) >= end)
     }
 }
@@ -170,7 +170,7 @@ pub(super) struct AuditedStep<'a> {
     ctx: AuditContext<'a>,
     pub node_id: NodeId,
     /// The node after the step.
-    pub node: Inspected<'a>,
+    pub node: NodeInspector<'a>,
     pub cluster: Inspector<'a>,
     pub placement: &'a Rc<Placement>,
     pub changes: &'a ChangeLog,

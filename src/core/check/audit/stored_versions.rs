@@ -9,8 +9,8 @@ use smallvec::SmallVec;
 
 use super::step::{AuditContext, AuditedStep};
 use super::transfers::TransferAudit;
-use crate::cluster::config::{Action, Fault, WipeWhat};
-use crate::cluster::inspector::Inspected;
+use crate::cluster::config::{Action, Fault, WipeScope};
+use crate::cluster::inspector::NodeInspector;
 use crate::kernel::ids::KeyId;
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -85,7 +85,7 @@ fn has_buffered_write(step: &AuditedStep<'_>) -> bool {
 
 impl ShadowTable {
     /// Records the node's initial data.
-    pub fn init(&mut self, node: Inspected<'_>) {
+    pub fn init(&mut self, node: NodeInspector<'_>) {
         self.initial = node.table().initial().cloned();
     }
 
@@ -97,7 +97,7 @@ impl ShadowTable {
     }
 
     /// Adds entries for all keys that the node changed, reported or not.
-    fn track_changed_keys(&mut self, node: Inspected<'_>) {
+    fn track_changed_keys(&mut self, node: NodeInspector<'_>) {
         let mut changed = node.table().keys_changed_since(self.initial.as_ref());
         changed.retain(|key| !self.entries.contains_key(key));
         changed.sort_unstable();
@@ -234,7 +234,7 @@ impl ShadowTable {
         }
     }
 
-    fn record_durability(&mut self, node: Inspected<'_>, key: KeyId) {
+    fn record_durability(&mut self, node: NodeInspector<'_>, key: KeyId) {
         let after_crash = node.undone_by_crash(key);
         let entry = self.entry(key);
         entry.durable = after_crash.map_or_else(|| entry.current.clone(), Siblings::from);
@@ -245,7 +245,7 @@ impl ShadowTable {
         }
     }
 
-    fn check_unchanged(&self, ctx: &AuditContext<'_>, node: Inspected<'_>, key: KeyId) {
+    fn check_unchanged(&self, ctx: &AuditContext<'_>, node: NodeInspector<'_>, key: KeyId) {
         let is_same = self.versions(key) == node.versions(key);
         require!(
             ctx,
@@ -257,7 +257,7 @@ impl ShadowTable {
     }
 
     /// Checks that no tombstone outlives its TTL.
-    fn check_tombstones_expired(&mut self, ctx: &AuditContext<'_>, node: Inspected<'_>) {
+    fn check_tombstones_expired(&mut self, ctx: &AuditContext<'_>, node: NodeInspector<'_>) {
         while let Some(&(expiry, key)) = self.expiries.first()
             && ctx.local_time(node) > expiry
             && ctx.now > self.skew.1
@@ -273,7 +273,7 @@ impl ShadowTable {
     pub fn on_data_lost(
         &mut self,
         ctx: &AuditContext<'_>,
-        node: Inspected<'_>,
+        node: NodeInspector<'_>,
         crash: Option<DiskFate>,
         wipe: Option<u32>,
     ) -> bool {
@@ -291,9 +291,9 @@ impl ShadowTable {
             let entry = self.entries.get_mut(&key).expect("every key in `keys` has an entry");
             let remaining = node.versions(key);
             let is_expected = match (crash, wiped) {
-                (Some(DiskFate::Lost), _) | (None, Some(WipeWhat::All)) => remaining.is_empty(),
-                (None, Some(WipeWhat::Keys(keys))) if keys.contains(&key) => remaining.is_empty(),
-                (None, Some(WipeWhat::Fraction(_))) => remaining.is_empty() || entry.current.same(remaining),
+                (Some(DiskFate::Lost), _) | (None, Some(WipeScope::All)) => remaining.is_empty(),
+                (None, Some(WipeScope::Keys(keys))) if keys.contains(&key) => remaining.is_empty(),
+                (None, Some(WipeScope::Fraction(_))) => remaining.is_empty() || entry.current.same(remaining),
                 (None, _) => entry.current.same(remaining),
                 (Some(DiskFate::Kept), _) if storage.buffer.is_none() => entry.current.same(remaining),
                 // Data that has left the buffer survives, flushed or not.
@@ -326,7 +326,7 @@ impl ShadowTable {
         has_lost
     }
 
-    pub fn on_run_end(&mut self, ctx: &AuditContext<'_>, node: Inspected<'_>, is_up: bool) {
+    pub fn on_run_end(&mut self, ctx: &AuditContext<'_>, node: NodeInspector<'_>, is_up: bool) {
         self.track_changed_keys(node);
         for &key in &self.keys {
             self.check_unchanged(ctx, node, key);

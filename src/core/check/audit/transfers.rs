@@ -10,8 +10,8 @@ use super::fault_log::FaultLog;
 use super::step::{AuditContext, AuditedStep, PeerMessage};
 use super::stored_versions::ShadowTable;
 use super::throttle::ThrottleAudit;
-use crate::check::judge::REMOVED_SOURCE_TIMEOUT;
-use crate::cluster::inspector::{Inspected, Inspector};
+use crate::check::checker::REMOVED_SOURCE_TIMEOUT;
+use crate::cluster::inspector::{Inspector, NodeInspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -393,7 +393,7 @@ impl TransferAudit {
     pub fn on_run_end(
         &self,
         ctx: &AuditContext<'_>,
-        (node, nodes): (Inspected<'_>, Inspector<'_>),
+        (node, nodes): (NodeInspector<'_>, Inspector<'_>),
         rings: &RingHistory,
         table: &ShadowTable,
     ) {

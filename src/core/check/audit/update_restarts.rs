@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 
 use super::step::AuditContext;
-use crate::cluster::observation::{Finished, Observation, ResendKind};
+use crate::cluster::observation::{FinishedOperation, Observation, ResendKind};
 use crate::kernel::ids::{Endpoint, OpId};
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
 
 /// Returns whether `finished` is an update's refused put, which is not retried as a separate request.
-pub(super) fn is_conflict(finished: &Finished<'_>) -> bool {
+pub(super) fn is_conflict(finished: &FinishedOperation<'_>) -> bool {
     finished.outcome == Outcome::Refused && finished.kind == OpKind::Put && finished.part
 }
 

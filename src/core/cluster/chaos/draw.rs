@@ -6,7 +6,7 @@ use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::Stream;
 use crate::kernel::time::{SimTime, Span};
-use crate::network::{CutSpec, EndpointSet};
+use crate::network::{EndpointSet, PartitionSpec};
 use crate::protocol::admin::Admin;
 use crate::protocol::disk::DiskFate;
 use crate::workload::mix::cumulative_thresholds;
@@ -15,8 +15,8 @@ use super::episodes::{PlannedFault, Role};
 use super::outages::Outages;
 use super::search::Plan;
 use super::shapes::{cut_specs, isolate};
-use super::{Candidates, ChaosConfig, Class, Crash, Cut, Scope, Search, Shape};
-use crate::cluster::config::{Action, AdminOptions, Fault, Step, When, WipeWhat};
+use super::{Candidates, ChaosConfig, Class, Crash, NetworkPartition, Scope, Search, Shape};
+use crate::cluster::config::{Action, AdminOptions, Fault, Step, StepTrigger, WipeScope};
 
 /// Samples the random faults for a seed, as script steps in chronological order. The steps are named `crash-1`,
 /// `crash-2`, `cut-1`, and so on. Returns `None` if more than [`DRAWS_MAX`] samples are needed.
@@ -125,7 +125,7 @@ impl<'a> FaultGenerator<'a> {
             });
         }
         if let Some(wipe) = &config.wipe {
-            let scope = || if wipe.fraction >= 1.0 { WipeWhat::All } else { WipeWhat::Fraction(wipe.fraction) };
+            let scope = || if wipe.fraction >= 1.0 { WipeScope::All } else { WipeScope::Fraction(wipe.fraction) };
             self.sample_faults(Class::Wipe, |generator, _, sampled| {
                 generator.try_record_outage(&sampled).then(|| Fault::Wipe { nodes: vec![sampled.node], what: scope() })
             });
@@ -198,7 +198,7 @@ impl<'a> FaultGenerator<'a> {
                     let others = eligible.iter().filter(|&&node| node != sampled.node).map(|node| node.0);
                     let mut others = EndpointSet::of_nodes(others);
                     others.groups.extend(&link.occurs.clients);
-                    let ends = CutSpec::Between(vec![EndpointSet::of_nodes([sampled.node.0]), others]);
+                    let ends = PartitionSpec::Between(vec![EndpointSet::of_nodes([sampled.node.0]), others]);
                     Some(Fault::Link { ends, degrade: link.degrade.clone() })
                 });
             }
@@ -215,11 +215,11 @@ impl<'a> FaultGenerator<'a> {
     /// Returns a network partition that isolates an episode's victims or a failure domain. Only a search has those.
     fn targeted_cut(
         &self,
-        cut: &Cut,
+        cut: &NetworkPartition,
         eligible: &[NodeId],
         stream: &mut Stream,
         sampled: &PlannedFault,
-    ) -> Option<Vec<CutSpec>> {
+    ) -> Option<Vec<PartitionSpec>> {
         let search = self.search.filter(|search| !search.has_fixed_shapes)?;
         // A spare that has joined would otherwise connect the sides.
         let mut nodes = eligible.to_vec();
@@ -232,7 +232,7 @@ impl<'a> FaultGenerator<'a> {
         let may_cut_clients = cut.occurs.among.is_none() && search.regions.len() > 1;
         if may_cut_clients && stream.chance(CLIENT_CUT_CHANCE) {
             let mut specs = isolate(search.regions.iter().find(|region| region.contains(&sampled.node))?, &nodes)?;
-            if let [CutSpec::Between(sides)] = &mut specs[..] {
+            if let [PartitionSpec::Between(sides)] = &mut specs[..] {
                 sides[1].groups.clone_from(&search.clients);
             }
             return Some(specs);
@@ -320,7 +320,7 @@ impl<'a> FaultGenerator<'a> {
             if let Some((action, lasts)) = action(self, &mut stream, sampled) {
                 count += 1;
                 let name = Some(format!("{}-{count}", class.name()));
-                let when = When::At(start);
+                let when = StepTrigger::At(start);
                 self.steps.push((
                     start,
                     Step { name, when, lasts, repeat: None, turn: None, picks: None, action, expect: None },
@@ -420,7 +420,7 @@ fn shaped_cut(
     mut nodes: Vec<NodeId>,
     stream: &mut Stream,
     sampled: &PlannedFault,
-) -> Vec<CutSpec> {
+) -> Vec<PartitionSpec> {
     stream.shuffle(&mut nodes);
     // The front of the list becomes the smaller side, which an episode's other faults aim at.
     match &sampled.role {
@@ -433,15 +433,15 @@ fn shaped_cut(
 }
 
 /// Puts each client group that partitions may affect on a random side.
-fn add_clients(specs: &mut [CutSpec], cut: &Cut, stream: &mut Stream) {
+fn add_clients(specs: &mut [PartitionSpec], cut: &NetworkPartition, stream: &mut Stream) {
     for &group in &cut.occurs.clients {
         let spec = stream.below(specs.len() as u64) as usize;
         let side = match &mut specs[spec] {
-            CutSpec::Between(groups) => {
+            PartitionSpec::Between(groups) => {
                 let side = stream.below(groups.len() as u64) as usize;
                 &mut groups[side]
             }
-            CutSpec::OneWay { from, to } => {
+            PartitionSpec::OneWay { from, to } => {
                 if stream.chance(0.5) {
                     from
                 } else {
@@ -495,10 +495,10 @@ mod tests {
         }
     }
 
-    impl Default for Cut {
+    impl Default for NetworkPartition {
         /// By default, all shapes are equally likely.
-        fn default() -> Cut {
-            Cut { occurs: Occurrence::default(), shapes: Shape::ALL.map(|shape| (shape, 1.0)).to_vec() }
+        fn default() -> NetworkPartition {
+            NetworkPartition { occurs: Occurrence::default(), shapes: Shape::ALL.map(|shape| (shape, 1.0)).to_vec() }
         }
     }
 
@@ -542,7 +542,7 @@ mod tests {
             crash: Some(Crash::default()),
             pause: Some(Occurrence::default()),
             slow: Some(Slow::default()),
-            cut: Some(Cut::default()),
+            cut: Some(NetworkPartition::default()),
             link: Some(Link::default()),
             skew: None,
             wipe: None,
@@ -565,8 +565,10 @@ mod tests {
 
     fn start_ns(step: &Step) -> u64 {
         match step.when {
-            When::At(at) => at.0,
-            When::After { .. } | When::Recovered { .. } => panic!("random faults have absolute start times"),
+            StepTrigger::At(at) => at.0,
+            StepTrigger::After { .. } | StepTrigger::Recovered { .. } => {
+                panic!("random faults have absolute start times")
+            }
         }
     }
 
@@ -716,8 +718,8 @@ mod tests {
         for step in steps_in_class(&steps, "cut") {
             let Action::Fault(Fault::Cut(specs)) = &step.action else { panic!("expected a cut") };
             counts[match specs.as_slice() {
-                [CutSpec::OneWay { .. }] => 0,
-                [CutSpec::Between(groups)] => match (groups[0].nodes.len(), groups[1].nodes.len()) {
+                [PartitionSpec::OneWay { .. }] => 0,
+                [PartitionSpec::Between(groups)] => match (groups[0].nodes.len(), groups[1].nodes.len()) {
                     (1, 6) => 1,
                     (3, 4) => 2,
                     (3, 3) => 3,
@@ -775,7 +777,7 @@ mod tests {
         let on_pair = Occurrence { among: pair(), ..Occurrence::default() };
         let config = ChaosConfig {
             crash: Some(Crash { occurs: on_pair.clone(), ..Crash::default() }),
-            cut: Some(Cut { occurs: on_pair.clone(), ..Cut::default() }),
+            cut: Some(NetworkPartition { occurs: on_pair.clone(), ..NetworkPartition::default() }),
             link: Some(Link { occurs: on_pair, ..Link::default() }),
             ..all_faults()
         };
@@ -793,8 +795,8 @@ mod tests {
             cuts += 1;
             for spec in specs {
                 let sets = match spec {
-                    CutSpec::Between(groups) => groups,
-                    CutSpec::OneWay { from, to } => vec![from, to],
+                    PartitionSpec::Between(groups) => groups,
+                    PartitionSpec::OneWay { from, to } => vec![from, to],
                 };
                 let mut ends: Vec<NodeId> = sets.iter().flat_map(|set| set.nodes.clone()).collect();
                 ends.sort_unstable();

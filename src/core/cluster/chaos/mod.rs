@@ -88,8 +88,7 @@ pub struct Slow {
 
 /// The settings of random network partitions.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "NetworkPartition")]
-pub struct Cut {
+pub struct NetworkPartition {
     pub occurs: Occurrence,
     /// The possible shapes of a cut, each with its relative probability. A shape that needs more nodes than there are
     /// never occurs.
@@ -133,7 +132,7 @@ pub struct ChaosConfig {
     pub crash: Option<Crash>,
     pub pause: Option<Occurrence>,
     pub slow: Option<Slow>,
-    pub cut: Option<Cut>,
+    pub cut: Option<NetworkPartition>,
     pub link: Option<Link>,
     pub skew: Option<Skew>,
     pub wipe: Option<Wipe>,

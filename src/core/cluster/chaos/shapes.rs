@@ -5,7 +5,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use crate::kernel::ids::NodeId;
-use crate::network::{CutSpec, EndpointSet};
+use crate::network::{EndpointSet, PartitionSpec};
 
 /// The way in which a network partition divides the nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,21 +41,21 @@ impl Shape {
 ///
 /// # Panics
 /// If there are too few nodes for the shape; see [`Shape::fits`].
-pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
+pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<PartitionSpec> {
     assert!(shape.fits(nodes.len()), "{} nodes are too few for {shape:?}", nodes.len());
     match shape {
         Shape::Halves => {
             let (left, right) = halves(nodes);
-            vec![CutSpec::Between(vec![left, right])]
+            vec![PartitionSpec::Between(vec![left, right])]
         }
-        Shape::Isolate => vec![CutSpec::Between(vec![endpoints(&nodes[..1]), endpoints(&nodes[1..])])],
+        Shape::Isolate => vec![PartitionSpec::Between(vec![endpoints(&nodes[..1]), endpoints(&nodes[1..])])],
         Shape::OneWay => {
             let (from, to) = halves(nodes);
-            vec![CutSpec::OneWay { from, to }]
+            vec![PartitionSpec::OneWay { from, to }]
         }
         Shape::Bridge => {
             let (left, right) = halves(&nodes[1..]);
-            vec![CutSpec::Between(vec![left, right])]
+            vec![PartitionSpec::Between(vec![left, right])]
         }
         Shape::MajoritiesRing => {
             let count = nodes.len();
@@ -66,19 +66,19 @@ pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
             };
             // Distance is mutual, so cutting one direction at each node cuts both directions of each pair.
             (0..count)
-                .map(|i| CutSpec::OneWay { from: endpoints(&nodes[i..=i]), to: endpoints(&distant_nodes(i)) })
+                .map(|i| PartitionSpec::OneWay { from: endpoints(&nodes[i..=i]), to: endpoints(&distant_nodes(i)) })
                 .collect()
         }
     }
 }
 
 /// Returns the cut that separates `isolated` from the rest of `nodes`, or `None` if either side would be empty.
-pub fn isolate(isolated: &[NodeId], nodes: &[NodeId]) -> Option<Vec<CutSpec>> {
+pub fn isolate(isolated: &[NodeId], nodes: &[NodeId]) -> Option<Vec<PartitionSpec>> {
     let (inside, outside): (Vec<NodeId>, Vec<NodeId>) = nodes.iter().partition(|node| isolated.contains(node));
     if inside.is_empty() || outside.is_empty() {
         return None;
     }
-    Some(vec![CutSpec::Between(vec![endpoints(&inside), endpoints(&outside)])])
+    Some(vec![PartitionSpec::Between(vec![endpoints(&inside), endpoints(&outside)])])
 }
 
 fn halves(nodes: &[NodeId]) -> (EndpointSet, EndpointSet) {
@@ -100,10 +100,10 @@ mod tests {
         let specs = cut_specs(shape, &nodes);
         let is_cut = |from: NodeId, to: NodeId| {
             specs.iter().any(|spec| match spec {
-                CutSpec::OneWay { from: senders, to: receivers } => {
+                PartitionSpec::OneWay { from: senders, to: receivers } => {
                     senders.nodes.contains(&from) && receivers.nodes.contains(&to)
                 }
-                CutSpec::Between(groups) => {
+                PartitionSpec::Between(groups) => {
                     let group_of = |node| groups.iter().position(|group| group.nodes.contains(&node));
                     matches!((group_of(from), group_of(to)), (Some(a), Some(b)) if a != b)
                 }

@@ -8,7 +8,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::protocol::plugin::PolicyInstance;
 use crate::protocol::policy::Merge;
 use crate::workload::arrivals::{Arrivals, ScheduledArrival};
-use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
+use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyDistribution, OperationKind};
 use crate::workload::session::GroupState;
 
 use super::consistency_levels::LevelChooser;
@@ -61,7 +61,7 @@ impl GroupRuntime {
             arrivals: Arrivals::new(config, id, seed),
             state: GroupState::new(config),
             keeps_contexts: (trace_names_clients || config.mix.iter().any(|(kind, _)| writes_without_read(kind)))
-                && config.keys != KeyChoice::New
+                && config.keys != KeyDistribution::New
                 && config.context != ContextRule::None,
             is_paced: config.driver.paces_requests(),
             pacing: Pacing::new(config),

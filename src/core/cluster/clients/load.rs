@@ -6,7 +6,7 @@ use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::rng::{Keyed, Purpose, unit};
-use crate::workload::config::KeyChoice;
+use crate::workload::config::KeyDistribution;
 use crate::workload::keys::KeySelection;
 use crate::workload::session::{OperationRng, PlannedOperation};
 
@@ -55,8 +55,8 @@ impl Clients {
             .bits(Purpose::Key, HOT_KEY_DRAW_INDEX);
         match &group.keys {
             _ if unit(bits) >= load.hot_key_fraction => planned.key,
-            KeyChoice::New => planned.key,
-            KeyChoice::Only(keys) => KeySelection::Existing(keys[0]),
+            KeyDistribution::New => planned.key,
+            KeyDistribution::Only(keys) => KeySelection::Existing(keys[0]),
             _ => KeySelection::Existing(group.first_key),
         }
     }

@@ -31,7 +31,7 @@ use std::rc::Rc;
 
 use slab::Slab;
 
-use crate::cluster::observation::{Finished, Header, Observation, Reception};
+use crate::cluster::observation::{FinishedOperation, Header, Observation, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, OpId, SessionId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
@@ -632,7 +632,7 @@ fn notify_finished(
     env.observe_due(op.intended_at, op.windows);
     let never_tried = if response.outcome != Outcome::Ok { op.next_kind() } else { None };
     let mut notify = |id, kind, part, (intended_at, sent_at)| {
-        env.observe_finished(|nodes| Finished {
+        env.observe_finished(|nodes| FinishedOperation {
             op: id,
             group: op.group,
             session: op.session(),

@@ -10,7 +10,7 @@ use crate::protocol::config::QuorumSettingsId;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{Siblings, Value, Version};
 use crate::workload::OpKind;
-use crate::workload::config::{OperationKind, RetryRule, RetryTarget};
+use crate::workload::config::{OperationKind, RetryPolicy, RetryTarget};
 
 /// The highest attempt number. The id of a write has room for only 256 attempts.
 const LAST_ATTEMPT: u16 = 255;
@@ -185,7 +185,7 @@ impl PendingOperation {
     }
 
     /// Returns whether the rule allows a retry after this failure.
-    pub fn may_retry(&self, outcome: Outcome, (max_retries, rule): (u32, &RetryRule)) -> bool {
+    pub fn may_retry(&self, outcome: Outcome, (max_retries, rule): (u32, &RetryPolicy)) -> bool {
         self.retry_count < max_retries
             && (rule.on.contains(&outcome) || mutant::is(Mutant::RETRIES_EVERY_FAILURE))
             && self.has_attempts_left()
@@ -320,7 +320,7 @@ mod tests {
     fn refused_request_is_not_retried() {
         let id = OpId::of_session(SessionId(0), 0);
         let mut get = PendingOperation::new(id, GroupId(0), OperationKind::Get, KeyId(1), SimTime(0));
-        let one_retry = (1, &RetryRule::default());
+        let one_retry = (1, &RetryPolicy::default());
         assert!(!get.may_retry(Outcome::Refused, one_retry) && get.may_retry(Outcome::Timeout, one_retry));
         get.prepare_retry(RetryTarget::Any);
         assert!(!get.may_retry(Outcome::Timeout, one_retry), "only one retry is allowed");

@@ -17,7 +17,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::ring::{Placement, View};
 use crate::version::Scheme;
-use crate::workload::config::{Failover, Pick, ReplicaOrder, Routing};
+use crate::workload::config::{Failover, LoadBalancingStrategy, ReplicaOrder, Routing};
 use crate::workload::session::scale_to_range;
 
 use super::down_nodes::{DownNodes, PoolId};
@@ -84,7 +84,7 @@ impl Router {
         }
         let bits = env.shared.draws.bits(Purpose::Routing, env.shared.draw_key(op.op), tag(0, 0, op.attempt));
         match env.config.groups.get(op.group.index()).map(|group| &group.routing) {
-            None => self.load_balance(env, op, None, (Pick::Random, Failover::Nearest), bits),
+            None => self.load_balance(env, op, None, (LoadBalancingStrategy::Random, Failover::Nearest), bits),
             Some(Routing::LoadBalancer { among, pick, failover }) => {
                 self.load_balance(env, op, among.as_deref(), (*pick, *failover), bits)
             }
@@ -160,7 +160,7 @@ impl Router {
         env: &Environment<'_>,
         op: &PendingOperation,
         candidates: Option<&[NodeId]>,
-        (pick, failover): (Pick, Failover),
+        (pick, failover): (LoadBalancingStrategy, Failover),
         bits: u64,
     ) -> Option<NodeId> {
         let cache_validity = (env.connectivity_epoch, env.processes.starting_nodes(env.now).count());
@@ -188,13 +188,13 @@ impl Router {
             return Some(next);
         }
         let index = match pick {
-            Pick::Random => scale_to_range(bits, nodes.len() as u64) as usize,
-            Pick::InTurn => {
+            LoadBalancingStrategy::Random => scale_to_range(bits, nodes.len() as u64) as usize,
+            LoadBalancingStrategy::RoundRobin => {
                 let offset = &mut self.node_offsets[op.group.index()];
                 *offset += 1;
                 ((*offset - 1) % nodes.len() as u64) as usize
             }
-            Pick::Sticky => {
+            LoadBalancingStrategy::Sticky => {
                 let first_session =
                     env.config.groups.get(op.group.index()).map_or(op.session(), |group| group.first_session);
                 let position =
@@ -222,7 +222,8 @@ impl Router {
 
     /// Replaces the client group's membership view with that of a random reachable node.
     fn refresh_ring(&mut self, env: &mut Environment<'_>, op: &PendingOperation, bits: u64) {
-        let Some(node) = self.load_balance(env, op, None, (Pick::Random, Failover::Nearest), bits.rotate_left(32))
+        let Some(node) =
+            self.load_balance(env, op, None, (LoadBalancingStrategy::Random, Failover::Nearest), bits.rotate_left(32))
         else {
             return;
         };
@@ -322,7 +323,7 @@ impl Router {
         let reachable =
             owners.iter().copied().filter(is_local).filter(|&node| is_reachable(env, &self.down_nodes, op, node));
         self.preferred_replica(env, op, reachable, bits)
-            .or_else(|| self.load_balance(env, op, None, (Pick::Random, Failover::Never), bits))
+            .or_else(|| self.load_balance(env, op, None, (LoadBalancingStrategy::Random, Failover::Never), bits))
     }
 }
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::config::RunConfig;
-use crate::network::Site;
-use crate::workload::config::{Arrival, GroupConfig, Pick, Routing, Spacing};
+use crate::network::ClientSite;
+use crate::workload::config::{Arrival, GroupConfig, LoadBalancingStrategy, Routing, Spacing};
 
 /// Returns whether a group that began exactly at its start time would be in phase with an earlier group. Start times
 /// that differ by a fraction of a gap count as a deliberate offset.
@@ -35,18 +35,20 @@ pub(super) fn initial_node_offsets(config: &RunConfig) -> Vec<u64> {
     let mut offsets = vec![0; config.groups.len() + config.scripted.len()];
     for ((group, site), offset) in config.groups.iter().zip(&config.network.groups).zip(&mut offsets) {
         let (among, is_sticky) = match &group.routing {
-            Routing::LoadBalancer { among, pick: Pick::Sticky, .. } => (among, true),
+            Routing::LoadBalancer { among, pick: LoadBalancingStrategy::Sticky, .. } => (among, true),
             // Round robin over named nodes keeps its order, which may mean "write here, then read there".
-            Routing::LoadBalancer { among: among @ None, pick: Pick::InTurn, .. } => (among, false),
+            Routing::LoadBalancer { among: among @ None, pick: LoadBalancingStrategy::RoundRobin, .. } => {
+                (among, false)
+            }
             _ => continue,
         };
         // A group's sessions share one round-robin counter.
         for index in 0..if is_sticky { group.sessions } else { 1 } {
             let region = match site {
-                Site::Spread => Some((group.first_session.0 + index) % config.network.regions),
-                Site::Region(region) => Some(*region),
-                Site::Rack(location) => Some(location.region),
-                Site::Nowhere => None,
+                ClientSite::Spread => Some((group.first_session.0 + index) % config.network.regions),
+                ClientSite::Region(region) => Some(*region),
+                ClientSite::Rack(location) => Some(location.region),
+                ClientSite::Nowhere => None,
             };
             let region_key = if among.is_none() { region } else { None };
             let count = next_offsets.entry((is_sticky, among, region_key)).or_insert(0);

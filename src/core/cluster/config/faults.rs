@@ -4,13 +4,12 @@
 //! kinds that are added later.
 
 use crate::kernel::ids::{GroupId, KeyId, NodeId};
-use crate::network::{CutSpec, Degrade};
+use crate::network::{Degrade, PartitionSpec};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 
 /// The data that a running node loses.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "WipeScope")]
-pub enum WipeWhat {
+pub enum WipeScope {
     Keys(Vec<KeyId>),
     /// The node loses each of its keys with this probability.
     Fraction(f64),
@@ -41,7 +40,7 @@ pub enum Fault {
     /// Running nodes lose data.
     Wipe {
         nodes: Vec<NodeId>,
-        what: WipeWhat,
+        what: WipeScope,
     },
     /// The nodes' processes freeze without losing state, and resume when the fault ends.
     Pause {
@@ -66,9 +65,9 @@ pub enum Fault {
         /// The offset that is added to the clocks, in nanoseconds.
         by: i64,
     },
-    Cut(Vec<CutSpec>),
+    Cut(Vec<PartitionSpec>),
     Link {
-        ends: CutSpec,
+        ends: PartitionSpec,
         degrade: Degrade,
     },
     Load(Load),
@@ -243,7 +242,7 @@ impl Fault {
     }
 
     /// Returns the nodes and the links that the fault targets.
-    fn targets(&self) -> (&[NodeId], &[CutSpec]) {
+    fn targets(&self) -> (&[NodeId], &[PartitionSpec]) {
         match self {
             Fault::Crash { nodes, .. }
             | Fault::Wipe { nodes, .. }
@@ -263,7 +262,7 @@ impl Fault {
     }
 
     /// Returns the links that the fault targets. The list is empty for a fault of nodes.
-    pub fn links(&self) -> &[CutSpec] {
+    pub fn links(&self) -> &[PartitionSpec] {
         self.targets().1
     }
 

@@ -7,7 +7,7 @@ use super::causes::{Cause, CauseTree};
 use super::component::{Component, Segment};
 use super::pauses::Pauses;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Header, Interest, NodeStep, Observation, Observer, Reception};
+use crate::cluster::observation::{FinishedOperation, Header, Interest, NodeStep, Observation, Observer, Reception};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant;
@@ -199,7 +199,7 @@ impl CriticalPaths {
         Some((op, cause))
     }
 
-    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+    fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let Some(slot) = self.slots.remove(&finished.op) else { return };
         self.free_slots.push(slot);
         if finished.outcome != Outcome::Ok {
@@ -220,7 +220,7 @@ impl CriticalPaths {
     }
 
     /// Prepends the update's get to the path of its put, which has just finished. Earlier rounds count as retries.
-    fn on_update_succeeded(&mut self, update: &Finished<'_>) {
+    fn on_update_succeeded(&mut self, update: &FinishedOperation<'_>) {
         self.path.splice(..0, self.update_get.drain(..));
         let last_round_at = self.path.first().map_or(update.ended_at, |segment| segment.from);
         if last_round_at == update.intended_at {

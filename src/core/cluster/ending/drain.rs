@@ -3,7 +3,7 @@
 //! The operations still in flight at the planned end tend to be slow or failing, so cutting them off would make the
 //! success rate and latency look too good. No script step starts during the drain, but faults still end as scheduled.
 
-use crate::kernel::agenda::{Due, Next};
+use crate::kernel::event_queue::{Due, Next};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::{BackgroundTimer, Timer};
 

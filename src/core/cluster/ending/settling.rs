@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::kernel::agenda::Due;
+use crate::kernel::event_queue::Due;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Leg;

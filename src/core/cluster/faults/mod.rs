@@ -17,7 +17,7 @@ use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::config::{CrashVisibility, Deletes, Flush};
 use crate::protocol::disk::DiskFate;
 
-use super::config::{Action, Fault, Load, RunConfig, WipeWhat};
+use super::config::{Action, Fault, Load, RunConfig, WipeScope};
 use super::environment::Environment;
 use super::event::Event;
 use super::outcome::FaultResult;
@@ -506,17 +506,17 @@ fn shift_clock(env: &mut Environment<'_>, script: &mut Script, node: NodeId, off
 }
 
 /// Deletes data of a running node. Returns the number of keys that the node loses.
-fn wipe(env: &mut Environment<'_>, node: NodeId, scope: &WipeWhat, fault: u32) -> u64 {
+fn wipe(env: &mut Environment<'_>, node: NodeId, scope: &WipeScope, fault: u32) -> u64 {
     let state = &mut env.nodes[node.index()];
     let mut keys = match scope {
-        WipeWhat::Keys(keys) => keys.iter().copied().filter(|&key| !state.versions(key).is_empty()).collect(),
-        WipeWhat::Fraction(_) | WipeWhat::All => state.table().keys_sorted(),
+        WipeScope::Keys(keys) => keys.iter().copied().filter(|&key| !state.versions(key).is_empty()).collect(),
+        WipeScope::Fraction(_) | WipeScope::All => state.table().keys_sorted(),
     };
-    if let WipeWhat::Fraction(fraction) = scope {
+    if let WipeScope::Fraction(fraction) = scope {
         let mut stream = Stream::new(env.config.seed, Purpose::Wipe, u64::from(fault) << 32 | u64::from(node.0));
         keys.retain(|_| stream.chance(*fraction));
     }
-    if *scope == WipeWhat::All {
+    if *scope == WipeScope::All {
         state.record_hint_age(env.now);
         state.wipe(&mut env.shared);
     } else {

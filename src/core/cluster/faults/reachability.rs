@@ -50,7 +50,7 @@ mod tests {
     use super::*;
     use crate::kernel::dist::Dist;
     use crate::kernel::time::SimTime;
-    use crate::network::{Config, CutSpec, EndpointSet, FaultId};
+    use crate::network::{Config, EndpointSet, FaultId, PartitionSpec};
 
     #[test]
     fn partition_and_heal_are_reported_once_to_both_sides() {
@@ -58,8 +58,10 @@ mod tests {
         let mut reachability = Reachability::new(3);
         let processes = Processes::new(3);
         assert!(reachability.update(&network, &processes).is_empty());
-        network
-            .add_cut(FaultId(0), &CutSpec::OneWay { from: EndpointSet::of_nodes([0]), to: EndpointSet::of_nodes([1]) });
+        network.add_cut(
+            FaultId(0),
+            &PartitionSpec::OneWay { from: EndpointSet::of_nodes([0]), to: EndpointSet::of_nodes([1]) },
+        );
         let (a, b) = (NodeId(0), NodeId(1));
         assert_eq!(
             reachability.update(&network, &processes),

@@ -14,10 +14,10 @@ use crate::protocol::config::QuorumSettingsId;
 use crate::ring::{Directory, View};
 use crate::store::initial::{InitialValues, NOT_PRELOADED, VersionFactory};
 use crate::version::{Clock, Dot, Entry, MergeRule, Parts, Scheme, SetValue, VALUE_BYTES_MAX, Value, Version, WriteId};
-use crate::workload::config::{Arrival, Data, GroupConfig, KeyChoice};
+use crate::workload::config::{Arrival, Data, GroupConfig, KeyDistribution};
 
 use super::config::{Action, RunConfig};
-use super::known_keys::{FirstValue, Literal, Place};
+use super::known_keys::{InitialValue, KeyPosition, Literal};
 
 /// Places the scenario's keys on the ring and preloads their initial values on all replicas.
 pub(super) fn place_and_preload(
@@ -36,9 +36,9 @@ pub(super) fn place_and_preload(
     }
     for (key, place) in config.keys.explicit_positions() {
         positions[key.index()] = match place {
-            Place::Hash => continue,
-            Place::At(position) => position,
-            Place::First(node) => shared
+            KeyPosition::Hash => continue,
+            KeyPosition::At(position) => position,
+            KeyPosition::First(node) => shared
                 .layout
                 .position_owned_by(&placement.ring, node)
                 .expect("the scenario names a node that owns a range"),
@@ -84,7 +84,7 @@ fn preloaded_replica_counts(config: &RunConfig, default_n: u32) -> Vec<u8> {
 
 /// Returns the keys of a group that may exist before the run starts.
 fn preexisting_keys(group: &GroupConfig) -> Vec<KeyId> {
-    use KeyChoice::*;
+    use KeyDistribution::*;
     if let Arrival::Trace(trace) = &group.arrival {
         return trace.keys.to_vec();
     }
@@ -115,9 +115,9 @@ enum ValueSource {
 /// Returns the function that creates the initial version of a key on demand.
 fn version_factory(config: &RunConfig) -> VersionFactory {
     let sizes: Vec<Rc<Sampler>> = config.groups.iter().map(|group| Rc::new(group.value_size.compile())).collect();
-    let source = |initial_value: &FirstValue| match initial_value {
-        FirstValue::Literal(literal) => ValueSource::Literal(literal.clone(), literal_size(config, literal)),
-        FirstValue::OfGroup(id) => ValueSource::Group(config.groups[id.index()].data, Rc::clone(&sizes[id.index()])),
+    let source = |initial_value: &InitialValue| match initial_value {
+        InitialValue::Literal(literal) => ValueSource::Literal(literal.clone(), literal_size(config, literal)),
+        InitialValue::OfGroup(id) => ValueSource::Group(config.groups[id.index()].data, Rc::clone(&sizes[id.index()])),
     };
     let sources: Vec<(u32, ValueSource)> =
         config.keys.initial_value_ranges().map(|(keys, initial_value)| (keys.end, source(initial_value))).collect();

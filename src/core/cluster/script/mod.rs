@@ -21,10 +21,10 @@ use crate::protocol::admin::{Admin, Task};
 use crate::protocol::membership_rules::Command;
 use crate::version::Siblings;
 
-use super::config::{Action, AdminOptions, RunConfig, Step, When, WindowSpan};
+use super::config::{Action, AdminOptions, RunConfig, Step, StepTrigger, WindowSpan};
 use super::environment::{Environment, NodeListener};
 use super::event::Event;
-use super::outcome::{MoveResult, StepResult};
+use super::outcome::{MembershipChangeResult, StepResult};
 use super::transcript::Transcript;
 use crate::cluster::intervals::windows::WindowTracker;
 use crate::cluster::membership::commands::{Request, classify, leave_recipient, running_members};
@@ -68,7 +68,7 @@ pub(super) struct Script {
     coordinators: Map<OpId, NodeId>,
     pub results: Vec<StepResult>,
     pub transcript: Transcript,
-    pub moves: Vec<MoveResult>,
+    pub moves: Vec<MembershipChangeResult>,
     /// The steps whose membership changes have failed.
     pub failed_changes: Vec<u32>,
     /// The `leave` steps whose node counted as down.
@@ -93,8 +93,10 @@ const MAX_OVERRUN: Span = Span::from_secs(3_600);
 impl Script {
     pub fn new(config: &RunConfig) -> Script {
         let dependents = config.steps.iter().zip(0..).filter_map(|(step, step_index)| match step.when {
-            When::After { step: awaited, .. } | When::Recovered { step: awaited, .. } => Some((awaited, step_index)),
-            When::At(_) => None,
+            StepTrigger::After { step: awaited, .. } | StepTrigger::Recovered { step: awaited, .. } => {
+                Some((awaited, step_index))
+            }
+            StepTrigger::At(_) => None,
         });
         Script {
             windows: WindowTracker::new(config),
@@ -130,7 +132,7 @@ impl Script {
     /// Schedules the steps that have a fixed start time.
     pub fn schedule_timed_steps(&mut self, env: &mut Environment<'_>) {
         for (step_index, step) in env.config.steps.iter().enumerate() {
-            if let When::At(start) = step.when {
+            if let StepTrigger::At(start) = step.when {
                 env.event_queue.schedule(start, Event::StartStep { step: step_index as u32, round: 0 });
             }
         }
@@ -193,9 +195,9 @@ impl Script {
     fn schedule_dependents(&mut self, env: &mut Environment<'_>, step_index: u32, has_recovered: bool) {
         for &(_, dependent) in self.dependents.range((step_index, 0)..=(step_index, u32::MAX)) {
             let delay_dist = match &env.config.steps[dependent as usize].when {
-                When::After { plus, .. } => plus,
-                When::Recovered { plus, .. } if has_recovered => plus,
-                When::Recovered { .. } | When::At(_) => continue,
+                StepTrigger::After { plus, .. } => plus,
+                StepTrigger::Recovered { plus, .. } if has_recovered => plus,
+                StepTrigger::Recovered { .. } | StepTrigger::At(_) => continue,
             };
             if self.progress[dependent as usize] == Progress::Pending {
                 self.progress[dependent as usize] = Progress::Scheduled;
@@ -349,7 +351,12 @@ impl Script {
         self.pending_changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));
         let copies = u64::from(env.shared.keys.len()) * u64::from(env.shared.config.n);
-        self.moves.push(MoveResult { step: step_index, from: started_at, copies, ..MoveResult::default() });
+        self.moves.push(MembershipChangeResult {
+            step: step_index,
+            from: started_at,
+            copies,
+            ..MembershipChangeResult::default()
+        });
         let is_supervised = env.shared.changes.is_supervised;
         if is_supervised {
             self.plan_change(env, request);
@@ -394,7 +401,11 @@ impl Script {
             Discovery::SeparateRing => (Some(seeker), "created a separate ring"),
             Discovery::Failed => {
                 // The move gets no end time, like that of a join whose source crashes.
-                self.moves.push(MoveResult { step: step_index, from: started_at, ..MoveResult::default() });
+                self.moves.push(MembershipChangeResult {
+                    step: step_index,
+                    from: started_at,
+                    ..MembershipChangeResult::default()
+                });
                 self.failed_changes.push(step_index);
                 (None, "failed")
             }
@@ -587,11 +598,11 @@ fn cutoff_after(now: SimTime, delay: Span) -> SimTime {
 /// Returns the cutoff that allows for all steps with a fixed start time.
 fn initial_cutoff(config: &RunConfig) -> SimTime {
     let last_starts = config.steps.iter().map(|step| match step.when {
-        When::At(start) => {
+        StepTrigger::At(start) => {
             let repeat_time = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));
             SimTime(start.0.saturating_add(repeat_time).min(Span::MAX.0))
         }
-        When::After { .. } | When::Recovered { .. } => SimTime::ZERO,
+        StepTrigger::After { .. } | StepTrigger::Recovered { .. } => SimTime::ZERO,
     });
     last_starts.max().unwrap_or(SimTime::ZERO) + MAX_OVERRUN
 }

@@ -4,7 +4,7 @@
 //! flight.
 
 use crate::cluster::observation::{Header, Observation, Reception, WritesInFlight};
-use crate::kernel::agenda::Due;
+use crate::kernel::event_queue::Due;
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;

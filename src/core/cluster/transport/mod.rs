@@ -17,7 +17,7 @@ use crate::network::{DropReason, Envelope, Leg, MessageFate, Network};
 use crate::node::message::Message;
 use crate::protocol::operation::RequestId;
 
-use super::config::{Fates, LegFate, RunConfig};
+use super::config::{MessageOverride, MessageOverrides, RunConfig};
 use super::event::Delivery;
 
 /// The simulated network, with the tables that are needed to address messages and to apply scripted delays and losses.
@@ -30,8 +30,8 @@ pub(super) struct Transport {
     coordinators: Vec<Option<(NodeId, SessionId)>>,
     /// The script step and the prescribed delays and losses of each scripted operation. An entry outlives its
     /// operation, because the coordinator may still send messages.
-    scripted: Map<OpId, (u32, Fates)>,
-    /// The scripted delays and losses that have matched a message, as (step, index in [`Fates::legs`]).
+    scripted: Map<OpId, (u32, MessageOverrides)>,
+    /// The scripted delays and losses that have matched a message, as (step, index in [`MessageOverrides::legs`]).
     pub applied_fates: BTreeSet<(u32, usize)>,
 }
 
@@ -113,7 +113,7 @@ impl Transport {
     }
 
     /// Registers the delays and losses that a script step prescribes for the messages of its operation.
-    pub fn register_fates(&mut self, op: OpId, step: u32, fates: Fates) {
+    pub fn register_fates(&mut self, op: OpId, step: u32, fates: MessageOverrides) {
         self.scripted.insert(op, (step, fates));
     }
 
@@ -154,8 +154,8 @@ impl Transport {
         }
         let fate = match fate {
             _ if self.network.cut_between(from, to, self.group_between(from, to)) => MessageFate::Lost(DropReason::Cut),
-            LegFate::Takes(span) => MessageFate::Deliver(now + span),
-            LegFate::Lost => MessageFate::Lost(DropReason::Script),
+            MessageOverride::Takes(span) => MessageFate::Deliver(now + span),
+            MessageOverride::Lost => MessageFate::Lost(DropReason::Script),
         };
         // A re-forwarded put may go to the forwarding node itself, which does not count as traffic.
         if from != to {
@@ -166,7 +166,8 @@ impl Transport {
 
     /// Returns whether the script, rather than the network, decides a message's fate.
     pub fn has_scripted_fate(&self, header: &Header, message: &Message) -> bool {
-        let fate = |(_, fates): &(u32, Fates)| scripted_fate(fates, header.leg, scripted_replica(header, message));
+        let fate =
+            |(_, fates): &(u32, MessageOverrides)| scripted_fate(fates, header.leg, scripted_replica(header, message));
         header.op.is_scripted() && self.scripted.get(&header.op).and_then(fate).is_some()
     }
 
@@ -203,13 +204,13 @@ fn scripted_replica(&Header { from, to, leg, .. }: &Header, message: &Message) -
 
 /// Finds the scripted delay or loss for a message of type `leg` to or from `replica`, with the index of the matching
 /// rule in `fates.legs`. A rule that names the replica takes precedence; among equal rules the last applies.
-fn scripted_fate(fates: &Fates, leg: Leg, replica: u32) -> Option<(Option<usize>, LegFate)> {
+fn scripted_fate(fates: &MessageOverrides, leg: Leg, replica: u32) -> Option<(Option<usize>, MessageOverride)> {
     let replica = NodeId(replica);
     if let Some(reaches) = &fates.reaches
         && matches!(leg, Leg::WriteRequest | Leg::ReadRequest | Leg::ReadRepair)
         && !reaches.contains(&replica)
     {
-        return Some((None, LegFate::Lost));
+        return Some((None, MessageOverride::Lost));
     }
     let last_match =
         |target: Option<NodeId>| fates.legs.iter().rposition(|(rule_leg, node, _)| *rule_leg == leg && *node == target);
@@ -301,21 +302,21 @@ mod tests {
 
     #[test]
     fn scripted_fate_prefers_named_replica_then_last_rule() {
-        let takes = |ms| LegFate::Takes(Span::from_ms(ms));
-        let fates = Fates {
+        let takes = |ms| MessageOverride::Takes(Span::from_ms(ms));
+        let fates = MessageOverrides {
             reaches: Some(vec![NodeId(1), NodeId(2)]),
             legs: vec![
                 (Leg::WriteRequest, Some(NodeId(1)), takes(1)),
                 (Leg::WriteRequest, None, takes(2)),
                 (Leg::WriteAck, None, takes(3)),
-                (Leg::WriteAck, None, LegFate::Lost),
+                (Leg::WriteAck, None, MessageOverride::Lost),
             ],
         };
         assert_eq!(scripted_fate(&fates, Leg::WriteRequest, 1), Some((Some(0), takes(1))));
         assert_eq!(scripted_fate(&fates, Leg::WriteRequest, 2), Some((Some(1), takes(2))));
         let unreached = scripted_fate(&fates, Leg::WriteRequest, 3);
-        assert_eq!(unreached, Some((None, LegFate::Lost)), "the request reaches two nodes");
-        assert_eq!(scripted_fate(&fates, Leg::WriteAck, 3), Some((Some(3), LegFate::Lost)));
+        assert_eq!(unreached, Some((None, MessageOverride::Lost)), "the request reaches two nodes");
+        assert_eq!(scripted_fate(&fates, Leg::WriteAck, 3), Some((Some(3), MessageOverride::Lost)));
         assert_eq!(scripted_fate(&fates, Leg::Gossip, 1), None, "the network decides");
     }
 }

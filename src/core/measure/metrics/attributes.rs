@@ -1,6 +1,6 @@
 //! The attributes that the metric table declares for each metric.
 
-use super::{AntiEntropyCount, HintCount, LevelName, LevelSide, LoadKind, Metric, MetricOp, Narrowing};
+use super::{AntiEntropyCount, FilterDimension, HintCount, LevelName, LevelSide, LoadKind, Metric, MetricOp};
 
 /// The statistical type of a metric.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -13,7 +13,7 @@ pub enum Kind {
     /// A statistic of samples, such as a percentile of latency.
     Distribution,
     /// A statistic of a gauge, such as a queue length.
-    Level(LevelStat),
+    Level(GaugeStat),
     /// One value for each run, such as the time to converge.
     PerRun,
 }
@@ -21,8 +21,7 @@ pub enum Kind {
 /// The statistic that summarises a gauge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-#[doc(alias = "GaugeStat")]
-pub enum LevelStat {
+pub enum GaugeStat {
     /// The time-weighted mean.
     Mean,
     /// The maximum.
@@ -181,12 +180,12 @@ impl Metric {
     }
 
     /// Returns the dimension by which the metric can be filtered.
-    pub fn narrowing(&self) -> Narrowing {
+    pub fn narrowing(&self) -> FilterDimension {
         match self.breakdown() {
-            Breakdown::Client | Breakdown::AllClients => Narrowing::Client,
-            Breakdown::Node | Breakdown::AllNodes => Narrowing::Node,
-            Breakdown::Step => Narrowing::Step,
-            Breakdown::Run => Narrowing::Run,
+            Breakdown::Client | Breakdown::AllClients => FilterDimension::Client,
+            Breakdown::Node | Breakdown::AllNodes => FilterDimension::Node,
+            Breakdown::Step => FilterDimension::Step,
+            Breakdown::Run => FilterDimension::Run,
         }
     }
 }
@@ -196,7 +195,7 @@ impl HintCount {
         use HintCount::*;
         match self {
             Created | Delivered | Expired | Dropped | Lost | Duplicated => Kind::Count,
-            Pending => Kind::Level(LevelStat::End),
+            Pending => Kind::Level(GaugeStat::End),
         }
     }
 }
@@ -213,7 +212,7 @@ impl AntiEntropyCount {
 
 impl LoadKind {
     pub(super) fn kind(self) -> Kind {
-        if self == LoadKind::Stored { Kind::Level(LevelStat::End) } else { Kind::PerRun }
+        if self == LoadKind::Stored { Kind::Level(GaugeStat::End) } else { Kind::PerRun }
     }
 
     pub(super) fn period(self) -> TimeScope {

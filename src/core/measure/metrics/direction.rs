@@ -1,6 +1,6 @@
 //! Defines which direction of change is a regression. The metric table has no default, so every new metric must choose.
 
-use super::{Metric, MetricOp, Narrowing, Preference};
+use super::{FilterDimension, Metric, MetricOp, Preference};
 
 /// The effect of a change in a metric on clients and their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ impl Metric {
             Failures(..) | SuccessWorst(_) | Goodput(_) | SessionViolations(_) | ShadowedWrites => false,
             StaleReads | FreshAt(_) | Visibility(_) | WithinVersions(_) | WithinVersionsAt(..) => false,
             _ => {
-                self.narrowing() == Narrowing::Client
+                self.narrowing() == FilterDimension::Client
                     && self.direction() != Direction::Descriptive
                     && !self.is_of_the_whole_run()
             }

@@ -19,7 +19,7 @@ use std::fmt;
 
 use attributes::{Breakdown, Preference, TimeScope};
 pub(super) use attributes::{Feature, OutputCondition, Scaling};
-pub use attributes::{Kind, LevelStat, NeutralEdit};
+pub use attributes::{GaugeStat, Kind, NeutralEdit};
 use catalogue::Subject;
 pub use catalogue::{Section, catalogue};
 pub use direction::Direction;
@@ -42,8 +42,7 @@ use path_parts::{PathPart, match_pattern, part_label};
 
 /// The dimension by which a metric can be filtered, in addition to window and setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(alias = "FilterDimension")]
-pub enum Narrowing {
+pub enum FilterDimension {
     /// A group of clients.
     Client,
     /// A set of nodes.
@@ -104,7 +103,7 @@ macro_rules! metrics {
 
             /// Returns the kind, which determines how values aggregate over time and seeds.
             pub fn kind(&self) -> Kind {
-                use {Kind::*, LevelStat::*};
+                use {Kind::*, GaugeStat::*};
                 match self {
                     $( Metric::$variant $(($($part),+))? => $kind, )+
                     Metric::Percentile(distribution, _) => distribution.p99().kind(),
@@ -303,7 +302,7 @@ impl Metric {
 
     /// Returns whether values are integers: counts and sizes, but not their means or quantiles.
     pub fn is_whole(&self) -> bool {
-        let is_mean = matches!(self.kind(), Kind::Share | Kind::Distribution | Kind::Level(LevelStat::Mean));
+        let is_mean = matches!(self.kind(), Kind::Share | Kind::Distribution | Kind::Level(GaugeStat::Mean));
         matches!(self.unit(), Unit::Count | Unit::Bytes) && !is_mean
     }
 

@@ -6,15 +6,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::wars::{CoordinatorPlace, Deployment, Legs, Seat};
+use super::wars::{ClientClass, CoordinatorPlace, Deployment, Legs};
 use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SegmentId, SessionId};
 use crate::kernel::map::Map;
-use crate::network::{Leg, Network, Site};
+use crate::network::{ClientSite, Leg, Network};
 use crate::protocol::config::WriteCoordinator;
 use crate::protocol::config::{Fanout, Hedge, NotFoundPolicy, RemoteWriteMode};
 use crate::version::Scheme;
-use crate::workload::config::{Arrival, GroupConfig, OperationKind, Pick, Routing};
+use crate::workload::config::{Arrival, GroupConfig, LoadBalancingStrategy, OperationKind, Routing};
 
 /// The maximum number of (coordinator, node) pairs.
 const MAX_PAIRS: usize = 4_000_000;
@@ -195,7 +195,7 @@ impl Locations<'_> {
 }
 
 /// Returns the client classes for `question`: one per group and region with sessions.
-fn seats(locations: &mut Locations<'_>, question: &Question) -> Vec<Seat> {
+fn seats(locations: &mut Locations<'_>, question: &Question) -> Vec<ClientClass> {
     let config = locations.config;
     if config.groups.is_empty() {
         return scripted_seat(config).into_iter().collect();
@@ -229,7 +229,7 @@ fn seats(locations: &mut Locations<'_>, question: &Question) -> Vec<Seat> {
         reads *= group_weight;
         for (session, fraction) in sessions_by_region(config, index, group) {
             let (writes_from, reads_from, is_sticky) = coordinators(locations, group, id, session);
-            seats.push(Seat {
+            seats.push(ClientClass {
                 writes_from,
                 reads_from,
                 writes: writes * fraction,
@@ -242,7 +242,7 @@ fn seats(locations: &mut Locations<'_>, question: &Question) -> Vec<Seat> {
     // A writing group is evaluated against its own writes, because other groups may use a different W.
     let reader_group = question.client.map(|client| usize::from(client.0));
     if reader_group.is_some_and(|index| writes(&config.groups[index])) {
-        let is_reader = |seat: &Seat| seat.reads > 0.0 || seat.follows > 0.0;
+        let is_reader = |seat: &ClientClass| seat.reads > 0.0 || seat.follows > 0.0;
         if seats.iter().any(|seat| is_reader(seat) && seat.writes > 0.0) {
             seats.retain(is_reader);
         }
@@ -259,7 +259,7 @@ fn seats(locations: &mut Locations<'_>, question: &Question) -> Vec<Seat> {
 }
 
 /// Derives a client class from a script's first write and first read, if both name their coordinator.
-fn scripted_seat(config: &RunConfig) -> Option<Seat> {
+fn scripted_seat(config: &RunConfig) -> Option<ClientClass> {
     let mut operations = config.steps.iter().filter_map(|step| match &step.action {
         Action::Operation(operation) => Some(operation),
         _ => None,
@@ -268,13 +268,13 @@ fn scripted_seat(config: &RunConfig) -> Option<Seat> {
     let first_read = operations.find(|operation| operation.kind == ScriptedKind::Get)?;
     let writes_from = CoordinatorPlace::Spots(vec![first_write.via?.0]);
     let reads_from = CoordinatorPlace::Spots(vec![first_read.via?.0]);
-    Some(Seat { writes_from, reads_from, writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false })
+    Some(ClientClass { writes_from, reads_from, writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false })
 }
 
 /// Returns a representative session for each region that the group occupies, with the region's fraction of the
 /// sessions.
 fn sessions_by_region(config: &RunConfig, index: usize, group: &GroupConfig) -> Vec<(SessionId, f64)> {
-    let regions = if config.network.groups[index] == Site::Spread { config.network.regions } else { 1 };
+    let regions = if config.network.groups[index] == ClientSite::Spread { config.network.regions } else { 1 };
     let mut by_region: BTreeMap<u32, (SessionId, u32)> = BTreeMap::new();
     for session in group.first_session.0..group.first_session.0 + group.sessions {
         by_region.entry(session % regions).or_insert((SessionId(session), 0)).1 += 1;
@@ -293,7 +293,7 @@ fn coordinators(
     match &group.routing {
         Routing::LoadBalancer { among, pick, .. } => {
             let place = CoordinatorPlace::Spots(locations.load_balancer_targets(among.as_deref(), session, id));
-            (place.clone(), place, *pick == Pick::Sticky)
+            (place.clone(), place, *pick == LoadBalancingStrategy::Sticky)
         }
         Routing::RingAware { .. } => (write_coordinator_place(config), CoordinatorPlace::BesideReplica, false),
         Routing::ClientDriven { .. } => {
@@ -318,7 +318,7 @@ fn write_coordinator_place(config: &RunConfig) -> CoordinatorPlace {
 fn loss_range(
     network: &Network,
     endpoints: &[(Endpoint, GroupId)],
-    seats: &[Seat],
+    seats: &[ClientClass],
     lists: &[(f64, Vec<u32>)],
 ) -> (f64, f64) {
     let replicas: BTreeSet<u32> = lists.iter().flat_map(|(_, list)| list.iter().copied()).collect();

@@ -14,7 +14,6 @@ use crate::kernel::math;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::network::DelaySampler;
 
-
 /// The delays of the four message legs between a coordinator and a replica.
 #[derive(Clone, Debug)]
 pub struct Legs {
@@ -39,8 +38,7 @@ pub enum CoordinatorPlace {
 
 /// A class of clients, with its coordinators and operation weights.
 #[derive(Clone, PartialEq, Debug)]
-#[doc(alias = "ClientClass")]
-pub struct Seat {
+pub struct ClientClass {
     /// Where writes are coordinated.
     pub writes_from: CoordinatorPlace,
     /// Where reads are coordinated.
@@ -66,7 +64,7 @@ pub struct Deployment {
     pub between: Vec<Vec<u32>>,
     /// The weighted preference lists, each of N nodes.
     pub lists: Vec<(f64, Vec<u32>)>,
-    pub seats: Vec<Seat>,
+    pub seats: Vec<ClientClass>,
 }
 
 impl Deployment {
@@ -74,8 +72,14 @@ impl Deployment {
     pub fn of(legs: Vec<Legs>) -> Deployment {
         let n = legs.len();
         let place = || CoordinatorPlace::Spots(vec![0]);
-        let seat =
-            Seat { writes_from: place(), reads_from: place(), writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false };
+        let seat = ClientClass {
+            writes_from: place(),
+            reads_from: place(),
+            writes: 1.0,
+            reads: 0.0,
+            follows: 1.0,
+            is_sticky: false,
+        };
         let nodes: Vec<u32> = (0..n as u32).collect();
         Deployment { n, legs, between: vec![nodes.clone()], lists: vec![(1.0, nodes)], seats: vec![seat] }
     }
@@ -346,7 +350,7 @@ mod tests {
     fn clients_are_sampled_by_weight() {
         // Writes take 1 from the first location and 2 from the second, which has three times the weight. N = 1.
         let legs = vec![constant(1, 0, 0, 0), constant(2, 0, 0, 0)];
-        let seat = |location, writes| Seat {
+        let seat = |location, writes| ClientClass {
             writes_from: CoordinatorPlace::Spots(vec![location]),
             reads_from: CoordinatorPlace::BesideFirst,
             writes,

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use super::sums::{OperationSums, TailSums};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::critical_path::{CriticalPaths, Segment};
-use crate::cluster::observation::{Finished, Interest, Observation, Observer};
-use crate::cluster::outcome::RunEnd;
+use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::SessionId;
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -72,7 +72,7 @@ impl TailRecorder {
     }
 
     /// Returns the sums of the finished run.
-    pub fn finish(mut self, config: &RunConfig, end: &RunEnd) -> TailSums {
+    pub fn finish(mut self, config: &RunConfig, end: &RunOutcome) -> TailSums {
         self.flush_deferred(SimTime::MAX);
         for unfinished in &end.unfinished {
             self.groups.add(unfinished.kind as usize, unfinished.windows, None);
@@ -101,8 +101,8 @@ impl TailRecorder {
         }
     }
 
-    fn on_finished(&mut self, finished: &Finished<'_>) {
-        let &Finished { kind, session, windows, outcome, never_tried, .. } = finished;
+    fn on_finished(&mut self, finished: &FinishedOperation<'_>) {
+        let &FinishedOperation { kind, session, windows, outcome, never_tried, .. } = finished;
         self.count(kind as usize, session, windows, outcome == Outcome::Ok);
         if let Some(skipped) = never_tried {
             self.count(skipped as usize, session, windows, false);

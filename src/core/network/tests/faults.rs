@@ -20,7 +20,7 @@ fn one_way_cut_blocks_only_one_direction() {
 #[test]
 fn bridge_and_ring_partitions_have_expected_reachability() {
     let mut network = Network::new(&Config::simple(5, Dist::Constant(MS)), 1);
-    let sides = CutSpec::Between(vec![EndpointSet::of_nodes([0, 1]), EndpointSet::of_nodes([3, 4])]);
+    let sides = PartitionSpec::Between(vec![EndpointSet::of_nodes([0, 1]), EndpointSet::of_nodes([3, 4])]);
     network.add_cut(FaultId(0), &sides);
     let reachable_from = |network: &Network, from: u32| -> Vec<u32> {
         (0..5).filter(|to| network.reachable(node(from), node(*to), NO_GROUP)).collect()
@@ -31,7 +31,7 @@ fn bridge_and_ring_partitions_have_expected_reachability() {
     network.remove_fault(ms(1), FaultId(0));
     for index in 0..5 {
         let far = EndpointSet::of_nodes([(index + 2) % 5, (index + 3) % 5]);
-        network.add_cut(FaultId(1), &CutSpec::OneWay { from: EndpointSet::of_nodes([index]), to: far });
+        network.add_cut(FaultId(1), &PartitionSpec::OneWay { from: EndpointSet::of_nodes([index]), to: far });
     }
     for index in 0..5 {
         let mut majority = [(index + 4) % 5, index, (index + 1) % 5];
@@ -154,7 +154,7 @@ fn link_fault_hits_exclude_base_loss() {
 fn cut_never_drops_loopback_messages() {
     let mut network = Network::new(&Config::simple(2, Dist::Constant(MS)), 1);
     let all = || EndpointSet::of_regions([0]);
-    network.add_cut(FaultId(0), &CutSpec::OneWay { from: all(), to: all() });
+    network.add_cut(FaultId(0), &PartitionSpec::OneWay { from: all(), to: all() });
     assert_eq!(network.send(ms(1), &write(0, 0, 1)), MessageFate::Deliver(ms(1)));
     assert!(network.passes_at_delivery(ms(1), ms(1), (node(0), node(0), NO_GROUP), Leg::WriteRequest));
     assert!(network.reachable(node(0), node(0), NO_GROUP) && !network.reachable(node(0), node(1), NO_GROUP));

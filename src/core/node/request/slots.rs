@@ -5,7 +5,6 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::RequestId;
 
-
 /// The exclusive limit on a node's incarnation number, for which request ids have 17 bits.
 pub const INCARNATIONS_MAX: u32 = 1 << 17;
 

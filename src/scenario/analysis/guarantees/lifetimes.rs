@@ -1,7 +1,7 @@
 //! Determines whether a run is long enough for tombstones or hints to expire, or for hints to reach their limit.
 
 use super::KeySetFacts;
-use crate::check::assumptions::Threat;
+use crate::check::assumptions::ViolatedPrecondition;
 use crate::cluster::DRAIN_LIMIT;
 use crate::kernel::time::Span;
 use crate::scenario::spec::*;
@@ -39,7 +39,7 @@ impl KeySetFacts<'_> {
         // Worst case: the network duplicates a write on both of its hops, and each of the four copies leaves a hint for
         // each of the N owners.
         let per_write = 4.0 * f64::from(self.requirements.max_n());
-        let is_scaled = self.spec.sample.is_some() || self.has(Threat::CopiesChange);
+        let is_scaled = self.spec.sample.is_some() || self.has(ViolatedPrecondition::CopiesChange);
         self.runs_forever || is_scaled || self.spec.max_writes() * per_write >= hints as f64
     }
 

@@ -1,5 +1,5 @@
 //! Determines which consistency properties a configuration guarantees, by finding the preconditions that it violates
-//! (`Threat`s). The preconditions of each property are listed in `check::assumptions`.
+//! (`ViolatedPrecondition`s). The preconditions of each property are listed in `check::assumptions`.
 
 mod faults;
 mod lifetimes;
@@ -15,7 +15,7 @@ use std::rc::Rc;
 use super::effects::key_sharing::KeySharingClients;
 use super::effects::{Timeline, Timing};
 use super::quorums::{QuorumRequirement, QuorumRequirements};
-use crate::check::assumptions::{Guarantee, Threat};
+use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
 use crate::check::properties::Property;
 use crate::protocol::config::{Quorum, RepairMode, WriteCoordinator};
 use crate::scenario::name_table::{NameTable, any_action};
@@ -116,7 +116,7 @@ impl<'a> KeySetFacts<'a> {
         self.may_lose_data()
             || self.changes_membership()
             || self.spec.failures.is_some()
-            || self.has(Threat::CopiesChange)
+            || self.has(ViolatedPrecondition::CopiesChange)
     }
 
     /// Returns the scripted operations, if they use these keys.
@@ -155,7 +155,7 @@ impl<'a> KeySetFacts<'a> {
         let only_owners_coordinate = self.requirements.writes.iter().all(|write| write.quorum == Quorum::Strict)
             && self.spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted
             && !self.changes_membership()
-            && !self.has(Threat::CopiesChange)
+            && !self.has(ViolatedPrecondition::CopiesChange)
             && self.spec.failures.is_none();
         let nodes = self.name_table().nodes.len();
         let actors =
@@ -214,29 +214,33 @@ impl Threats<'_> {
     }
 
     /// Returns whether the expectation `"property": "all"` checks `property`. It does if all of the property's
-    /// preconditions hold, with two exceptions that are ignored. One is late writes (`Threat::OF_LATE_WRITES`), which
-    /// most runs do not have. The other is a user's policy (`Threat::OF_POLICIES`), which is assumed to be correct.
+    /// preconditions hold, with two exceptions that are ignored. One is late writes (`ViolatedPrecondition::OF_LATE_WRITES`), which
+    /// most runs do not have. The other is a user's policy (`ViolatedPrecondition::OF_POLICIES`), which is assumed to be correct.
     pub fn is_asserted(&self, property: Property) -> bool {
         !property.threats().any(|threat| {
-            !Threat::OF_LATE_WRITES.contains(&threat) && !Threat::OF_POLICIES.contains(&threat) && self.has(threat)
+            !ViolatedPrecondition::OF_LATE_WRITES.contains(&threat)
+                && !ViolatedPrecondition::OF_POLICIES.contains(&threat)
+                && self.has(threat)
         })
     }
 
     /// Returns whether a longer `settle` is all that is needed to guarantee `property`. If so, a run that violates the
     /// property merely ended too early.
     pub fn needs_only_longer_settle(&self, property: Property) -> bool {
-        let mut present =
-            property.threats().filter(|threat| !Threat::OF_POLICIES.contains(threat) && self.has(*threat)).peekable();
-        present.peek().is_some() && present.all(|threat| Threat::OF_A_SHORT_SETTLE.contains(&threat))
+        let mut present = property
+            .threats()
+            .filter(|threat| !ViolatedPrecondition::OF_POLICIES.contains(threat) && self.has(*threat))
+            .peekable();
+        present.peek().is_some() && present.all(|threat| ViolatedPrecondition::OF_A_SHORT_SETTLE.contains(&threat))
     }
 
     /// Returns whether `threat` applies to any client.
-    pub fn has(&self, threat: Threat) -> bool {
+    pub fn has(&self, threat: ViolatedPrecondition) -> bool {
         self.0.iter().any(|facts| facts.has(threat))
     }
 
     /// Returns whether `threat` applies to the keys of the named group. `None` or an unknown name means all clients.
-    pub fn affects_group(&self, group: Option<&str>, threat: Threat) -> bool {
+    pub fn affects_group(&self, group: Option<&str>, threat: ViolatedPrecondition) -> bool {
         let group_facts =
             group.and_then(|name| self.0.iter().find(|facts| facts.groups().any(|group| *group.name == *name)));
         group_facts.map_or_else(|| self.has(threat), |facts| facts.has(threat))

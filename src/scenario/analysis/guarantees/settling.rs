@@ -2,9 +2,9 @@
 
 use super::KeySetFacts;
 use crate::check::Property;
-use crate::check::assumptions::Threat;
+use crate::check::assumptions::ViolatedPrecondition;
 use crate::kernel::time::Span;
-use crate::measure::judged::REPAIR_SETTLE_TIME;
+use crate::measure::checker_metrics::REPAIR_SETTLE_TIME;
 use crate::network::Leg;
 use crate::node::EXCHANGE_TIMEOUT;
 use crate::protocol::config::{Pairs, REPAIR_ROUNDS, TombstoneTtlStart};
@@ -18,7 +18,7 @@ impl Spec {
         let mut spec = self.clone();
         for factor in [1, 3, 6, 12, 24, 48] {
             spec.settle = self.settle.max(REPAIR_SETTLE_TIME * factor);
-            if !spec.threats().has(Threat::FewRepairRounds)
+            if !spec.threats().has(ViolatedPrecondition::FewRepairRounds)
                 && !spec.threats().needs_only_longer_settle(Property::Convergence)
             {
                 return spec.settle;

@@ -1,8 +1,8 @@
-//! Decides for each `Threat` (a violated precondition of a property) whether it applies to a scenario.
+//! Decides for each `ViolatedPrecondition` (a violated precondition of a property) whether it applies to a scenario.
 
 use super::KeySetFacts;
 use super::writers::context_rules;
-use crate::check::assumptions::{Guarantee, Threat};
+use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
 use crate::check::properties::Property;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
@@ -25,14 +25,14 @@ const HINT_SCANS: u64 = 3;
 impl KeySetFacts<'_> {
     /// Returns whether `threat` applies to this configuration.
     #[expect(clippy::too_many_lines, reason = "a table with a row for each threat")]
-    pub(super) fn has(&self, threat: Threat) -> bool {
+    pub(super) fn has(&self, threat: ViolatedPrecondition) -> bool {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
         let last_write_wins = cluster.versioning.keeps_one_version();
         let vector_clock = matches!(cluster.versioning, Versioning::VectorClock(_));
         let has_next = |next| matches!(&cluster.versioning, Versioning::VectorClock(clock) if clock.next == next);
         let gossip_every = cluster.membership.gossip_every.0;
-        use Threat::*;
+        use ViolatedPrecondition::*;
         match threat {
             DisksLoseData => self.may_lose_data() && !mutant::is(Mutant::OVERLOOKS_LOST_DISKS),
             CrashesLoseAcked => self.loses_unflushed_writes(),

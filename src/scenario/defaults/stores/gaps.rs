@@ -9,8 +9,8 @@ use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
 use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
-use crate::measure::{Measured, Metric, Scope};
-use crate::network::CutSpec;
+use crate::measure::{Metric, RunMetrics, Scope};
+use crate::network::PartitionSpec;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{Deletes, Hedge, JoinMode};
 use crate::protocol::disk::DiskFate;
@@ -28,7 +28,7 @@ enum Trigger {
     /// The gap is not detected, because it affects every run or cannot be expressed in a scenario.
     None,
     Scenario(fn(&Spec) -> bool),
-    Run(fn(&RunConfig, &Measured) -> bool),
+    Run(fn(&RunConfig, &RunMetrics) -> bool),
 }
 
 struct Gap {
@@ -393,12 +393,12 @@ const GAPS: &[Gap] = &[
     ),
 ];
 
-fn metric_value(run: &Measured, metric: Metric) -> f64 {
+fn metric_value(run: &RunMetrics, metric: Metric) -> f64 {
     run.value(&metric, &Scope::default()).number().unwrap_or(0.0)
 }
 
 /// Returns the number of operations that timed out, excluding those that failed because their connection closed.
-fn timeout_count(run: &Measured, op: MetricOp) -> f64 {
+fn timeout_count(run: &RunMetrics, op: MetricOp) -> f64 {
     let stats = run.stats(&Scope::default());
     let closed = match op {
         MetricOp::Get => stats.gets_closed,
@@ -411,7 +411,7 @@ fn timeout_count(run: &Measured, op: MetricOp) -> f64 {
 
 /// Returns whether clients may have received a coordinator's read timeout. That needs a client that waits longer than
 /// its coordinator does.
-fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
+fn reads_time_out_at_coordinators(config: &RunConfig, run: &RunMetrics) -> bool {
     let outwaits_coordinator = config.groups.iter().any(|group| {
         let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
         coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|timeout| timeout > coordinator))
@@ -419,7 +419,7 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     outwaits_coordinator && timeout_count(run, MetricOp::Get) > 0.0
 }
 
-fn relays_through_queues(config: &RunConfig, run: &Measured) -> bool {
+fn relays_through_queues(config: &RunConfig, run: &RunMetrics) -> bool {
     let stats = run.stats(&Scope::default());
     config.network.regions > 1 && stats.puts_coordinated > 0 && metric_value(run, Metric::StorageUtilization) >= 0.75
 }
@@ -436,7 +436,7 @@ fn skews_past_timeout(spec: &Spec) -> bool {
 /// Returns whether a driver may have reached its limit of requests in flight to one node. Either that many requests
 /// timed out, as at an unresponsive node, or the mean number in flight (rate × latency, by Little's law) exceeds the
 /// limit.
-fn saturates_connections(config: &RunConfig, run: &Measured) -> bool {
+fn saturates_connections(config: &RunConfig, run: &RunMetrics) -> bool {
     const IN_FLIGHT_MAX: f64 = 1_024.0;
     let has_limit = config.groups.iter().any(|group| group.driver.unresponsive_limits.max_in_flight.is_some());
     let latency_s = metric_value(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
@@ -448,7 +448,7 @@ fn saturates_connections(config: &RunConfig, run: &Measured) -> bool {
 /// Returns whether gets could occupy half of a node's request slots if each kept its slot until the last replica
 /// responded, as in Riak. The estimate is rate × waiting time (Little's law). Source: `riak_kv_get_fsm`, which ends
 /// after `waiting_read_repair`.
-fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
+fn late_replicas_fill_slots(config: &RunConfig, run: &RunMetrics) -> bool {
     let Some(limit) = config.node.coordination.admission.limit else { return false };
     let end = run.end();
     let faults = end.faults.iter().filter(|fault| delays_responses(config, fault.step));
@@ -499,15 +499,15 @@ fn has_disk_error(config: &RunConfig) -> bool {
 }
 
 /// Returns whether a network partition includes clients, and requests have timed out.
-fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
+fn cuts_off_clients(config: &RunConfig, run: &RunMetrics) -> bool {
     let is_client_cut = |action: &RunAction| matches!(action, RunAction::Fault(fault) if fault.is_outage() && fault.links().iter().any(includes_clients));
     config.steps.iter().any(|step| is_client_cut(&step.action)) && timeout_count(run, MetricOp::Ops) > 0.0
 }
 
-fn includes_clients(cut: &CutSpec) -> bool {
+fn includes_clients(cut: &PartitionSpec) -> bool {
     match cut {
-        CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
-        CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
+        PartitionSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
+        PartitionSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
     }
 }
 
@@ -576,7 +576,7 @@ impl Store {
     }
 
     /// Returns a notice for each gap that affects a run, or none if the run models no store.
-    pub(crate) fn run_gap_notices(config: &RunConfig, run: &Measured) -> Vec<String> {
+    pub(crate) fn run_gap_notices(config: &RunConfig, run: &RunMetrics) -> Vec<String> {
         let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
         let applies = |trigger: &Trigger| matches!(trigger, Trigger::Run(applies) if applies(config, run));
         store.map_or_else(Vec::new, |store| store.notices(applies))

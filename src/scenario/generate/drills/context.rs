@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::network::{Place, Site};
+use crate::network::{ClientSite, NodePlace};
 use crate::ring::shares_any;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::{NameTable, NodeInfo};
@@ -37,10 +37,10 @@ pub(super) fn loads_by_region(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>
     for ((group, site), rate) in config.groups.iter().zip(&config.network.groups).zip(rates) {
         let mut loads = vec![0.0; regions as usize];
         match *site {
-            Site::Region(region) | Site::Rack(Place { region, .. }) => loads[region as usize] += rate,
-            Site::Spread => (first_session..first_session + group.sessions)
+            ClientSite::Region(region) | ClientSite::Rack(NodePlace { region, .. }) => loads[region as usize] += rate,
+            ClientSite::Spread => (first_session..first_session + group.sessions)
                 .for_each(|session| loads[(session % regions) as usize] += rate / f64::from(group.sessions)),
-            Site::Nowhere => {}
+            ClientSite::Nowhere => {}
         }
         first_session += group.sessions;
         by_group.push(loads);

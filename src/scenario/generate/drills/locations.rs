@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::DrillContext;
 use super::context::loads_by_region;
 use crate::kernel::ids::{NodeId, SegmentId};
-use crate::network::Site;
+use crate::network::ClientSite;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Action, Spec};
 use crate::workload::config::Routing;
@@ -64,7 +64,7 @@ impl LossSignature {
         capacities.sort_by(f64::total_cmp);
         let clients = config.groups.iter().zip(&config.network.groups).map(|(group, site)| {
             let listed = pinned_nodes(&group.routing).iter().filter(|node| nodes.contains(node)).count();
-            (listed, nodes.iter().any(|node| *site == Site::Rack(config.network.nodes[node.index()])))
+            (listed, nodes.iter().any(|node| *site == ClientSite::Rack(config.network.nodes[node.index()])))
         });
         let largest_owner = subject.largest_owner(|node| nodes.contains(&node)).unwrap_or((nodes[0], 0.0));
         LossSignature { largest_owner, capacities, replica_fractions: fractions, clients: clients.collect() }

@@ -17,7 +17,7 @@ mod stores;
 use std::borrow::Cow;
 
 use crate::check::Property;
-use crate::check::assumptions::Threat;
+use crate::check::assumptions::ViolatedPrecondition;
 use crate::kernel::time::Span;
 use crate::scenario::decode::{Decode, defaults};
 use crate::scenario::errors::Errors;
@@ -37,7 +37,7 @@ pub const BUILT_IN: &str = "@check";
 
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
-const DEFAULT_SETTLE: Span = crate::measure::judged::REPAIR_SETTLE_TIME;
+const DEFAULT_SETTLE: Span = crate::measure::checker_metrics::REPAIR_SETTLE_TIME;
 
 /// Returns the source of the built-in profile.
 pub fn built_in() -> Memory {
@@ -397,7 +397,7 @@ fn add_cool_down(draft: &mut Draft<'_>, base: &Spec) -> Result<(), Errors> {
 /// Returns whether an expectation names a property that requires time for anti-entropy.
 fn needs_anti_entropy(expectation: &Expectation) -> bool {
     let Some(property) = expectation.property.as_deref().and_then(Property::from_name) else { return false };
-    property.threats().any(|threat| threat == Threat::FewRepairRounds)
+    property.threats().any(|threat| threat == ViolatedPrecondition::FewRepairRounds)
 }
 
 /// Returns whether an axis sets a path that starts with `prefix`.

@@ -13,7 +13,7 @@ use crate::scenario::decode::defaults;
 use crate::scenario::spec::*;
 use crate::scenario::syntax::json::Node;
 use crate::version::{MergeRule, NextCounter};
-use crate::workload::config::{ContextRule, Pick};
+use crate::workload::config::{ContextRule, LoadBalancingStrategy};
 
 /// Enables a mechanism or a fault class with its defaults.
 const ON: Mechanism<Map<Node>> = Mechanism::On(Map(Vec::new()));
@@ -187,7 +187,7 @@ pub(super) fn sample_clients(sampler: &mut FieldSampler) {
         "clients.users.routing",
         &[
             (5, Routing::LoadBalancer(defaults())),
-            (2, Routing::LoadBalancer(LoadBalancer { pick: Pick::Sticky, ..defaults() })),
+            (2, Routing::LoadBalancer(LoadBalancer { pick: LoadBalancingStrategy::Sticky, ..defaults() })),
             (1, Routing::LoadBalancer(LoadBalancer { among: first_node, ..defaults() })),
             (2, Routing::RingAware(polling.clone())),
             (2, Routing::ClientDriven(polling)),

@@ -14,7 +14,7 @@ mod values;
 mod zeros;
 
 use super::common::{distinct, format_list, lowercase_first, run_subtitle, sanitize_file_name};
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use panels::Layout;
 use values::Values;
 
@@ -346,7 +346,7 @@ fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<Strin
 
 /// Returns a metric's column name, if the sweep's tables have it.
 fn stored_name(metric: &PlottedQuantity, settings: &Settings) -> Option<String> {
-    let Narrow { window, client: None, nodes: None, step: None } = &metric.narrow else { return None };
+    let QueryFilter { window, client: None, nodes: None, step: None } = &metric.narrow else { return None };
     let cells = settings.numbers.column(&metric.column, window.as_deref().unwrap_or("all"));
     let is_stored = match window {
         Some(_) => cells.iter().any(|cell| cell.magnitude().is_some()),

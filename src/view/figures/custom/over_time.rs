@@ -2,8 +2,8 @@
 
 use super::{Content, Subject, Trace, outages};
 use crate::measure::humanize::duration_ms;
-use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
-use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
+use crate::measure::metrics::{GaugeStat, Kind, Metric, OpClass};
+use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle, Shade};
 use crate::results::lookup::MIN_REPORTED_FAILURE_RATE;
 use crate::results::lookup::series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
 use crate::results::lookup::{Cell, FaultSpan, LookupError, MetricReader, MissingReason, ResultFiles, Statistic};
@@ -98,7 +98,7 @@ pub(super) fn content<'a>(
         x: Axis {
             least: Some(0.0),
             most: Some(end_ms / unit_ms),
-            ..axis(format!("Time ({unit})"), Scale::Linear, Form::Plain)
+            ..axis(format!("Time ({unit})"), Scale::Linear, NumberFormat::Plain)
         },
         y: figure.y.clone(),
         style: SeriesStyle::Line,
@@ -309,7 +309,7 @@ impl TimeAxis {
         quantity: &PlottedQuantity,
         height: impl Fn(&Bucket) -> (Option<f64>, Option<(f64, f64)>),
     ) -> Trace<'a> {
-        let is_state = quantity.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));
+        let is_state = quantity.metric().is_some_and(|metric| metric.kind() == Kind::Level(GaugeStat::End));
         let is_step = !is_state && line.buckets.len() <= STEPS_MAX;
         let mut points = Vec::new();
         for bucket in &line.buckets {

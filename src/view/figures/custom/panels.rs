@@ -4,7 +4,7 @@ use super::{Content, Trace};
 use crate::measure::metrics::Unit;
 use crate::plot::Drawing;
 use crate::plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind, PanelRow};
-use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
 use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, distinct, format_list, not_drawn_note, series};
@@ -226,7 +226,7 @@ impl<'a> Arrangement<'a> {
             } else {
                 (prefix + " at or below the value", Scale::Linear, Some(0.0))
             };
-            return Axis { label, scale, form: Form::Percent, least: min, most: Some(1.0) };
+            return Axis { label, scale, form: NumberFormat::Percent, least: min, most: Some(1.0) };
         }
 
         // The length of a bar shows its value only on a linear axis.
@@ -248,7 +248,7 @@ impl<'a> Arrangement<'a> {
                 _ => "Value".into(),
             };
             axis.label = format!("{label}{RELATIVE_TO}{baseline}");
-            axis.form = Form::Plain;
+            axis.form = NumberFormat::Plain;
         }
 
         let is_stacked = !self.panel_dimensions().is_empty() && max > 0.0;
@@ -256,7 +256,7 @@ impl<'a> Arrangement<'a> {
             (Scale::Log, _) if is_stacked => (Some(min_positive / 1.3), Some(max * 1.3)),
             (Scale::Log, _) => (None, None),
             // The axis of a high success rate need not begin at 0, since its last percent matters most.
-            (_, Form::Percent) if max > 0.9 && self.content.style != SeriesStyle::Bars => {
+            (_, NumberFormat::Percent) if max > 0.9 && self.content.style != SeriesStyle::Bars => {
                 let begins_at_zero = is_stacked || min_positive == 1.0 || lowest < 0.5;
                 (begins_at_zero.then_some(0.0), Some(max.max(1.0)))
             }

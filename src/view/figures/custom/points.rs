@@ -4,7 +4,7 @@ use super::cells::grid_cell;
 use super::values::{Values, is_pooled_column};
 use super::{Content, Subject, Trace};
 use crate::measure::humanize::round_significant;
-use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle};
 use crate::results::lookup::Cell;
 use crate::results::lookup::MissingReason;
 use crate::scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, XAxis};
@@ -36,7 +36,7 @@ pub(super) fn content<'a>(
         XAxis::Quantities => {
             let names =
                 Scale::Names(figure.y.iter().map(|y| y.line_label().replace("multi_get", "multi-get")).collect());
-            (axis("", names, Form::Plain), SeriesStyle::Bars, vec![Some((0.0, None)); subjects.len()])
+            (axis("", names, NumberFormat::Plain), SeriesStyle::Bars, vec![Some((0.0, None)); subjects.len()])
         }
         XAxis::Time | XAxis::Values { .. } => unreachable!("series and distributions have no marks"),
     };
@@ -107,10 +107,10 @@ fn dimension_axis(
     let names = distinct(values.clone());
     if !are_bars && let Some(numeric) = NumericAxis::from_labels(dimension.name(), &names) {
         let positions = values.map(|value| Some((numeric.position_of_label(value)?, None))).collect();
-        return (axis(numeric.label(), Scale::Linear, Form::Plain), SeriesStyle::Line, positions);
+        return (axis(numeric.label(), Scale::Linear, NumberFormat::Plain), SeriesStyle::Line, positions);
     }
     let positions = values.map(|value| Some((names.iter().position(|name| name == value)? as f64, None))).collect();
-    (axis(dimension.name(), Scale::Names(names), Form::Plain), SeriesStyle::Dots, positions)
+    (axis(dimension.name(), Scale::Names(names), NumberFormat::Plain), SeriesStyle::Dots, positions)
 }
 
 fn gap_label(value: &Cell, metric: &PlottedQuantity) -> String {

@@ -2,7 +2,7 @@
 
 use super::Subject;
 use super::values::Values;
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize};
 use crate::measure::metrics::{Kind as MetricKind, Topic};
@@ -110,7 +110,7 @@ fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
     rows.collect()
 }
 
-fn title(topic: Topic, narrow: &Narrow, settings: Option<&Settings>) -> String {
+fn title(topic: Topic, narrow: &QueryFilter, settings: Option<&Settings>) -> String {
     let mut parts = vec![topic.title().to_string()];
     parts.extend(describe_filters(narrow));
     if let Some(settings) = settings

@@ -1,7 +1,7 @@
 //! Distinguishes a harm's two kinds of zero in a custom figure: unobserved and guaranteed.
 
 use super::Subject;
-use crate::check::expectation::Narrow;
+use crate::check::expectation::QueryFilter;
 use crate::plot::Drawing;
 use crate::plot::facets::LabelPlacement;
 use crate::results::lookup::{Cell, ZeroMeaning};
@@ -43,7 +43,8 @@ pub(super) fn notes(
 /// trade-off curves. Applies only to figures whose markers are connected by lines.
 pub(super) fn assign_zero_bands(drawing: &mut Drawing, figure: &CustomFigure, settings: &Settings) {
     let (Drawing::Facets(facets), [y]) = (drawing, &figure.y[..]) else { return };
-    let covers_whole_runs = figure.x != XAxis::Time && figure.splits[0].is_empty() && y.narrow == Narrow::default();
+    let covers_whole_runs =
+        figure.x != XAxis::Time && figure.splits[0].is_empty() && y.narrow == QueryFilter::default();
     let Some(kind) = harm_kind_for_column(&y.column) else { return };
     if !covers_whole_runs || facets.label_placement != LabelPlacement::End {
         return;

@@ -58,7 +58,7 @@ pub struct Runs {
     pub trust_times: Vec<f64>,
     /// Per run: the time of the last hint delivery for each stand-in and range.
     handoffs: Vec<BTreeMap<(u32, u32), f64>>,
-    pub ends: Vec<RunEnd>,
+    pub ends: Vec<RunOutcome>,
     /// Writes of the current run that saw their key's initial value, directly or transitively.
     descendants: BTreeSet<WriteId>,
     /// Number of keys whose final versions do not descend from the initial value.

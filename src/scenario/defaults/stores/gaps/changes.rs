@@ -1,11 +1,11 @@
 //! Detects the runs whose membership changes reach a gap.
 
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::{FaultResult, MoveResult};
+use crate::cluster::outcome::{FaultResult, MembershipChangeResult};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::measure::Measured;
-use crate::network::{CutSpec, EndpointSet};
+use crate::measure::RunMetrics;
+use crate::network::{EndpointSet, PartitionSpec};
 use crate::protocol::admin::Admin;
 
 /// Cassandra's `internode_streaming_tcp_user_timeout`.
@@ -13,7 +13,7 @@ const STREAM_TIMEOUT: Span = Span::from_secs(300);
 
 /// A membership change, and a crash, pause or network partition that was active during it.
 struct Encounter<'a> {
-    change: &'a MoveResult,
+    change: &'a MembershipChangeResult,
     command: Admin,
     ignored: &'a [NodeId],
     fault: &'a Fault,
@@ -28,18 +28,21 @@ impl Encounter<'_> {
     /// Returns whether `node` was out of service when the command was issued.
     fn had_stopped(&self, node: NodeId) -> bool {
         let is_alone = |side: &EndpointSet| side.nodes == [node];
-        let is_cut_off =
-            self.fault.links().iter().any(|cut| matches!(cut, CutSpec::Between(sides) if sides.iter().any(is_alone)));
+        let is_cut_off = self
+            .fault
+            .links()
+            .iter()
+            .any(|cut| matches!(cut, PartitionSpec::Between(sides) if sides.iter().any(is_alone)));
         !self.began_during_change() && (self.fault.nodes().contains(&node) || is_cut_off)
     }
 }
 
 /// Returns the changes that did not fail, since those have no end time.
-fn surviving(run: &Measured) -> impl Iterator<Item = &MoveResult> {
+fn surviving(run: &RunMetrics) -> impl Iterator<Item = &MembershipChangeResult> {
     run.end().moves.iter().filter(|change| !run.end().failed_changes.contains(&change.step))
 }
 
-fn any_encounter(config: &RunConfig, run: &Measured, predicate: impl Fn(&Encounter<'_>) -> bool) -> bool {
+fn any_encounter(config: &RunConfig, run: &RunMetrics, predicate: impl Fn(&Encounter<'_>) -> bool) -> bool {
     for change in surviving(run) {
         let Action::Admin { command, options, .. } = &config.steps[change.step as usize].action else { continue };
         for outage in &run.end().faults {
@@ -56,24 +59,24 @@ fn any_encounter(config: &RunConfig, run: &Measured, predicate: impl Fn(&Encount
 }
 
 /// Returns whether a change began before an earlier one had ended.
-pub(super) fn overlap(_: &RunConfig, run: &Measured) -> bool {
-    let changes: Vec<&MoveResult> = surviving(run).collect();
+pub(super) fn overlap(_: &RunConfig, run: &RunMetrics) -> bool {
+    let changes: Vec<&MembershipChangeResult> = surviving(run).collect();
     changes.windows(2).any(|pair| pair[0].to.is_none_or(|end| pair[1].from < end))
 }
 
-pub(super) fn survive_crash(config: &RunConfig, run: &Measured) -> bool {
+pub(super) fn survive_crash(config: &RunConfig, run: &RunMetrics) -> bool {
     any_encounter(config, run, |encounter| encounter.began_during_change() && encounter.fault.facts().crashes())
 }
 
-pub(super) fn meet_new_outage(config: &RunConfig, run: &Measured) -> bool {
+pub(super) fn meet_new_outage(config: &RunConfig, run: &RunMetrics) -> bool {
     any_encounter(config, run, |encounter| encounter.began_during_change())
 }
 
-pub(super) fn removes_stopped_node(_: &RunConfig, run: &Measured) -> bool {
+pub(super) fn removes_stopped_node(_: &RunConfig, run: &RunMetrics) -> bool {
     surviving(run).any(|change| run.end().removals.contains(&change.step))
 }
 
-pub(super) fn outlasts_stream_timeout(config: &RunConfig, run: &Measured) -> bool {
+pub(super) fn outlasts_stream_timeout(config: &RunConfig, run: &RunMetrics) -> bool {
     any_encounter(config, run, |encounter| {
         let change_end = encounter.change.to.unwrap_or(run.end().ended_at);
         let end = encounter.outage.to.map_or(change_end, |end| end.min(change_end));
@@ -83,11 +86,11 @@ pub(super) fn outlasts_stream_timeout(config: &RunConfig, run: &Measured) -> boo
 }
 
 /// Returns whether a node was running after a command had declared it dead.
-pub(super) fn dead_node_runs(config: &RunConfig, run: &Measured) -> bool {
+pub(super) fn dead_node_runs(config: &RunConfig, run: &RunMetrics) -> bool {
     dead_node_returns(config, run) || ignores_live_node(config, run)
 }
 
-fn ignores_live_node(config: &RunConfig, run: &Measured) -> bool {
+fn ignores_live_node(config: &RunConfig, run: &RunMetrics) -> bool {
     surviving(run).any(|change| {
         let Action::Admin { options, .. } = &config.steps[change.step as usize].action else { return false };
         let was_stopped = |node: &NodeId| {
@@ -97,7 +100,7 @@ fn ignores_live_node(config: &RunConfig, run: &Measured) -> bool {
     })
 }
 
-fn dead_node_returns(config: &RunConfig, run: &Measured) -> bool {
+fn dead_node_returns(config: &RunConfig, run: &RunMetrics) -> bool {
     any_encounter(config, run, |encounter| {
         let Some(end) = encounter.outage.to else { return false };
         let removed = match encounter.command {
@@ -112,7 +115,7 @@ fn dead_node_returns(config: &RunConfig, run: &Measured) -> bool {
 }
 
 /// Returns whether a leave or replacement was still pending at the end, while another node stayed crashed.
-pub(super) fn departure_is_unfinished(config: &RunConfig, run: &Measured) -> bool {
+pub(super) fn departure_is_unfinished(config: &RunConfig, run: &RunMetrics) -> bool {
     any_encounter(config, run, |encounter| {
         let (Admin::Leave(node) | Admin::Replace { old: node, .. }) = encounter.command else { return false };
         let stays_crashed = encounter.fault.facts().crashes() && encounter.outage.to.is_none();

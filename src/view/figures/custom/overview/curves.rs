@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::campaign::harms::CheckHarmKind;
-use crate::check::expectation::{Narrow, Query};
+use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::plot::Style;
@@ -243,7 +243,7 @@ fn whole_run_quantities(settings: &Settings, displayed: &[Query]) -> Vec<Plotted
     for kind in run_harms::seen(sweep) {
         let is_rate = kind == CheckHarmKind::LostWrites;
         let metric = if is_rate { Metric::LostFraction } else { kind.declaration().metric.clone() };
-        quantities.push(PlottedQuantity::new(DataSource::Metric(metric), Narrow::default()));
+        quantities.push(PlottedQuantity::new(DataSource::Metric(metric), QueryFilter::default()));
     }
 
     let hides_sync = do_failed_writes_explain_sync(sweep);

@@ -2,7 +2,7 @@
 
 use super::curves::Curve;
 use crate::plot::facets::{Dot, Facet, Line, PanelRow};
-use crate::plot::figure::{Axis, Form, Point, Scale};
+use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::outcomes::{Window, windows};
 use crate::results::summary::SweepSummary;
@@ -133,6 +133,6 @@ fn fit_axis(axis: &mut Axis, points: &[&Point]) {
         Scale::Linear | Scale::Names(_) => 1.05 * highest_end.clamp(highest, HEADROOM * highest),
     };
     if top > 0.0 {
-        axis.most = Some(if axis.form == Form::Percent { top.min(highest.max(1.0)) } else { top });
+        axis.most = Some(if axis.form == NumberFormat::Percent { top.min(highest.max(1.0)) } else { top });
     }
 }

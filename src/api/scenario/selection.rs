@@ -123,9 +123,8 @@ fn axis_value<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
+    use crate::kernel::dist::Dist;
     use crate::scenario::source::Memory;
 
     #[test]
@@ -137,13 +136,12 @@ mod tests {
         source.files.insert("d".into(), "2ms\n3ms\n7ms\n".into());
         let scenario = Scenario::from_source(source);
         let first = scenario.select(1).unwrap().config;
-        let [samples] = &first.shared_samples[..] else { panic!("the run does not share its samples") };
+        let Dist::Samples(samples) = &first.node.storage.read else { panic!("expected samples") };
         let drills = scenario.drills(&["node-down=1s"]).unwrap().scenario().clone();
         for scenario in [scenario.clone(), scenario.policies(&Default::default()), drills] {
             let (config, _) = scenario.build_campaign().unwrap().config(0, 2).unwrap();
-            assert!(Arc::ptr_eq(samples, &config.shared_samples[0]));
             for delay in config.network.within_region.legs.iter().chain([&config.node.storage.read]) {
-                assert_eq!(*delay, samples.to_dist());
+                assert!(matches!(delay, Dist::Samples(other) if std::ptr::eq(other.values(), samples.values())));
             }
         }
     }

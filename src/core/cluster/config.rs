@@ -392,8 +392,6 @@ pub struct RunConfig {
     pub context_hash: ContextHash,
     /// Key hashes and delay tables that similar runs share to save time. They have no effect on results.
     pub precomputed: Arc<Precomputed>,
-    /// Keeps alive the empirical samples that this configuration's distributions refer to.
-    pub shared_samples: Vec<Arc<crate::kernel::shared_samples::SharedSamples>>,
 }
 
 /// Returns the probability of exceeding a percentile, clamped away from 0 and 1, where a quantile may be infinite.
@@ -557,7 +555,6 @@ impl RunConfig {
             store: None,
             context_hash: ContextHash::default(),
             precomputed: Arc::default(),
-            shared_samples: Vec::new(),
             warmup: SimTime::ZERO,
             duration: Some(SimTime::ZERO + Span::from_secs(10)),
             after_recovery: None,

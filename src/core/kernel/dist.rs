@@ -7,7 +7,7 @@
 
 use super::math;
 pub use super::sampler::Sampler;
-use super::shared_samples::SharedSamples;
+use super::samples::SortedSamples;
 
 /// The upper limit on sampled values: 292 years in nanoseconds.
 pub const VALUE_MAX: u64 = i64::MAX as u64;
@@ -60,8 +60,8 @@ pub enum Dist {
     /// A piecewise linear quantile function through ascending (fraction, value) points, constant beyond the first and
     /// last point.
     Quantiles(Vec<(f64, f64)>),
-    /// Uniform over these values, or a reference to [`SharedSamples`].
-    Samples(Vec<u64>),
+    /// Uniform over these values.
+    Samples(SortedSamples),
     /// Another distribution plus a constant.
     Shifted {
         by: u64,
@@ -72,20 +72,6 @@ pub enum Dist {
         by: f64,
         of: Box<Dist>,
     },
-}
-
-pub(super) fn sample_mean(values: &[u64]) -> f64 {
-    values.iter().map(|&value| value as f64).sum::<f64>() / values.len() as f64
-}
-
-/// Returns the values of a [`Dist::Samples`] in ascending order.
-pub(super) fn sorted_samples(values: &[u64]) -> std::sync::Arc<[u64]> {
-    if let Some(shared) = SharedSamples::resolve(values) {
-        return shared.sorted.clone();
-    }
-    let mut values: Vec<u64> = values.iter().map(|&value| value.min(VALUE_MAX)).collect();
-    values.sort_unstable();
-    values.into()
 }
 
 /// The standard normal quantile of 0.99.
@@ -128,7 +114,7 @@ impl Dist {
                 check_positive("the sum of the weights", total_weight(parts))
             }
             Dist::Quantiles(points) => check_quantiles(points),
-            Dist::Samples(values) if values.is_empty() => Err("expected at least one sample".to_string()),
+            Dist::Samples(samples) if samples.values.is_empty() => Err("expected at least one sample".to_string()),
             Dist::Samples(_) => Ok(()),
             Dist::Shifted { of, .. } => of.check(),
             Dist::Scaled { by, of } => {
@@ -163,9 +149,7 @@ impl Dist {
                 let between: f64 = points.windows(2).map(|w| (w[1].0 - w[0].0) * 0.5 * (w[0].1 + w[1].1)).sum();
                 first.0 * first.1 + between + (1.0 - last.0) * last.1
             }
-            Dist::Samples(values) => {
-                SharedSamples::resolve(values).map_or_else(|| sample_mean(values), |shared| shared.mean)
-            }
+            Dist::Samples(samples) => samples.mean,
             Dist::Shifted { by, of } => *by as f64 + of.mean(),
             Dist::Scaled { by, .. } if *by == 0.0 => 0.0,
             Dist::Scaled { by, of } => by * of.mean(),
@@ -207,8 +191,7 @@ impl Dist {
             Dist::Gamma { shape, mean } => mean / shape * math::gamma_p_inverse(*shape, p, q),
             Dist::Mixture(parts) => mixture_quantile(self, parts, p, q),
             Dist::Quantiles(points) => interpolate(points, p),
-            Dist::Samples(values) => {
-                let values = sorted_samples(values);
+            Dist::Samples(SortedSamples { values, .. }) => {
                 let rank = (p * values.len() as f64).ceil() as usize;
                 values[rank.clamp(1, values.len()) - 1] as f64
             }
@@ -243,12 +226,9 @@ impl Dist {
                     (sum.0 + weight / total * p, sum.1 + weight / total * q)
                 })
             }
-            Dist::Samples(values) => {
-                let is_within = |value: &u64| *value as f64 <= x;
-                let (at_most, count) = match SharedSamples::resolve(values) {
-                    Some(shared) => (shared.sorted.partition_point(is_within) as f64, shared.sorted.len() as f64),
-                    None => (values.iter().copied().filter(is_within).count() as f64, values.len() as f64),
-                };
+            Dist::Samples(SortedSamples { values, .. }) => {
+                let at_most = values.partition_point(|value| *value as f64 <= x) as f64;
+                let count = values.len() as f64;
                 (at_most / count, (count - at_most) / count)
             }
             Dist::Quantiles(points) => {
@@ -447,7 +427,7 @@ mod tests {
             Dist::Gamma { shape: 4.2, mean: 1e6 },
             Dist::Mixture(vec![(3.0, exponential.clone()), (1.0, Dist::Uniform { min: 5_000_000, max: 6_000_000 })]),
             Dist::Quantiles(vec![(0.0, 1e5), (0.5, 1e6), (0.99, 4e6), (0.999, 9e6), (1.0, 2e7)]),
-            Dist::Samples(vec![3_000_000, 1_000_000, 2_000_000, 1_000_000]),
+            Dist::Samples(vec![3_000_000, 1_000_000, 2_000_000, 1_000_000].into()),
             Dist::Shifted { by: 75_000_000, of: Box::new(exponential.clone()) },
             Dist::Scaled { by: 0.25, of: Box::new(Dist::Gamma { shape: 2.0, mean: 4e6 }) },
             Dist::lnkd_ssd(),
@@ -529,7 +509,7 @@ mod tests {
         let error_for = |dist: Dist| dist.check().expect_err("the parameters are wrong");
         assert_eq!(error_for(Dist::Exponential { mean: 0.0 }), "mean must be finite and positive, got 0");
         assert_eq!(error_for(Dist::Uniform { min: 2, max: 1 }), "min must be at most max (1), got 2");
-        assert_eq!(error_for(Dist::Samples(vec![])), "expected at least one sample");
+        assert_eq!(error_for(Dist::Samples(vec![].into())), "expected at least one sample");
         assert_eq!(error_for(Dist::Mixture(vec![])), "the sum of the weights must be finite and positive, got 0");
         assert_eq!(
             error_for(Dist::Quantiles(vec![(0.5, 3.0), (0.9, 2.0)])),

@@ -4,8 +4,7 @@
 //! exact function is used in the upper tail, and in end cells where interpolation is too coarse. A draw takes a few
 //! nanoseconds.
 
-use super::dist::{Dist, VALUE_MAX, interpolate, sorted_samples, total_weight};
-use super::shared_samples::SharedSamples;
+use super::dist::{Dist, VALUE_MAX, interpolate, total_weight};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -99,7 +98,7 @@ impl Sampler {
             Dist::Uniform { min, max } => Inner::Uniform { min: *min, count_less_1: max - min },
             Dist::Mixture(parts) => return mixture(parts),
             Dist::Quantiles(points) => Inner::Points(points.as_slice().into()),
-            Dist::Samples(values) => return Sampler::from_monotonic(Inner::Pick(sorted_samples(values))),
+            Dist::Samples(samples) => return Sampler::from_monotonic(Inner::Pick(samples.values.clone())),
             Dist::Shifted { by, of } if is_empirical(of) => {
                 return Sampler::from_monotonic(Inner::Shifted(*by, Sampler::from_simplified(of).into()));
             }
@@ -306,14 +305,13 @@ fn push_transform(
 ) -> Dist {
     match inner {
         Dist::Constant(value) => Dist::Constant(map_int(value)),
-        Dist::Samples(values) if SharedSamples::resolve(&values).is_none() => {
-            Dist::Samples(values.into_iter().map(map_int).collect())
-        }
         Dist::Uniform { min, max } if map_int(max).saturating_sub(map_int(min)) == max - min => {
             Dist::Uniform { min: map_int(min), max: map_int(max) }
         }
         // Linear interpolation would blur the steps of a short range.
-        Dist::Uniform { min, max } if max - min < CELLS as u64 => Dist::Samples((min..=max).map(map_int).collect()),
+        Dist::Uniform { min, max } if max - min < CELLS as u64 => {
+            Dist::Samples((min..=max).map(map_int).collect::<Vec<_>>().into())
+        }
         Dist::Quantiles(points) => {
             Dist::Quantiles(points.into_iter().map(|(p, value)| (p, map_float(value))).collect())
         }
@@ -516,7 +514,7 @@ mod tests {
             let dice = Dist::Scaled { by: 10.0, of: Box::new(Dist::Uniform { min: 1, max: 6 }) };
             assert!((count(dice, face * 10) - 1e4).abs() < 411.0);
         }
-        assert!((count(Dist::Samples(vec![9, 4, 9, 5]), 9) - 3e4).abs() < 551.0);
+        assert!((count(Dist::Samples(vec![9, 4, 9, 5].into()), 9) - 3e4).abs() < 551.0);
     }
 
     #[test]

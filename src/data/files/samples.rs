@@ -10,7 +10,7 @@ use super::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, no_rows_error}
 use super::table::TableLine;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::input_error::InputError;
-use crate::kernel::shared_samples::SharedSamples;
+use crate::kernel::samples::SortedSamples;
 use crate::measure::humanize::pluralize;
 use crate::quantity::{Dimension, ParseContext, ParsedUnit, QuantityError};
 use crate::text::excerpt;
@@ -32,18 +32,13 @@ pub struct SampleSet {
     /// The weight of each value; empty if every value counts once.
     pub weights: Vec<u32>,
     /// The sorted samples, computed once and shared by all clones.
-    shared: Arc<OnceLock<Option<Arc<SharedSamples>>>>,
+    sorted: Arc<OnceLock<SortedSamples>>,
 }
 
 impl SampleSet {
-    /// Sorts the samples once, so that all runs can share them.
-    pub fn init_shared(&self) {
-        self.shared.get_or_init(|| SharedSamples::new(self.expanded()));
-    }
-
-    /// Returns the sorted samples, if [`SampleSet::init_shared`] has been called.
-    pub fn shared(&self) -> Option<&Arc<SharedSamples>> {
-        self.shared.get()?.as_ref()
+    /// Returns the sorted samples, which all runs share.
+    pub fn sorted(&self) -> SortedSamples {
+        self.sorted.get_or_init(|| self.expanded().into()).clone()
     }
 
     /// Returns all samples, each repeated according to its weight.

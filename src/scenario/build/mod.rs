@@ -110,7 +110,7 @@ pub(crate) fn config_from_template(
 
 /// Builds a run. If there is a `template`, its ring and network are copied instead of rebuilt.
 fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<BuiltRun, Vec<String>> {
-    let Builder { spec, seed, files, .. } = builder;
+    let Builder { spec, seed, .. } = builder;
     builder.register_keys();
     builder.register_cluster_quorums();
     let mut network = match template {
@@ -182,7 +182,6 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         windows,
         measure: spec.measure.clone(),
         precomputed: template.map_or_else(Default::default, |template| template.precomputed.clone()),
-        shared_samples: files.shared_samples(),
     };
     Ok(BuiltRun { config, world: builder.name_table, script_steps, notices: builder.notices })
 }

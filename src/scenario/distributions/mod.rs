@@ -81,7 +81,7 @@ pub(super) fn build_dist<T: Quantity>(
             let file = &samples.file;
             let sample_file = tables.samples.get(file).ok_or_else(|| file_not_loaded_error(file))?;
             let values = sample_file.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
-            values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.to_dist())
+            Dist::Samples(values.sorted())
         }
         DistSpec::Shifted(shifted) => {
             Dist::Shifted { by: shifted.by.amount(), of: Box::new(build_dist(&shifted.of, leg, files)?) }

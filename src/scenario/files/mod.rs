@@ -39,7 +39,6 @@ use super::text;
 use super::values::names::Name;
 use super::values::quantity::Dimension;
 use super::values::scalars::Size;
-use crate::kernel::shared_samples::SharedSamples;
 use crate::kernel::time::Span;
 
 /// The maximum size on disk, in bytes, of a data file that is copied into the results.
@@ -66,12 +65,6 @@ pub struct Files {
 }
 
 impl Files {
-    /// Returns the shared sample sets that the distributions of runs refer to.
-    pub(super) fn shared_samples(&self) -> Vec<Arc<SharedSamples>> {
-        let files = self.durations.samples.values().chain(self.sizes.samples.values());
-        files.flat_map(|file| file.sets.values()).filter_map(|values| values.shared().cloned()).collect()
-    }
-
     /// Loads the files that `spec` refers to, unless they are already loaded. A group that replays a trace gets one
     /// session per client in the trace.
     pub fn read(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
@@ -234,12 +227,6 @@ impl FileLoader<'_> {
                     Ok(values) => values,
                     Err(error) => return self.report_errors(path, file, error.into()),
                 };
-                // A distribution with shared samples holds a reference in place of its list of samples. Programs that
-                // build runs without the public API may inspect that list, so share samples only if the source caches
-                // parsed files.
-                if self.source.parsed_files().is_some() {
-                    values.init_shared();
-                }
                 if dimension == Dimension::Time && !path.contains(".scaled.of.") {
                     self.report_notices(path, file, samples.unit_warning(values));
                 }

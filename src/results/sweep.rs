@@ -486,7 +486,7 @@ fn other_harm_metrics() -> Vec<Metric> {
 /// Sums failures, losses and rarer harms over all runs of all settings.
 fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-    let mut metrics: Vec<Metric> = failures.chain(LossCause::EACH.map(LossCause::metric)).collect();
+    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().copied().map(LossCause::metric)).collect();
     metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::MaskedKeys]);
     metrics.extend(other_harm_metrics());
     let mut totals: Vec<(String, Value)> = Vec::new();

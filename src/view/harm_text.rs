@@ -11,7 +11,7 @@ use crate::results::summary::SettingSummary;
 /// cause comes first. `count` returns the value of a metric.
 pub(super) fn describe_loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> String {
     let counts =
-        LossCause::EACH.iter().filter_map(|cause| Some((count(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
+        LossCause::ALL.iter().filter_map(|cause| Some((count(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
     let mut causes = Vec::from_iter(counts);
     causes.sort_by(|a, b| b.0.total_cmp(&a.0));
     causes.into_iter().map(|(_, cause)| loss_cause_phrase(cause)).collect::<Vec<_>>().join(" or")

@@ -92,7 +92,7 @@ impl MeasuredRun<'_> {
         let count = |metric| self.number(metric) as u64;
         let mut causes = match kind {
             LostWrites => {
-                LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric()))).into_iter().collect::<Vec<_>>()
+                LossCause::ALL.iter().map(|&cause| (Cause::Loss(cause), count(cause.metric()))).collect::<Vec<_>>()
             }
             UnreachableWrites => vec![(Cause::HoldersDown, events)],
             ShadowedWrites => vec![(Cause::Shadowed, events)],

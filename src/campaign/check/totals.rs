@@ -91,8 +91,6 @@ type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTree
 /// The overall verdict of a check.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The exit code for the verdict. It remains for compatibility with earlier releases.
-    pub status: u8,
     pub(crate) verdict: Status,
     /// The decisions on expectations over several seeds.
     pub(crate) decisions: Vec<ExpectationDecision>,
@@ -251,15 +249,7 @@ impl Seeds {
         let checklist = self.checklist(campaign, &expectations[..user_expectations]);
         let status = checklist.status(status);
         let settings = setting_verdicts(self, campaign, &expectations[..user_expectations], &decisions);
-        Outcome {
-            status: status.exit_code(),
-            verdict: status,
-            decisions,
-            settings,
-            unreached,
-            coverage_needed,
-            checklist,
-        }
+        Outcome { verdict: status, decisions, settings, unreached, coverage_needed, checklist }
     }
 
     fn decisions(

@@ -128,7 +128,7 @@ wire!(Result<T, E>: Ok(value) | Err(error));
 wire!(CheckHarmKind::ALL);
 wire!(FailureReason::ALL);
 wire!(FaultKind::ALL);
-wire!(LossCause::EACH);
+wire!(LossCause::ALL);
 wire!(Property::ALL);
 
 wire_via!(bool, u128, |value| u128::from(*value), |number| Some(number != 0));

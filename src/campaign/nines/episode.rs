@@ -31,7 +31,7 @@ pub struct EpisodeTracker<'a> {
     ranges: &'a RangeTable,
     schedule: &'a FailureSchedule,
     /// For each key, the owners that lack a copy of it.
-    missing: BTreeMap<u32, SmallVec<[usize; 4]>>,
+    missing: BTreeMap<u32, SmallVec<usize, 4>>,
     lost: BTreeSet<u32>,
     /// The nodes that are not serving.
     down: Vec<usize>,

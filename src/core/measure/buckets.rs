@@ -26,7 +26,7 @@ impl SparseHistogram {
 
     /// Converts a histogram of any precision. A coarse cell's values are spread evenly over the finer cells, unless it
     /// is a spike.
-    pub(super) fn resample<const B: u32, const MOST: u64>(stats: &DurationStats<B, MOST>) -> SparseHistogram {
+    pub(super) fn resample<const B: u32>(stats: &DurationStats<B>) -> SparseHistogram {
         let mut cells = Vec::new();
         for (low, high, count) in stats.histogram().cells() {
             let spike = if count > 1 && low < high {

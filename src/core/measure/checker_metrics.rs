@@ -85,10 +85,6 @@ pub struct CheckerMetrics {
     pub acked: u64,
     /// Lost acknowledged writes, by cause.
     pub lost: [u64; LossCause::ALL.len()],
-    /// Additional lost writes held only by a banned node.
-    pub lost_by_ban: u64,
-    /// Additional lost writes that never reach an owner.
-    pub(crate) lost_stranded: u64,
     /// Acknowledged writes that are not lost only because an overwrite that had not seen them superseded them.
     pub overwritten: u64,
     /// The puts and deletes that `lost` counts, if the checker was asked to list them.
@@ -166,24 +162,16 @@ impl CheckerMetrics {
 
     /// Returns the number of writes lost to `cause`.
     pub fn lost_by(&self, cause: LossCause) -> u64 {
-        match cause {
-            LossCause::Banned => self.lost_by_ban,
-            LossCause::Stranded => self.lost_stranded,
-            _ => self.lost[cause as usize],
-        }
+        self.lost[cause as usize]
     }
 
     /// Returns the total number of lost writes.
     pub fn all_lost(&self) -> u64 {
-        self.lost.iter().sum::<u64>() + self.lost_by_ban + self.lost_stranded
+        self.lost.iter().sum()
     }
 
     pub(crate) fn record_lost(&mut self, cause: LossCause, writes: u64) {
-        match cause {
-            LossCause::Banned => self.lost_by_ban += writes,
-            LossCause::Stranded => self.lost_stranded += writes,
-            _ => self.lost[cause as usize] += writes,
-        }
+        self.lost[cause as usize] += writes;
     }
 
     pub(crate) fn enable_bucket_counts(&mut self, bucket_length: Span) {

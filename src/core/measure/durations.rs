@@ -2,14 +2,13 @@
 
 #![allow(missing_docs, reason = "a method whose name says it has no comment")]
 
-use super::histogram::{Histogram, LARGEST};
+use super::histogram::Histogram;
 
 /// A distribution of durations in nanoseconds, or of other integers.
 ///
-/// Quantiles have the precision of `Histogram`; mean and maximum are exact. `MOST` has no effect and only keeps
-/// released type names valid.
+/// Quantiles have the precision of `Histogram`; mean and maximum are exact.
 #[derive(Clone, Debug, Default)]
-pub struct DurationStats<const B: u32 = 11, const MOST: u64 = LARGEST> {
+pub struct DurationStats<const B: u32 = 11> {
     histogram: Histogram<B>,
     sum: u128,
     max: u64,
@@ -17,9 +16,9 @@ pub struct DurationStats<const B: u32 = 11, const MOST: u64 = LARGEST> {
 }
 
 /// A distribution of counts, exact up to 2047 and to three digits beyond.
-pub type CountStats = DurationStats<11, 1023>;
+pub type CountStats = DurationStats<11>;
 
-impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
+impl<const B: u32> DurationStats<B> {
     #[inline(always)]
     pub fn record(&mut self, value: u64) {
         self.sum += u128::from(value);
@@ -29,7 +28,7 @@ impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
     }
 
     /// Adds all values from `other`.
-    pub fn add(&mut self, other: &DurationStats<B, MOST>) {
+    pub fn add(&mut self, other: &DurationStats<B>) {
         self.sum += other.sum;
         self.max = self.max.max(other.max);
         self.count += other.count;

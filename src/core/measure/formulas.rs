@@ -791,11 +791,7 @@ fn ratio(numerator: f64, denominator: f64) -> WeightedValue {
     if denominator > 0.0 { WeightedValue { weight: denominator, ..number(numerator / denominator) } } else { NO_DATA }
 }
 
-fn statistic<const B: u32, const MOST: u64>(
-    stats: &DurationStats<B, MOST>,
-    metric: &Metric,
-    scale: f64,
-) -> WeightedValue {
+fn statistic<const B: u32>(stats: &DurationStats<B>, metric: &Metric, scale: f64) -> WeightedValue {
     if stats.count() == 0 {
         return NO_DATA;
     }

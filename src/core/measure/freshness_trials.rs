@@ -23,7 +23,7 @@ use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
 use crate::workload::config::{GroupConfig, KeyDistribution, OperationKind};
 
-type NodeTimes = SmallVec<[(NodeId, SimTime); 4]>;
+type NodeTimes = SmallVec<(NodeId, SimTime), 4>;
 
 /// A write-read pair in progress.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ struct Trial {
     stored_at: NodeTimes,
     /// When each replica served the read.
     served_at: NodeTimes,
-    read_quorum: SmallVec<[NodeId; 4]>,
+    read_quorum: SmallVec<NodeId, 4>,
 }
 
 fn time_of(times: &NodeTimes, node: NodeId) -> Option<SimTime> {

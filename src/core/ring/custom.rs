@@ -8,13 +8,9 @@ use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use super::Ring;
-use super::layout::{Config, Layout, RingKind};
+use super::layout::{Assignment, Config, Layout, PartitionCount, RingKind};
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::rng::derive;
-
-/// The owner that [`RingKind::Owners`] lists for a partition that the user places. It is not a node, so a layout that
-/// lacks the placement panics instead of building the standard ring.
-const CUSTOM_OWNER: NodeId = NodeId(u32::MAX);
 
 /// A user's policy, as the ring calls it.
 pub(crate) trait Placer: Debug + Send + Sync + RefUnwindSafe {
@@ -66,9 +62,10 @@ impl CustomPlacement {
         self.policy.as_ref().map(|_| self.initial.len())
     }
 
-    /// Returns the kind that the ring's [`Config`] must have. It states only the number of partitions.
+    /// Returns the kind that the ring's [`Config`] must have. Only its number of partitions has an effect.
     pub fn ring_kind(&self) -> RingKind {
-        RingKind::Owners(vec![CUSTOM_OWNER; self.initial.len()])
+        let by = PartitionCount::Partitions(self.initial.len() as u32);
+        RingKind::EqualPartitions { by, assignment: Assignment::Striped }
     }
 
     /// Builds the ring of the sorted `members`, who follow those of `previous`.

@@ -121,18 +121,6 @@ pub enum KeyDistribution {
         count: u64,
         exponent: f64,
     },
-    /// A sample of Zipf keys, each representing `ranks_per_key` adjacent ranks. Plain Zipf over fewer keys would be
-    /// less skewed.
-    ZipfByRank {
-        count: u64,
-        exponent: f64,
-        ranks_per_key: u64,
-        /// The approximate maximum fraction of operations per key. The hottest keys represent fewer ranks to respect
-        /// it.
-        share_max: f64,
-        /// Moves keys that represent several ranks to other ring positions.
-        shift: u64,
-    },
     /// The keys of a sampled run: `real` chooses a real key, and the keys of `strata` represent those in order.
     Sampled {
         real: Box<KeyDistribution>,

@@ -10,7 +10,6 @@ use crate::kernel::rng::Purpose;
 
 use super::config::KeyDistribution;
 use super::mix::cumulative_thresholds;
-use super::ranks::RankMapping;
 use super::sampled::SampledKeys;
 use super::scrambled::ScrambledZipf;
 use super::session::OperationRng;
@@ -35,7 +34,6 @@ pub struct KeyChooser {
 enum Kind {
     Uniform { count: u64 },
     Zipf(Zipf),
-    ZipfByRank(Box<RankMapping>),
     Sampled(Box<SampledKeys>),
     ScrambledZipf(ScrambledZipf),
     Latest { zipf: Zipf, count: u64, last_written: u64 },
@@ -54,7 +52,6 @@ impl KeyChooser {
         let count = match choice {
             KeyDistribution::Uniform { count }
             | KeyDistribution::Zipf { count, .. }
-            | KeyDistribution::ZipfByRank { count, .. }
             | KeyDistribution::ScrambledZipf { count, .. }
             | KeyDistribution::Latest { count, .. }
             | KeyDistribution::Hot { count, .. }
@@ -67,9 +64,6 @@ impl KeyChooser {
         let kind = match choice {
             KeyDistribution::Uniform { count } => Kind::Uniform { count: *count },
             KeyDistribution::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
-            &KeyDistribution::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
-                Kind::ZipfByRank(Box::new(RankMapping::new(count, exponent, ranks_per_key, share_max, shift)))
-            }
             KeyDistribution::Sampled { real, strata, sample } => {
                 Kind::Sampled(Box::new(SampledKeys::new(real, strata, *sample)))
             }
@@ -111,7 +105,6 @@ impl KeyChooser {
         let index = match &mut self.kind {
             Kind::Uniform { count } => below(0, *count),
             Kind::Zipf(zipf) => zipf.sample(bits),
-            Kind::ZipfByRank(ranks) => ranks.key_for_rank(ranks.distribution.sample(bits)),
             Kind::Sampled(keys) => return keys.pick(rng, is_write),
             Kind::ScrambledZipf(zipf) => zipf.sample(bits(0)),
             Kind::Latest { count, last_written, .. } if is_write => {

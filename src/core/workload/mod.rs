@@ -4,7 +4,6 @@ pub(crate) mod arrivals;
 pub mod config;
 pub(crate) mod keys;
 pub(crate) mod mix;
-mod ranks;
 mod sampled;
 mod scrambled;
 pub(crate) mod session;

@@ -124,7 +124,7 @@ impl WriteTracker<'_> {
         let wiped = nodes_with(LossCause::DiskLoss);
         let holders = Vec::from_iter(write.involved_nodes().filter(|node| write.is_held_by(*node, SimTime::MAX)));
         let mut clauses = Vec::new();
-        for cause in LossCause::EACH.into_iter().filter(|cause| !nodes_with(*cause).is_empty()) {
+        for cause in LossCause::ALL.iter().copied().filter(|cause| !nodes_with(*cause).is_empty()) {
             let nodes = self.node_names(nodes_with(cause));
             clauses.extend(incident_phrases(cause, "", "").map(|(_, action)| format!("{nodes} {action}")));
         }

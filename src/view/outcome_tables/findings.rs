@@ -200,7 +200,7 @@ impl MetricTotals<'_> {
         sentence += if lost == self.runs as u64 { " was lost" } else { " were lost" };
 
         let mut causes = Vec::new();
-        for cause in LossCause::EACH {
+        for &cause in LossCause::ALL {
             if let Some(count) = self.format_count(&cause.metric()) {
                 causes.push((count, loss_cause_phrase(cause)));
             }

@@ -79,7 +79,7 @@ pub(super) fn format_failures(metric_value: impl Fn(Metric) -> Option<f64>) -> S
 }
 
 pub(super) fn format_lost_writes(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
-    format_by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), metric_value(cause.metric()))))
+    format_by_reason(LossCause::ALL.iter().map(|cause| (cause.word(), metric_value(cause.metric()))))
 }
 
 /// Returns the facts on failures, lost writes and stale reads, with their reasons.

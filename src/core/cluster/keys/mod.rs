@@ -93,7 +93,7 @@ fn preexisting_keys(group: &GroupConfig) -> Vec<KeyId> {
         Only(keys) => return keys.clone(),
         Sampled { strata, .. } => strata.iter().map(|stratum| u64::from(stratum.count)).sum(),
         Uniform { count } | Sequential { count } | Latest { count, .. } | Hot { count, .. } => *count,
-        Zipf { count, .. } | ZipfByRank { count, .. } | ScrambledZipf { count, .. } => *count,
+        Zipf { count, .. } | ScrambledZipf { count, .. } => *count,
     };
     (group.first_key.0..).map(KeyId).take(count as usize).collect()
 }

@@ -15,18 +15,16 @@ pub(super) trait PathPart: Sized {
     fn in_files() -> Vec<Self>;
 }
 
-/// Defines an enum that implements [`PathPart`]. Variants under `apart` and `later` are not path parameters: each has
-/// its own metric at the end of the table. `ALL` omits the `later` variants, because released programs index arrays by
-/// it.
+/// Defines an enum that implements [`PathPart`]. Variants under `apart` are not path parameters: each has its own
+/// metric at the end of the table.
 macro_rules! part {
     (
         $(#[$attribute:meta])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
         $(apart { $( $other:ident = $other_word:literal ),+ })?
-        $(later { $( $later:ident = $later_word:literal ),+ })?
     ) => {
         $(#[$attribute])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? $($( #[doc = $later_word] $later, )+)? }
+        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? }
 
         impl $name {
             /// The variants, in output order.
@@ -34,7 +32,7 @@ macro_rules! part {
 
             /// Returns the name used in metric paths.
             pub const fn word(self) -> &'static str {
-                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? $($( $name::$later => $later_word, )+)? }
+                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? }
             }
         }
 
@@ -81,19 +79,10 @@ part! {
         LastWriteWins = "last_write_wins", ClockCollision = "clock_collision", Truncation = "truncation", StandInCrash = "stand_in_crash",
         HintExpired = "hint_expired", DiskLoss = "disk_loss", Unflushed = "unflushed", Tombstone = "tombstone", Unexplained = "unexplained",
     }
-    apart { Cleanup = "cleanup", NeverStored = "never_stored" }
-    later { Banned = "banned", Stranded = "stranded" }
+    apart { Cleanup = "cleanup", NeverStored = "never_stored", Banned = "banned", Stranded = "stranded" }
 }
 
 impl LossCause {
-    /// All causes, including those that [`LossCause::ALL`] omits.
-    pub const EACH: [LossCause; LossCause::ALL.len() + 2] = {
-        let mut each = [LossCause::Banned; _];
-        each.split_at_mut(LossCause::ALL.len()).0.copy_from_slice(LossCause::ALL);
-        each[LossCause::Stranded as usize] = LossCause::Stranded;
-        each
-    };
-
     /// Returns the metric that counts writes lost to this cause.
     pub fn metric(self) -> Metric {
         match self {

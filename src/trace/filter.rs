@@ -108,8 +108,8 @@ pub(super) struct LineTags {
     /// Whether the line concerns the whole run, and is shown whichever key or operation is selected.
     pub global: bool,
     /// The keys that the line mentions. The key of its operation is implied.
-    pub keys: SmallVec<[KeyId; 2]>,
-    pub nodes: SmallVec<[NodeId; 3]>,
+    pub keys: SmallVec<KeyId, 2>,
+    pub nodes: SmallVec<NodeId, 3>,
     pub op: Option<OpId>,
 }
 

@@ -33,22 +33,22 @@ pub(super) fn event_kind(leg: Leg) -> Kind {
 }
 
 /// Returns the keys that a message mentions.
-pub(crate) fn mentioned_keys(message: &Message) -> SmallVec<[KeyId; 2]> {
+pub(crate) fn mentioned_keys(message: &Message) -> SmallVec<KeyId, 2> {
     match message {
         Message::Get { key, .. }
         | Message::Put { key, .. }
         | Message::Read { key, .. }
         | Message::Write { key, .. }
         | Message::Reap { key, .. }
-        | Message::Repair { key, .. } => SmallVec::from_slice(&[*key]),
-        Message::Relay(relay) => SmallVec::from_slice(&[relay.key]),
+        | Message::Repair { key, .. } => SmallVec::from([*key]),
+        Message::Relay(relay) => SmallVec::from([relay.key]),
         Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => hints.iter().map(|(key, _)| *key).collect(),
         Message::Exchange(exchange) => match &**exchange {
             ExchangeMessage::Keys { items, .. } => items.iter().map(|(key, _)| *key).collect(),
             ExchangeMessage::Leaves { leaves, .. } => {
                 leaves.iter().flat_map(|leaf| leaf.entries.iter().map(|entry| entry.key)).collect()
             }
-            ExchangeMessage::Want(keys) => SmallVec::from_slice(keys),
+            ExchangeMessage::Want(keys) => SmallVec::from(&keys[..]),
             _ => SmallVec::new(),
         },
         Message::Transfer(transfer) => match &**transfer {
@@ -56,7 +56,7 @@ pub(crate) fn mentioned_keys(message: &Message) -> SmallVec<[KeyId; 2]> {
                 keys.iter().map(|(key, _)| *key).collect()
             }
             TransferMessage::Leftover(LeftoverMessage::Show { keys, .. }) => keys.iter().map(|(key, _)| *key).collect(),
-            TransferMessage::Leftover(LeftoverMessage::Want { keys, .. }) => SmallVec::from_slice(keys),
+            TransferMessage::Leftover(LeftoverMessage::Want { keys, .. }) => SmallVec::from(&keys[..]),
             _ => SmallVec::new(),
         },
         _ => SmallVec::new(),

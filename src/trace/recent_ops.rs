@@ -26,7 +26,7 @@ struct OpInfo {
     /// The ID of the operation's get, if one has started.
     read: Option<OpId>,
     /// The nodes that have stored the operation's write, as a copy or as a hint.
-    stored_on: SmallVec<[NodeId; 4]>,
+    stored_on: SmallVec<NodeId, 4>,
 }
 
 impl RecentOps {

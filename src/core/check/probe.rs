@@ -119,7 +119,7 @@ impl ProbeReport {
                 hash_subset(node_hashes, node.related[1]),
             ])
         };
-        let hashes: SmallVec<[u64; 16]> = node_hashes.iter().zip(&self.nodes).map(with_relations).collect();
+        let hashes: SmallVec<u64, 16> = node_hashes.iter().zip(&self.nodes).map(with_relations).collect();
         hash_ordered(&[self.history_hash, hash_unordered(&hashes)])
     }
 }

@@ -509,7 +509,7 @@ fn weight(layout: &Layout, node: NodeId) -> f64 {
 }
 
 fn rack_count(layout: &Layout, nodes: &[NodeId]) -> usize {
-    let mut racks: SmallVec<[u32; 16]> = nodes.iter().map(|node| layout.config().nodes[node.index()].rack).collect();
+    let mut racks: SmallVec<u32, 16> = nodes.iter().map(|node| layout.config().nodes[node.index()].rack).collect();
     racks.sort_unstable();
     racks.dedup();
     racks.len()

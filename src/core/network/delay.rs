@@ -12,12 +12,12 @@ use crate::kernel::ids::{Endpoint, GroupId};
 /// The path between two endpoints. Equal paths have equal delays.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Path {
-    hops: SmallVec<[u16; 4]>,
+    hops: SmallVec<u16, 4>,
 }
 
 /// A sampler for the delay of one leg on one path.
 #[derive(Clone, Debug)]
-pub struct DelaySampler(SmallVec<[Sampler; 1]>);
+pub struct DelaySampler(SmallVec<Sampler, 1>);
 
 impl DelaySampler {
     /// Creates a sampler for `dist`, a distribution over nanoseconds.

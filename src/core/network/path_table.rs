@@ -39,12 +39,12 @@ pub(super) struct ClassProperties {
     pub loss: f64,
     pub duplicate: f64,
     /// Indices of the pipes on the path. If empty, the sender's own limit applies.
-    pub pipes: SmallVec<[u32; 2]>,
+    pub pipes: SmallVec<u32, 2>,
     pub fifo: bool,
 }
 
 /// The delay index of each hop on a path, in order.
-pub(super) type Hops = SmallVec<[u16; 4]>;
+pub(super) type Hops = SmallVec<u16, 4>;
 
 /// The sentinel sampler index for a path that does not have exactly one hop.
 const NOT_SINGLE_HOP: u16 = u16::MAX;
@@ -193,7 +193,7 @@ impl PathTable {
         for region in 0..regions {
             let (mut hops, properties) = build_path(config, topology, &pipe_index, region, region);
             if !topology.region_link(region, region).has_explicit_delay {
-                hops = Hops::from_slice(&[WITHIN_RACK_DELAY as u16]);
+                hops = Hops::from([WITHIN_RACK_DELAY as u16]);
             }
             self.hops.push(hops);
             self.properties.push(properties);
@@ -389,7 +389,7 @@ fn build_path(
         return (Hops::new(), defaults);
     }
     if from == regionless_zone || to == regionless_zone {
-        return (Hops::from_slice(&[CLIENT_DELAY as u16]), defaults);
+        return (Hops::from([CLIENT_DELAY as u16]), defaults);
     }
     let (from, to) = (from % regions, to % regions);
     let mut hops = Hops::new();
@@ -399,7 +399,7 @@ fn build_path(
         hops.push(topology.region_link(from, to).delay.unwrap_or(WITHIN_REGION_DELAY) as u16);
     }
     let route = topology.route(from, to);
-    let mut route_links: SmallVec<[(u32, u32); 4]> = route.windows(2).map(|pair| (pair[0], pair[1])).collect();
+    let mut route_links: SmallVec<(u32, u32), 4> = route.windows(2).map(|pair| (pair[0], pair[1])).collect();
     for &(from, to) in &route_links {
         hops.push(topology.region_link(from, to).delay.expect("every hop of a route has a delay") as u16);
     }

@@ -91,7 +91,7 @@ impl Context<'_> {
     }
 
     /// Returns the nodes that are about to own `segment`, except joining nodes that have been silent for too long.
-    pub fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<[NodeId; 2]> {
+    pub fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<NodeId, 2> {
         let Some(gaining) = placement.gaining.get(&segment) else { return SmallVec::new() };
         let is_abandoned = |node| {
             !placement.ring.is_member(node) && self.memory.has_given_up_on_joiner(&self.shared.config, self.now, node)

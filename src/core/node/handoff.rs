@@ -101,7 +101,7 @@ pub(super) struct Handoff {
     /// with [`Deliver::SecondScan`].
     closed: Map<NodeId, u64>,
     /// For each hint whose owner has left the ring, the new owners of its key that have acknowledged the hint.
-    acked_by: Map<HintKey, SmallVec<[NodeId; 3]>>,
+    acked_by: Map<HintKey, SmallVec<NodeId, 3>>,
     /// The restarted owners that have asked for their hints, each with the operation and number of its latest request.
     callers: Map<NodeId, (OpId, u32)>,
 }

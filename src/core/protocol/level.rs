@@ -98,7 +98,7 @@ impl Level {
     }
 
     /// Resolves this level to the numbers of replies that a coordinator in the region `local` must collect.
-    pub fn quotas(&self, copies: ReplicaCounts<'_>, local: u32) -> SmallVec<[Quota; 2]> {
+    pub fn quotas(&self, copies: ReplicaCounts<'_>, local: u32) -> SmallVec<Quota, 2> {
         let mut quotas = SmallVec::new();
         for Need { count, of } in self.requirements() {
             let quota = |copies, region| Quota { count: count.resolve(copies), region, scope: of };

@@ -136,7 +136,7 @@ pub enum NodeEvent {
         op: OpId,
         attempt: u16,
         request: RequestId,
-        from: SmallVec<[NodeId; 4]>,
+        from: SmallVec<NodeId, 4>,
         /// The number of replies that the request required: R for a read, W for a write.
         need: u8,
     },
@@ -152,7 +152,7 @@ pub enum NodeEvent {
     /// A node refutes a suspicion of itself with this incarnation number.
     Denied { number: u32 },
     /// A coordinator has enough answers to a read.
-    Gathered { op: OpId, key: KeyId, from: SmallVec<[NodeId; 4]> },
+    Gathered { op: OpId, key: KeyId, from: SmallVec<NodeId, 4> },
     /// A read asks one replica more, because others have not answered in time.
     Hedged { op: OpId, key: KeyId, to: NodeId },
     /// A read begins a second round, because digests differ.

@@ -95,7 +95,7 @@ pub(crate) fn min_domains(layout: &Layout, ring: &Ring, n: u32) -> [u32; 3] {
 }
 
 fn count_domains(list: &[NodeId], domain_of: &dyn Fn(NodeId) -> u32) -> u32 {
-    let mut domains: smallvec::SmallVec<[u32; 8]> = list.iter().map(|node| domain_of(*node)).collect();
+    let mut domains: smallvec::SmallVec<u32, 8> = list.iter().map(|node| domain_of(*node)).collect();
     domains.sort_unstable();
     domains.dedup();
     domains.len() as u32

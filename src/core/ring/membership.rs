@@ -94,7 +94,7 @@ pub struct ChangeLog {
     changes: Vec<Change>,
     initial: u32,
     /// For each node, the numbers of the changes that add or remove it, oldest first.
-    by_node: Vec<SmallVec<[u32; 2]>>,
+    by_node: Vec<SmallVec<u32, 2>>,
     /// The number of each [`ChangeKind::Ready`] announcement, by the id of its step and the announcing node.
     ready: BTreeMap<(u128, NodeId), u32>,
     /// The numbers of the joins, leaves, replacements and changes of the replication factor after the initial joins,
@@ -310,10 +310,10 @@ impl ChangeKind {
     }
 
     /// Returns the nodes that this change adds or removes.
-    pub fn nodes(self) -> SmallVec<[NodeId; 2]> {
+    pub fn nodes(self) -> SmallVec<NodeId, 2> {
         match self {
-            ChangeKind::Join(node) | ChangeKind::Leave(node) => SmallVec::from_slice(&[node]),
-            ChangeKind::Replace { old, new } => SmallVec::from_slice(&[old, new]),
+            ChangeKind::Join(node) | ChangeKind::Leave(node) => SmallVec::from([node]),
+            ChangeKind::Replace { old, new } => SmallVec::from([old, new]),
             any_report!() | ChangeKind::SetReplication(_) => SmallVec::new(),
         }
     }

@@ -1,15 +1,13 @@
 //! The effects of a membership change: which segments move between which nodes, and which ranges get new boundaries, so
 //! that their Merkle trees must be rebuilt (Dynamo §6.2, §4.7).
 
-use smallvec::SmallVec;
-
 use crate::kernel::ids::{NodeId, SegmentId};
 
 use super::Ring;
 use super::layout::Layout;
 
 /// A short list of nodes, such as the nodes that become or cease to be replicas of a segment.
-pub type Owners = SmallVec<[NodeId; 4]>;
+pub type Owners = Vec<NodeId>;
 
 /// A segment whose replica set changed.
 #[derive(Clone, PartialEq, Eq, Debug)]

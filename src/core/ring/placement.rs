@@ -22,8 +22,6 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use smallvec::SmallVec;
-
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::map::Map;
 
@@ -97,7 +95,7 @@ pub struct Placement {
     pub ring: Rc<Ring>,
     /// The pending replicas of each segment: nodes that are receiving the segment's data for a pending change, and get
     /// its writes as well.
-    pub gaining: BTreeMap<SegmentId, SmallVec<[NodeId; 2]>>,
+    pub gaining: BTreeMap<SegmentId, Vec<NodeId>>,
     /// The numbers of the membership changes that have taken effect, in ascending order, without the joins of the
     /// initial members.
     pub in_force: Vec<u32>,
@@ -219,7 +217,7 @@ impl PlacementCache {
         let ring = self
             .ring(layout, changes, &in_force)
             .unwrap_or_else(|| Rc::new(layout.initial_ring(&layout.config().initial_members)));
-        let mut gaining: BTreeMap<SegmentId, SmallVec<[NodeId; 2]>> = BTreeMap::new();
+        let mut gaining: BTreeMap<SegmentId, Vec<NodeId>> = BTreeMap::new();
         for m in in_progress.iter().flat_map(|step| &step.moves) {
             if !m.gainers.is_empty() {
                 gaining.insert(m.segment, m.gainers.iter().copied().collect());

@@ -9,10 +9,11 @@ use std::cmp::Ordering;
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::rng::Stream;
 
+use smallvec::SmallVec;
+
 use super::Ring;
 use super::change::partitions_by_node;
 use super::layout::Layout;
-use super::movement::Owners;
 use super::preference_list::ListBuilder;
 use super::walk::WalkLimits;
 
@@ -35,7 +36,7 @@ pub(super) enum Change {
 
 /// The replicas of a partition.
 struct Replicas {
-    nodes: Owners,
+    nodes: SmallVec<NodeId, 4>,
     /// The number of points that the walk visited to find the replicas.
     walk_length: usize,
 }
@@ -154,7 +155,7 @@ impl<'a> Rebalancer<'a> {
     fn walk_from(&mut self, partition: usize) -> Replicas {
         self.list_buffer.clear();
         self.builder.append_list(partition, self.replication_factor, &mut self.list_buffer);
-        Replicas { nodes: Owners::from_slice(&self.list_buffer), walk_length: self.builder.points_visited() }
+        Replicas { nodes: SmallVec::from(&self.list_buffer[..]), walk_length: self.builder.points_visited() }
     }
 
     /// Swaps a partition's replicas with `replicas`, and returns the resulting decrease in imbalance.

@@ -62,7 +62,7 @@ pub struct Hints {
     by_owner: BTreeSet<(NodeId, u64)>,
     /// For each key, the sorted hints that no other hint supersedes. The index exists because every read checks its key
     /// for hints, and most keys have none.
-    by_key: Map<KeyId, SmallVec<[(HintKey, Hint); 1]>>,
+    by_key: Map<KeyId, SmallVec<(HintKey, Hint), 1>>,
     next_seq: u64,
     bytes: u64,
     max: Option<u64>,
@@ -107,7 +107,7 @@ impl Hints {
     /// Stores `version` as a hint for the replica `owner`. Unless the store acts as a log, the owner's hints that the
     /// version supersedes are deleted.
     pub fn add(&mut self, owner: NodeId, key: KeyId, version: &Version, scheme: Scheme, now: SimTime) -> Added {
-        let mut superseded = SmallVec::<[HintKey; 2]>::new();
+        let mut superseded = SmallVec::<HintKey, 2>::new();
         let mut is_obsolete = false;
         for (&hint_key, hint) in self.iter_key(key).filter(|(hint_key, _)| hint_key.owner == owner) {
             match merge_effect(&hint.version, version, scheme, ClockScope::Write) {

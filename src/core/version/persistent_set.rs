@@ -232,9 +232,9 @@ impl Node {
 
     /// Builds a subtree from slices whose concatenation is sorted.
     fn from_slices<const N: usize>(parts: [&[u128]; N]) -> Node {
-        let mut all = SmallVec::<[u128; LEAF_MAX + 1]>::new();
+        let mut all = SmallVec::<u128, { LEAF_MAX + 1 }>::new();
         for part in parts {
-            all.extend_from_slice(part);
+            all.extend(part);
         }
         Node::from_sorted(&all)
     }

@@ -11,7 +11,7 @@ pub fn missing_versions(reconciled: &[Version], stored: &[Version]) -> Siblings 
         let is_stored = stored.iter().any(|mine| mine.same(only) || mine.hash() == only.hash());
         return if is_stored { Siblings::new() } else { Siblings::one(only.clone()) };
     }
-    let mut hashes: SmallVec<[u64; 4]> = difference_by_ptr(stored, reconciled).map(Version::hash).collect();
+    let mut hashes: SmallVec<u64, 4> = difference_by_ptr(stored, reconciled).map(Version::hash).collect();
     hashes.sort_unstable();
     let missing =
         difference_by_ptr(reconciled, stored).filter(|version| hashes.binary_search(&version.hash()).is_err());

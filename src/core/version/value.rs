@@ -193,7 +193,7 @@ impl SetValue {
         match self {
             SetValue::Plain(items) => items.remove(min_element(item.into())),
             SetValue::Tagged(tags) => {
-                let observed: SmallVec<[u128; 2]> = tags.added.item_elements(item.into()).collect();
+                let observed: SmallVec<u128, 2> = tags.added.item_elements(item.into()).collect();
                 for element in observed {
                     tags.added.remove(element);
                     tags.removed.insert(element);
@@ -245,7 +245,7 @@ impl SetValue {
 /// every writer continues from its own last totals, see [`CounterValue::set_part`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct CounterValue {
-    parts: SmallVec<[WriterTotals; 2]>,
+    parts: SmallVec<WriterTotals, 2>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

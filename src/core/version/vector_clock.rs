@@ -17,7 +17,7 @@ use crate::kernel::mutant::{self, Mutant};
 
 /// A vector clock. Its entries are sorted by actor, and actors with the counter 0 are left out.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Clock(SmallVec<[Entry; 4]>);
+pub struct Clock(SmallVec<Entry, 4>);
 
 /// One actor's entry in a clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -132,7 +132,7 @@ impl Clock {
     /// Merges another clock: the result is the least clock that descends from both.
     pub fn merge(&mut self, other: &Clock) {
         if self.is_empty() {
-            self.0 = SmallVec::from_slice(&other.0);
+            self.0 = SmallVec::from(&other.0[..]);
             return;
         }
         for (index, &entry) in other.0.iter().enumerate() {
@@ -157,8 +157,8 @@ impl Clock {
     /// actor order. The entry of `keep` stays: an actor that forgot its own counter would issue it again.
     ///
     /// Source: Dynamo §4.4, clock truncation.
-    pub fn truncate(&mut self, max_entries: u32, keep: ActorId) -> SmallVec<[Entry; 1]> {
-        let mut evicted = SmallVec::new();
+    pub fn truncate(&mut self, max_entries: u32, keep: ActorId) -> Vec<Entry> {
+        let mut evicted = Vec::new();
         while self.0.len() > (max_entries as usize).max(1) {
             let oldest = (0..self.0.len())
                 .filter(|&index| self.0[index].actor != keep)

@@ -5,8 +5,6 @@
 
 #![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
-use smallvec::SmallVec;
-
 use super::vector_clock::{Clock, Dot};
 use super::{DotSet, Parts, Scheme, Value, Version, WriteId, counters};
 use crate::kernel::ids::ActorId;
@@ -35,7 +33,7 @@ pub struct Write {
 /// it.
 pub fn coordinate(scheme: Scheme, local: &[Version], context: &[Version], write: Write) -> Version {
     let Write { actor, now_ms, stamp, value, size, write, issued } = write;
-    let mut evicted = SmallVec::new();
+    let mut evicted = Vec::new();
     let mut scattered = DotSet::default();
     let mut kept: Box<[Dot]> = Box::default();
     let mut truncated = false;

@@ -292,15 +292,15 @@ pub struct Operation {
     pub written: Option<Version>,
     /// The indices of the versions created for this operation: none for a read, two if two coordinators handled one
     /// put.
-    pub created_versions: SmallVec<[u32; 1]>,
+    pub created_versions: SmallVec<u32, 1>,
     /// The last coordinator that responded to the client.
     pub coordinator: Option<NodeId>,
     /// The replicas whose responses counted towards R or W.
-    pub quorum_replicas: SmallVec<[NodeId; 4]>,
+    pub quorum_replicas: SmallVec<NodeId, 4>,
     /// The number of acknowledged writes that a read missed.
     pub missed_count: u32,
     /// The indices of at most five versions that a read missed, oldest first, as far as those versions are known.
-    pub missed_versions: SmallVec<[u32; 1]>,
+    pub missed_versions: SmallVec<u32, 1>,
     /// The time from the acknowledgement of the oldest missed write to the read.
     pub staleness: Span,
 }
@@ -314,7 +314,7 @@ pub struct CreatedVersion {
     /// The index of the operation that wrote the version; `None` for initial values.
     pub operation: Option<u32>,
     /// The versions that the client had seen.
-    pub parents: SmallVec<[WriteId; 1]>,
+    pub parents: SmallVec<WriteId, 1>,
     /// When the write was acknowledged to its client.
     pub acked_at: Option<SimTime>,
     /// For a lost write, when the last copy or hint of this version and of all its descendants disappeared.
@@ -384,7 +384,7 @@ pub struct PreferenceList {
     pub at: SimTime,
     pub key: KeyId,
     /// The N owners in order, and after them the stand-ins that a sloppy quorum would ask next.
-    pub nodes: SmallVec<[NodeId; 5]>,
+    pub nodes: SmallVec<NodeId, 5>,
     /// The number of owners at the start of `nodes`.
     pub owner_count: u8,
 }

@@ -285,7 +285,7 @@ impl<'a> Recorder<'a> {
                 Some(last) => *last = index,
                 None => self.latest_lists.push(index),
             }
-            let nodes = SmallVec::from_slice(list);
+            let nodes = SmallVec::from(list);
             self.recording.preference_lists.push(PreferenceList { at: now, key, nodes, owner_count: owners });
         }
     }

@@ -56,7 +56,7 @@ impl PeerEvidence {
 pub(super) struct DetectorAudit {
     peers: Map<NodeId, PeerEvidence>,
     /// Peers that timed out in this step.
-    timed_out: SmallVec<[NodeId; 4]>,
+    timed_out: SmallVec<NodeId, 4>,
     /// Ping rounds awaiting their timeout.
     pings: VecDeque<(SimTime, Vec<NodeId>)>,
     /// Suspects that rumours must include.

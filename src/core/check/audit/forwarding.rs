@@ -25,7 +25,7 @@ struct PendingForward {
     profile: QuorumSettingsId,
     preferred: Option<NodeId>,
     started_at: SimTime,
-    tried: SmallVec<[NodeId; 2]>,
+    tried: SmallVec<NodeId, 2>,
     /// When the current attempt times out.
     due: Option<SimTime>,
 }
@@ -50,7 +50,7 @@ fn candidates(
     key: KeyId,
     profile: &QuorumSettings,
     predicate: impl Fn(NodeId) -> bool,
-) -> SmallVec<[NodeId; 4]> {
+) -> SmallVec<NodeId, 4> {
     let ring = &step.placement.ring;
     let segment = step.segment(key);
     if ring.has_vnodes() {

@@ -85,7 +85,7 @@ pub(super) fn check_step(step: &AuditedStep<'_>, detector: &DetectorAudit) {
 
 fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
     let config = &step.protocol().membership;
-    let mut peers: SmallVec<[NodeId; 4]> = SmallVec::new();
+    let mut peers: SmallVec<NodeId, 4> = SmallVec::new();
     for (peer, message) in step.sent.iter().filter_map(as_gossip) {
         let GossipMessage::Tell { view, mode, .. } = message else { continue };
         let is_known = step.member_status(peer) != MemberStatus::Unknown || config.seeds.contains(&peer);

@@ -30,7 +30,7 @@ struct Hint {
     stored_at: SimTime,
     /// When another hint with the same owner and version was last removed from a log of hints.
     twin_removed_at: Option<SimTime>,
-    acked_by: SmallVec<[NodeId; 3]>,
+    acked_by: SmallVec<NodeId, 3>,
 }
 
 /// The auditor's copy of one node's stored hints, keyed by owner and key.
@@ -212,7 +212,7 @@ impl HandoffAudit {
         config: Hints,
     ) {
         // Owners whose hints are due in this step, each with the first due key.
-        let mut due: SmallVec<[(NodeId, KeyId); 2]> = SmallVec::new();
+        let mut due: SmallVec<(NodeId, KeyId), 2> = SmallVec::new();
         if let Some(msg) = step.received {
             self.on_message(step, msg, hints, &mut due);
         }
@@ -302,7 +302,7 @@ impl HandoffAudit {
         step: &AuditedStep<'_>,
         msg: PeerMessage<'_>,
         hints: &mut ShadowHints,
-        due: &mut SmallVec<[(NodeId, KeyId); 2]>,
+        due: &mut SmallVec<(NodeId, KeyId), 2>,
     ) {
         match msg.message {
             Message::HintsAck { batch } => self.on_ack(step, *batch, hints, due),
@@ -362,7 +362,7 @@ impl HandoffAudit {
         step: &AuditedStep<'_>,
         batch_id: u32,
         shadow: &mut ShadowHints,
-        due: &mut SmallVec<[(NodeId, KeyId); 2]>,
+        due: &mut SmallVec<(NodeId, KeyId), 2>,
     ) {
         let Some(Batch { owner, to, hints, sent_at, has_timed_out, .. }) = self.batches.remove(&batch_id) else {
             return;
@@ -524,7 +524,7 @@ impl HandoffAudit {
         step: &AuditedStep<'_>,
         shadow: &ShadowHints,
         config: Hints,
-        mut due: SmallVec<[(NodeId, KeyId); 2]>,
+        mut due: SmallVec<(NodeId, KeyId), 2>,
     ) {
         if is_scan(step) {
             due.extend(step.node.hints().owners().into_iter().map(|owner| (owner, KeyId(0))));
@@ -563,7 +563,7 @@ impl HandoffAudit {
             if has_left && !step.protocol().membership.redirects_hints {
                 continue;
             }
-            let mut receivers: SmallVec<[NodeId; 4]> = SmallVec::new();
+            let mut receivers: SmallVec<NodeId, 4> = SmallVec::new();
             for (key, hint) in shadow
                 .for_owner(owner)
                 .filter(|(key, hint)| *key >= first_key && hint.stored_at + flush_delay < closed_at)

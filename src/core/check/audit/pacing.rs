@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::step::AuditContext;
 use super::update_restarts::{UpdateRestartAudit, is_conflict};
@@ -76,7 +76,7 @@ struct Operation {
     group: GroupId,
     is_get: bool,
     /// The current attempt and its hedge.
-    requests: SmallVec<[Request; 2]>,
+    requests: SmallVec<Request, 2>,
     retry_count: u32,
     last_backoff: Span,
     /// When the retry budget last denied a request.
@@ -137,7 +137,7 @@ impl Operation {
         self.check_hedged_if_due(ctx, group);
         self.retry_count += 1;
         self.last_backoff = after;
-        self.requests = smallvec![Request::new(self.next_number(), ctx.now + after)];
+        self.requests = SmallVec::from([Request::new(self.next_number(), ctx.now + after)]);
     }
 
     fn backoff_range(&self, Backoff { base, cap, jitter }: Backoff) -> (Span, Span) {
@@ -154,7 +154,7 @@ impl Operation {
         // Reconnecting after a refused connection is immediate and does not count as a retry.
         let is_refused = group.driver.reconnect.is_some() && self.may_end(group, ctx.now, Outcome::NoCoordinator);
         if is_refused && number == self.next_number() {
-            self.requests = smallvec![Request::new(number, ctx.now)];
+            self.requests = SmallVec::from([Request::new(number, ctx.now)]);
         }
         let request = self
             .requests
@@ -169,7 +169,7 @@ impl Operation {
         let ended_at = self.requests.iter().map(|request| request.ends_at(group)).max().unwrap_or(now);
         let is_refusal = |request: &Request| request.is_refused && request.ends_at(group) == ended_at;
         if ended_at < now && group.driver.reconnect.is_some() && self.requests.iter().any(is_refusal) {
-            self.requests = smallvec![Request::new(self.next_number(), ended_at)];
+            self.requests = SmallVec::from([Request::new(self.next_number(), ended_at)]);
         }
     }
 
@@ -242,7 +242,7 @@ impl PacingAudit {
                 let spent = self.spent.entry(group).or_default();
                 *spent = spent.saturating_sub(if self.restarts.restart_count(op) == 0 { deposit } else { 0 });
                 let is_get = kind == OpKind::Get;
-                let requests = smallvec![Request::new(0, ctx.now)];
+                let requests = SmallVec::from([Request::new(0, ctx.now)]);
                 self.in_flight.insert(
                     op,
                     Operation { group, is_get, requests, retry_count: 0, last_backoff: Span::ZERO, denied_at: None },

@@ -115,7 +115,7 @@ impl ReapingAudit {
     }
 
     fn check_scheduled_reaps(&mut self, step: &AuditedStep<'_>, table: &ShadowTable) {
-        let mut due: SmallVec<[KeyId; 2]> = SmallVec::new();
+        let mut due: SmallVec<KeyId, 2> = SmallVec::new();
         while let Some((due_at, key, tombstones)) = self.scheduled_reaps.front()
             && (step.is_overdue(*due_at) || *due_at <= step.now && step.background_timer == Some(BackgroundTimer::Reap))
         {

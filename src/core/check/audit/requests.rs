@@ -60,12 +60,12 @@ struct InFlightRequest {
     version: Option<Version>,
     targets: Targets,
     /// Read responses, in arrival order.
-    responses: SmallVec<[(NodeId, Siblings); 3]>,
+    responses: SmallVec<(NodeId, Siblings), 3>,
     /// The number of `responses` that form the reply, once the quorum is met.
     responses_in_reply: Option<usize>,
     partial: PartialReadAudit,
     /// Replicas for which the coordinator had to store a hint.
-    hinted: SmallVec<[NodeId; 2]>,
+    hinted: SmallVec<NodeId, 2>,
     /// The owners that redirects have named, the latest redirect first.
     named_owners: Vec<NodeId>,
     repairs: ReadRepairAudit,
@@ -488,7 +488,7 @@ impl InFlightRequest {
             "responded `ok` for {name} without reaching a quorum"
         );
         let count = self.responses.len().min(*self.responses_in_reply.get_or_insert(self.responses.len()));
-        let mut answered: SmallVec<[NodeId; 4]> = self.responses[..count].iter().map(|(node, _)| *node).collect();
+        let mut answered: SmallVec<NodeId, 4> = self.responses[..count].iter().map(|(node, _)| *node).collect();
         match reply {
             Message::GetReply { siblings, fastest, .. } => {
                 let merged =

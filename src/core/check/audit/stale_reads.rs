@@ -25,9 +25,9 @@ const MAX_TRACKED_WRITES: usize = 32;
 /// The replicas whose responses formed a reply.
 #[derive(Clone)]
 pub(super) struct ObservedQuorum {
-    pub responders: SmallVec<[NodeId; 4]>,
+    pub responders: SmallVec<NodeId, 4>,
     /// The first N nodes of the coordinator's preference list.
-    pub owners: SmallVec<[NodeId; 4]>,
+    pub owners: SmallVec<NodeId, 4>,
     /// Whether a response may come from a stand-in, which cannot see its node's other data.
     pub has_colocated_stand_in: bool,
     pub n: u8,
@@ -44,14 +44,14 @@ struct AckedWrite {
     /// Whether a later write includes this write's dot without superseding it.
     has_ambiguous_clock: bool,
     /// One quorum per acknowledging coordinator. Empty for an initial value.
-    quorums: SmallVec<[ObservedQuorum; 1]>,
+    quorums: SmallVec<ObservedQuorum, 1>,
 }
 
 #[derive(Default)]
 struct KeyHistory {
     acked: Vec<AckedWrite>,
     /// Send times of in-flight reads.
-    reads: SmallVec<[SimTime; 2]>,
+    reads: SmallVec<SimTime, 2>,
     /// When a truncated or merged clock was last acknowledged or read. Such clocks are not transitive.
     lossy_clock_at: Option<SimTime>,
     /// Whether writes were evicted from `acked`, possibly without being superseded.
@@ -62,7 +62,7 @@ struct KeyHistory {
 
 struct InFlightOp {
     sent_at: SimTime,
-    quorums: SmallVec<[ObservedQuorum; 1]>,
+    quorums: SmallVec<ObservedQuorum, 1>,
 }
 
 /// Tracks the acknowledged writes that reads must return.
@@ -261,7 +261,7 @@ fn is_miss_allowed(
     let initial_placement = if acked.version.is_initial() { initial_placement } else { None };
     let initial_quorum = initial_placement.map(|placement| {
         let ring = &placement.ring;
-        let owners: SmallVec<[NodeId; 4]> =
+        let owners: SmallVec<NodeId, 4> =
             ring.replicas_of(finished.nodes.keys.segment(finished.key), ring.replicas()).into();
         ObservedQuorum {
             responders: owners.clone(),

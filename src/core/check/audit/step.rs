@@ -182,8 +182,8 @@ pub(super) struct AuditedStep<'a> {
     pub arrived_at: SimTime,
     pub background_timer: Option<BackgroundTimer>,
     /// Sent messages, in order.
-    pub sent: SmallVec<[PeerMessage<'a>; 8]>,
-    pub node_events: SmallVec<[&'a NodeEvent; 4]>,
+    pub sent: SmallVec<PeerMessage<'a>, 8>,
+    pub node_events: SmallVec<&'a NodeEvent, 4>,
     /// Whether storage has zero latency.
     pub is_storage_instant: bool,
 }

@@ -56,7 +56,7 @@ pub(super) struct ShadowTable {
 /// The changes that a step reports for one key.
 #[derive(Default)]
 struct KeyChange<'a> {
-    applied: SmallVec<[&'a Version; 2]>,
+    applied: SmallVec<&'a Version, 2>,
     is_from_anti_entropy: bool,
     is_reaped: bool,
     is_removed: bool,
@@ -128,7 +128,7 @@ impl ShadowTable {
             self.skew = (step.node.hardware().skew, step.now);
         }
         if !step.node_events.is_empty() {
-            let mut node_events: SmallVec<[(KeyId, &NodeEvent); 4]> = SmallVec::new();
+            let mut node_events: SmallVec<(KeyId, &NodeEvent), 4> = SmallVec::new();
             for &node_event in &step.node_events {
                 if let Some(key) = changed_key(node_event) {
                     node_events.push((key, node_event));

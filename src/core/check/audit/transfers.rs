@@ -132,7 +132,7 @@ pub(super) struct TransferAudit {
     /// time.
     offered: Map<(SegmentId, u32), Vec<(KeyId, u64)>>,
     offered_at: Map<SegmentId, SimTime>,
-    confirmed: Map<KeyId, SmallVec<[Confirmation; 3]>>,
+    confirmed: Map<KeyId, SmallVec<Confirmation, 3>>,
 }
 
 fn as_transfer<'a>(msg: &PeerMessage<'a>) -> Option<&'a TransferMessage> {

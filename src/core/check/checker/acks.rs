@@ -85,8 +85,8 @@ impl Checker<'_> {
         }
         let in_tables =
             self.replicas.holders(key).map(|(node, stored)| (node, disks.durable_versions(node, key, stored)));
-        let mut versions_by_node = SmallVec::<[_; 8]>::from_iter(in_tables);
-        let mut holders = SmallVec::<[NodeId; 8]>::from_iter(write.stored_by());
+        let mut versions_by_node = SmallVec::<_, 8>::from_iter(in_tables);
+        let mut holders = SmallVec::<NodeId, 8>::from_iter(write.stored_by());
         if !strict {
             versions_by_node.extend(self.replicas.hints(key));
             holders.extend(write.extras.iter().flat_map(|extras| extras.hint_holders.iter().copied()));
@@ -97,7 +97,7 @@ impl Checker<'_> {
             }
         }
 
-        let mut distinct = SmallVec::<[NodeId; 8]>::new();
+        let mut distinct = SmallVec::<NodeId, 8>::new();
         for holder in holders.into_iter().filter(counts_towards_quorum) {
             if !distinct.contains(&holder) {
                 distinct.push(holder);

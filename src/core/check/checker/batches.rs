@@ -35,7 +35,7 @@ pub(super) struct SentBatches {
     /// How often each hint in flight has been sent, by stand-in and owner.
     hints: Map<(NodeId, NodeId), BTreeMap<HintId, u32>>,
     /// Hashes of the version sets most recently sent or shown to owners, by node and key.
-    handed_over: Map<(NodeId, KeyId), SmallVec<[u64; 4]>>,
+    handed_over: Map<(NodeId, KeyId), SmallVec<u64, 4>>,
 }
 
 impl SentBatches {

@@ -79,11 +79,11 @@ pub(super) struct KeyGroundTruth {
     loss_causes: Option<Box<LossCauses>>,
     /// Acknowledged writes, including the initial value, neither seen by another acknowledged write nor hidden by a
     /// clock.
-    pub live_versions: SmallVec<[Version; 2]>,
+    pub live_versions: SmallVec<Version, 2>,
     /// Versions of in-flight operations.
-    in_flight: SmallVec<[(OpId, Version); 1]>,
+    in_flight: SmallVec<(OpId, Version), 1>,
     /// The highest counter each actor has issued.
-    max_counters: SmallVec<[(ActorId, u32); 5]>,
+    max_counters: SmallVec<(ActorId, u32), 5>,
     /// Number of writes that had not seen their session's previous write. Bounds the number of concurrent versions.
     pub chain_count: u32,
     /// Sequence number of the latest clock comparison.
@@ -200,7 +200,7 @@ impl KeyGroundTruth {
         if !self.any_descends_from(versions.iter(), versions, memo) {
             return 0;
         }
-        let writes: SmallVec<[&WriteRecord; 8]> = versions.iter().filter_map(|version| self.find(version)).collect();
+        let writes: SmallVec<&WriteRecord, 8> = versions.iter().filter_map(|version| self.find(version)).collect();
         writes.iter().map(|write| writes.iter().filter(|other| write.past.contains(other.event)).count() as u64).sum()
     }
 
@@ -290,7 +290,7 @@ impl KeyGroundTruth {
     /// Records the acknowledged writes that a new greatest version hides without having seen them. Last-write-wins
     /// only.
     pub fn on_newest_version(&mut self, newest: &Version, scheme: Scheme, fates: &mut Fates, memo: &SetOpCache) {
-        let older: SmallVec<[Version; 1]> = self
+        let older: SmallVec<Version, 1> = self
             .live_versions
             .iter()
             .filter(|live| !live.same(newest) && covers(newest, live, scheme))
@@ -312,7 +312,7 @@ impl KeyGroundTruth {
         memo: &SetOpCache,
     ) {
         let others = self.live_versions.iter().chain(self.in_flight.iter().map(|(_, pending)| pending)).chain(replaced);
-        let covered: SmallVec<[Version; 2]> =
+        let covered: SmallVec<Version, 2> =
             others.filter(|other| !other.same(version) && covers(version, other, scheme)).cloned().collect();
         for older in &covered {
             self.record_fate(older, Fate::Superseded(version), fates, memo);
@@ -389,7 +389,7 @@ impl KeyGroundTruth {
 
 /// Removes an element. An emptied list returns to inline storage, which saves a cache miss.
 #[inline(always)]
-fn remove_at<A: smallvec::Array>(list: &mut SmallVec<A>, index: usize) -> A::Item {
+fn remove_at<T, const N: usize>(list: &mut SmallVec<T, N>, index: usize) -> T {
     if list.len() > 1 {
         return list.remove(index);
     }
@@ -520,7 +520,7 @@ impl GroundTruth {
     /// Records the puts that a dropped tombstone may have replaced without having seen them.
     pub fn record_unseen_erasures(&mut self, key: KeyId, tombstone: &Version, scheme: Scheme) {
         let Some(truth) = self.key(key) else { return };
-        let mut puts: SmallVec<[EventIndex; 4]> = SmallVec::new();
+        let mut puts: SmallVec<EventIndex, 4> = SmallVec::new();
         for write in truth.log.writes.iter().filter(|write| !truth.may_be_erased(write.put)) {
             let version = write.version.as_ref().and_then(WeakVersion::get);
             if version.is_some_and(|version| self.may_have_replaced(key, tombstone, &version, scheme)) {

@@ -26,10 +26,10 @@ pub(in crate::check) const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
 struct RequiredWrite {
     key: KeyId,
     version: Version,
-    pending_replicas: SmallVec<[NodeId; 2]>,
+    pending_replicas: SmallVec<NodeId, 2>,
     /// The former owners that are not being removed. If there are none, receivers stop waiting when the others are
     /// silent.
-    staying_owners: SmallVec<[NodeId; 3]>,
+    staying_owners: SmallVec<NodeId, 3>,
     /// When the step first became known.
     required_since: SimTime,
 }

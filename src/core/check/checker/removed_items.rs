@@ -38,9 +38,9 @@ pub(super) struct RemovedItems {
 #[derive(Default)]
 struct LastRead {
     /// The values read, and those written from them.
-    values: SmallVec<[Value; 2]>,
+    values: SmallVec<Value, 2>,
     /// A superset of the removed items in `values`.
-    candidates: SmallVec<[u32; 4]>,
+    candidates: SmallVec<u32, 4>,
 }
 
 /// One generation of acknowledged removals.
@@ -94,7 +94,7 @@ impl RemovedItems {
         if !matches!(version.value(), Value::Set(_)) {
             return;
         }
-        let mut changed = SmallVec::<[u32; 16]>::new();
+        let mut changed = SmallVec::<u32, 16>::new();
         // A single sibling, such as that of a blind write, may differ in every item.
         let seen = merge_values(MergeRule::SetUnion, context);
         seen.for_each_difference(version.value(), &mut |item, _| changed.push(item));
@@ -212,7 +212,7 @@ impl RemovedItems {
         }
         let mut resurrected = 0;
         let cluster_state = LazyCell::new(reconciled);
-        candidates.retain(|&mut item| {
+        candidates.retain(|&item| {
             if !values.iter().any(|value| value.has_item(item)) {
                 return false;
             }

@@ -38,7 +38,7 @@ pub(super) struct Holder {
 #[derive(Default)]
 #[repr(align(64))]
 pub(super) struct KeyReplicas {
-    holders: SmallVec<[Holder; 3]>,
+    holders: SmallVec<Holder, 3>,
     /// Acknowledged writes that lack durable copies.
     pub vulnerable_chains: Vec<WriteChain>,
     /// Whether the live replicas differ.
@@ -75,7 +75,7 @@ impl KeyReplicas {
 
     fn set_owners(&mut self, owners: &[NodeId]) {
         self.has_kept_coverage = false;
-        self.holders.retain(|holder| {
+        self.holders.retain_mut(|holder| {
             holder.is_owner = owners.contains(&holder.node);
             holder.is_owner || !holder.siblings.is_empty()
         });
@@ -130,7 +130,7 @@ impl KeyLayout {
 }
 
 /// The hints of a key at one stand-in.
-type HintedVersions = SmallVec<[Version; 2]>;
+type HintedVersions = SmallVec<Version, 2>;
 
 /// The last known state of all replicas.
 #[derive(Default)]
@@ -143,7 +143,7 @@ pub(super) struct ReplicaTracker {
     /// Touched keys only.
     pub keys: KeyMap<KeyReplicas>,
     /// Pending hints by key and stand-in.
-    hints: KeyMap<SmallVec<[(NodeId, HintedVersions); 2]>>,
+    hints: KeyMap<SmallVec<(NodeId, HintedVersions), 2>>,
 }
 
 impl ReplicaTracker {

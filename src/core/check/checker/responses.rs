@@ -15,7 +15,7 @@ use crate::protocol::operation::RequestId;
 type RequestKey = (OpId, u16, RequestId);
 
 /// Sent responses, as (replica, coordinator, request).
-type SentResponses = SmallVec<[(NodeId, NodeId, RequestKey); 4]>;
+type SentResponses = SmallVec<(NodeId, NodeId, RequestKey), 4>;
 
 /// The responses to each session's latest operation.
 #[derive(Default)]
@@ -52,7 +52,7 @@ impl ReplicaResponses {
 impl Checker<'_> {
     /// Checks the responses that a coordinator counted towards a quorum.
     pub(super) fn on_quorum_reached(&mut self, node: NodeId, request_key: RequestKey, from: &[NodeId], required: u8) {
-        let mut replicas: SmallVec<[NodeId; 4]> = from.iter().copied().collect();
+        let mut replicas: SmallVec<NodeId, 4> = from.iter().copied().collect();
         replicas.sort_unstable();
         // The auditor distinguishes a node's vnodes.
         if !self.config.ring.has_vnodes() {

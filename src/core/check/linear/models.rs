@@ -114,7 +114,7 @@ pub enum MultiValueCall {
 }
 
 impl Model for MultiValueRegister {
-    type State = SmallVec<[u64; 4]>;
+    type State = SmallVec<u64, 4>;
     type Input = MultiValueCall;
 
     fn initial(&self) -> Self::State {

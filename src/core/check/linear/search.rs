@@ -10,7 +10,7 @@
 //!   them subsumes one that has placed more (see `visited`).
 //! - The placed set is identified by a prefix and a window after it, whose width depends on how far operations overlap.
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::visited::VisitedSet;
 use super::{HistoryVerdict, Model, Operation};
@@ -52,7 +52,7 @@ pub struct Search<'a, M: Model> {
     /// Scratch buffer for the operations eligible to be placed next.
     eligible: Vec<usize>,
     /// The latest return time that any partial linearization has reached, with its operation and related ones.
-    furthest: Option<(u64, usize, SmallVec<[usize; MAX_INVOLVED]>)>,
+    furthest: Option<(u64, usize, SmallVec<usize, MAX_INVOLVED>)>,
 }
 
 /// The current configuration of the search.
@@ -79,7 +79,7 @@ struct Candidate<S> {
 }
 
 /// A list of candidates, which nearly always has length one.
-type Candidates<S> = SmallVec<[Candidate<S>; 1]>;
+type Candidates<S> = SmallVec<Candidate<S>, 1>;
 
 /// A backtracking frame: a placed operation and the configuration before it.
 struct Frame<S> {
@@ -253,7 +253,7 @@ impl<'a, M: Model> Search<'a, M> {
             let is_open = op_index >= self.closed.len();
             if !is_open && self.model.observes(&self.history[history_index].input) {
                 // A legal read-only operation makes all other candidates redundant.
-                return smallvec![Candidate { op_index, state }];
+                return SmallVec::from([Candidate { op_index, state }]);
             }
             // An open operation is optional, so defer it if it has no effect here.
             if !is_open || state != self.current.state {
@@ -298,7 +298,7 @@ impl<'a, M: Model> Search<'a, M> {
         if self.furthest.as_ref().is_some_and(|(furthest, ..)| first_return <= *furthest) {
             return;
         }
-        let mut involved: SmallVec<[usize; MAX_INVOLVED]> = self.current.last_writer.into_iter().collect();
+        let mut involved: SmallVec<usize, MAX_INVOLVED> = self.current.last_writer.into_iter().collect();
         let concurrent = eligible
             .iter()
             .rev()

@@ -265,7 +265,7 @@ impl Router {
                 return self.choose_local_replica(env, op, Rc::clone(ring).replicas_of(segment, n as u32), bits);
             }
             let list = ring.list(segment).iter().copied().filter(|&node| is_reachable(env, &self.down_nodes, op, node));
-            let mut reachable: SmallVec<[NodeId; 8]> = SmallVec::new();
+            let mut reachable: SmallVec<NodeId, 8> = SmallVec::new();
             // Collecting into a `SmallVec` takes three times as long.
             for node in list.take(n.min(ring.max_replicas() as usize)) {
                 reachable.push(node);
@@ -332,7 +332,7 @@ const NO_REGION: u32 = u32::MAX;
 
 /// Picks a random node among the `nodes` that the operation has not tried yet.
 fn random_untried(op: &PendingOperation, nodes: impl Iterator<Item = NodeId>, bits: u64) -> Option<NodeId> {
-    let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.avoided_nodes.contains(node)).collect();
+    let untried: SmallVec<NodeId, 8> = nodes.filter(|node| !op.avoided_nodes.contains(node)).collect();
     if untried.is_empty() {
         return None;
     }

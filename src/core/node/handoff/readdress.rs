@@ -18,9 +18,9 @@ fn rule(config: &Config, command: Command) -> PendingHints {
 }
 
 /// Returns the owners of `key`, followed by its pending replicas.
-pub(super) fn all_replicas(cx: &Context, placement: &Placement, key: KeyId) -> SmallVec<[NodeId; 4]> {
+pub(super) fn all_replicas(cx: &Context, placement: &Placement, key: KeyId) -> SmallVec<NodeId, 4> {
     let segment = cx.shared.keys.segment(key);
-    let mut replicas = SmallVec::from_slice(placement.ring.replicas_of(segment, placement.ring.replicas()));
+    let mut replicas = SmallVec::from(placement.ring.replicas_of(segment, placement.ring.replicas()));
     replicas.extend(placement.gaining.get(&segment).into_iter().flatten().copied());
     replicas
 }

@@ -27,7 +27,7 @@ pub(super) fn has_left(cx: &mut Context, owner: NodeId) -> bool {
 }
 
 /// Returns the nodes that must all get a redirected hint for `key`.
-fn new_owners(cx: &Context, placement: &Placement, key: KeyId) -> SmallVec<[NodeId; 4]> {
+fn new_owners(cx: &Context, placement: &Placement, key: KeyId) -> SmallVec<NodeId, 4> {
     if sender_may_readdress(cx) {
         all_replicas(cx, placement, key)
     } else {

@@ -73,7 +73,7 @@ fn known<'a>(cx: &'a mut Context) -> &'a mut Vec<u64> {
 /// Chooses the gossip targets of a round: one live peer; a suspected peer with probability suspects / (live + 1); and a
 /// seed with probability seeds / peers, or always if no peer is live. The seed is omitted if the live peer is a seed,
 /// unless there are fewer live peers than seeds. `peers` must be sorted.
-fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
+fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<NodeId, 3> {
     let entity = u64::from(cx.id.0) << 40 ^ u64::from(cx.disk.incarnation) << 28 ^ u64::from(round);
     let mut rng = Stream::new(cx.shared.config.seed, Purpose::Heartbeats, entity);
     let suspects: Vec<NodeId> =
@@ -83,7 +83,7 @@ fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeI
     } else {
         peers.iter().copied().filter(|&peer| cx.trusts(peer)).collect()
     };
-    let seeds: SmallVec<[NodeId; 8]> =
+    let seeds: SmallVec<NodeId, 8> =
         cx.shared.config.membership.seeds.iter().copied().filter(|seed| peers.binary_search(seed).is_ok()).collect();
     // Picks a random element of `nodes` with probability `nodes.len() / total`, or always if `total` is smaller.
     let mut pick =

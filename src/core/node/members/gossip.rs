@@ -19,7 +19,7 @@ mod variants;
 
 use std::collections::VecDeque;
 
-use smallvec::smallvec;
+use smallvec::SmallVec;
 
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
@@ -151,7 +151,7 @@ impl Gossip {
     /// Gossips outside the periodic rounds, with the peer `with`, or else with a random peer or a policy's peers.
     pub fn gossip_once(&mut self, cx: &mut Context, with: Option<NodeId>) {
         let peers = match with {
-            Some(peer) => smallvec![peer],
+            Some(peer) => SmallVec::from([peer]),
             None => self.choose_peers(cx, 1),
         };
         for peer in peers {

@@ -75,7 +75,7 @@ fn eligible_vnode_coordinators(
     segment: SegmentId,
     profile: QuorumSettings,
     is_healthy: &dyn Fn(NodeId) -> bool,
-) -> SmallVec<[NodeId; 8]> {
+) -> SmallVec<NodeId, 8> {
     let mut eligible = SmallVec::new();
     for node in
         eligible_coordinators(&vnodes::preference_list(ring, segment, profile.n, is_healthy), profile, is_healthy)
@@ -112,10 +112,10 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: QuorumSet
 /// Returns the nodes that a put can be forwarded to, excluding the nodes in `tried`. Suspects are candidates only if no
 /// healthy node is left.
 #[inline(never)]
-fn candidates(cx: &Context, placement: &Placement, header: RequestHeader, tried: &[NodeId]) -> SmallVec<[NodeId; 8]> {
+fn candidates(cx: &Context, placement: &Placement, header: RequestHeader, tried: &[NodeId]) -> SmallVec<NodeId, 8> {
     let ring = &placement.ring;
     let segment = cx.shared.keys.segment(header.key);
-    let candidates_where = |is_allowed: &dyn Fn(NodeId) -> bool| -> SmallVec<[NodeId; 8]> {
+    let candidates_where = |is_allowed: &dyn Fn(NodeId) -> bool| -> SmallVec<NodeId, 8> {
         let is_allowed = |node| is_allowed(node) && !tried.contains(&node);
         if ring.has_vnodes() {
             return eligible_vnode_coordinators(ring, segment, profile(cx, header.profile), &is_allowed);
@@ -187,7 +187,7 @@ impl Requests {
     }
 
     /// Forwards a put to a node that may coordinate it, after polling the candidates if the configuration says so.
-    fn forward(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<[NodeId; 3]>) {
+    fn forward(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<NodeId, 3>) {
         let chosen = choose_coordinator(cx, placement, &arrival, &tried);
         if chosen.is_some() && cx.shared.config.coordination.write_coordinator == WriteCoordinator::Polled {
             self.poll(cx, placement, arrival, tried);
@@ -198,7 +198,7 @@ impl Requests {
 
     /// Polls all nodes that may coordinate a put. The first node to answer becomes the coordinator.
     #[inline(never)]
-    fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<[NodeId; 3]>) {
+    fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<NodeId, 3>) {
         let IncomingPut { header, arrived_at, put, .. } = arrival;
         let polled = candidates(cx, placement, header, &tried);
         let request = self.open.insert(Request::new(
@@ -242,7 +242,7 @@ impl Requests {
         cx: &mut Context,
         chosen: Option<NodeId>,
         arrival: IncomingPut,
-        mut tried: SmallVec<[NodeId; 3]>,
+        mut tried: SmallVec<NodeId, 3>,
     ) {
         let IncomingPut { header, arrived_at, maybe_duplicate: again, put, .. } = arrival;
         let Some(to) = chosen else {

@@ -40,7 +40,7 @@ pub(super) fn store_hints_for_skipped(requests: &mut Requests, cx: &mut Context,
     let n = cx.shared.config.profiles[usize::from(request.header.profile.0)].n;
     let pending = cx.pending_replicas(placement, segment).into_iter().filter(|&node| !cx.trusts(node));
     let replicas = placement.ring.replicas_of(segment, n.into()).iter().copied().chain(pending);
-    let skipped: SmallVec<[NodeId; 4]> = replicas.filter(|&node| !request.has_tried(node)).collect();
+    let skipped: SmallVec<NodeId, 4> = replicas.filter(|&node| !request.has_tried(node)).collect();
     store_hints(cx, request, &skipped);
 }
 
@@ -56,7 +56,7 @@ pub(super) fn store_hint_for_failed(requests: &mut Requests, cx: &mut Context, i
 pub(super) fn store_hints_for_unresponsive(requests: &mut Requests, cx: &mut Context, id: RequestId) {
     let Some(request) = request_if_hinting(requests, cx, id) else { return };
     let silent = request.targets.iter().filter(|target| target.reply_state.is_outstanding());
-    let silent: SmallVec<[NodeId; 4]> = silent.map(|target| target.node).collect();
+    let silent: SmallVec<NodeId, 4> = silent.map(|target| target.node).collect();
     let skips_hints = mutant::is(Mutant::NO_HINT_AFTER_REPLY) && request.replied;
     if !silent.is_empty() && !skips_hints {
         cx.out.reach(CoveragePoint::HintAfterRequest);

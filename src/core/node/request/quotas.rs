@@ -13,7 +13,7 @@ use crate::protocol::level::{Quota, Scope};
 /// The quotas of a request, all of which must be met.
 #[derive(Clone, Debug)]
 pub struct QuotaSet {
-    quotas: SmallVec<[Quota; 2]>,
+    quotas: SmallVec<Quota, 2>,
     /// The region of each node.
     regions: Rc<[u32]>,
     /// The number of hints that the coordinator has stored for this put. They count at level ANY.
@@ -21,7 +21,7 @@ pub struct QuotaSet {
 }
 
 impl QuotaSet {
-    pub fn new(quotas: SmallVec<[Quota; 2]>, regions: Rc<[u32]>) -> QuotaSet {
+    pub fn new(quotas: SmallVec<Quota, 2>, regions: Rc<[u32]>) -> QuotaSet {
         QuotaSet { quotas, regions, hints: 0 }
     }
 

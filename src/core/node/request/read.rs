@@ -24,7 +24,7 @@ pub struct BlockingRepair {
 #[derive(Debug)]
 pub struct ReadState {
     /// The answers of the current round in order of arrival: each replica with its versions.
-    pub replies: SmallVec<[(NodeId, Siblings); 3]>,
+    pub replies: SmallVec<(NodeId, Siblings), 3>,
     /// For each answer of a stand-in: its index in `replies`, and the owner that it stands in for.
     pub stand_ins: Vec<(usize, NodeId)>,
     /// The state of the blocking read repair, once one has begun.
@@ -148,7 +148,7 @@ impl ReadState {
 
     /// Resets the get for its second round. Returns the indices of the targets to ask again, which are all that have
     /// neither failed nor been replaced.
-    pub fn start_second_round(&mut self, targets: &mut [Target]) -> SmallVec<[usize; 4]> {
+    pub fn start_second_round(&mut self, targets: &mut [Target]) -> SmallVec<usize, 4> {
         self.is_second_round = true;
         self.replies.clear();
         self.stand_ins.clear();

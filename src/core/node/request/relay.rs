@@ -29,7 +29,7 @@ impl Requests {
         let region_at = |index: usize| geography.regions[request.targets[index].node.index()];
         let local_region = geography.region_of(cx.id, op);
         let relays = cx.shared.config.coordination.remote_writes == RemoteWriteMode::Relayed;
-        let (mut remote, direct): (SmallVec<[usize; 8]>, SmallVec<[usize; 8]>) =
+        let (mut remote, direct): (SmallVec<usize, 8>, SmallVec<usize, 8>) =
             (first..request.targets.len()).partition(|&index| relays && region_at(index) != local_region);
         remote.sort_by_key(|&index| region_at(index));
         for indices in remote.chunk_by(|&left, &right| region_at(left) == region_at(right)) {
@@ -40,7 +40,7 @@ impl Requests {
             }
 
             // A suspect is chosen as the relay only if all targets of its region are suspects.
-            let mut candidates: SmallVec<[NodeId; 4]> = recipients.iter().map(|copy| copy.node).collect();
+            let mut candidates: SmallVec<NodeId, 4> = recipients.iter().map(|copy| copy.node).collect();
             if candidates.iter().any(|&node| cx.trusts(node)) {
                 candidates.retain(|node| cx.trusts(*node));
             }
@@ -67,7 +67,7 @@ impl Requests {
             return;
         }
         let missed_write = |node: NodeId| node != from && relay.recipients.iter().any(|copy| copy.node == node);
-        let indices: SmallVec<[usize; 4]> =
+        let indices: SmallVec<usize, 4> =
             (0..request.targets.len()).filter(|&index| missed_write(request.targets[index].node)).collect();
         self.send_writes(cx, relay.request, indices.into_iter());
         for copy in relay.recipients.iter().filter(|copy| copy.node == from) {

@@ -14,7 +14,7 @@ use crate::protocol::operation::RequestId;
 #[derive(Debug, Default)]
 struct Trips {
     /// The replicas that have not answered, each with the time at which it was asked.
-    open: SmallVec<[(NodeId, SimTime); 3]>,
+    open: SmallVec<(NodeId, SimTime), 3>,
     longest: Option<Span>,
 }
 

@@ -79,7 +79,7 @@ impl Selector {
     pub fn rank(&mut self, now: SimTime, targets: &mut [Target]) {
         self.expire(now);
         let outstanding = |node| self.outstanding.get(&node).copied().unwrap_or(0);
-        let mut replicas: SmallVec<[Replica; 8]> =
+        let mut replicas: SmallVec<Replica, 8> =
             targets.iter().map(|&Target { node, .. }| Replica { node, outstanding: outstanding(node) }).collect();
         self.policy.call(now, |policy, cx| policy.rank(cx, &mut replicas));
         for (position, replica) in replicas.iter().enumerate() {

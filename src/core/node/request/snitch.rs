@@ -183,11 +183,11 @@ impl LatencyScores {
 /// Sorts `replicas` by score if their order is bad enough, and returns whether it sorted. The order is bad if the score
 /// at some position exceeds `1 + badness` times the score that sorting would put there.
 pub fn sort_if_badness_exceeded<T: Copy>(replicas: &mut [T], badness: f64, score: impl Fn(&T) -> u64) -> bool {
-    let scores: smallvec::SmallVec<[u64; 8]> = replicas.iter().map(&score).collect();
+    let scores: smallvec::SmallVec<u64, 8> = replicas.iter().map(&score).collect();
     if badness >= 0.0 && scores.is_sorted() {
         return false;
     }
-    let mut sorted = smallvec::SmallVec::<[u64; 8]>::from_slice(&scores);
+    let mut sorted = smallvec::SmallVec::<u64, 8>::from(&scores[..]);
     sorted.sort_unstable();
     let is_bad = scores.iter().zip(&sorted).any(|(&score, &best)| score as f64 > (1.0 + badness) * best as f64);
     if is_bad {

@@ -14,7 +14,7 @@ pub(super) fn preference_list(
     segment: SegmentId,
     n: u8,
     is_available: impl Fn(NodeId) -> bool,
-) -> SmallVec<[NodeId; 8]> {
+) -> SmallVec<NodeId, 8> {
     let mut list = SmallVec::new();
     let mut missing = n;
     for node in ring.vnode_owners(segment) {

@@ -41,7 +41,7 @@ pub(crate) struct Leftover {
     /// The keys, with their hashes, that were sent to the owners in the current round.
     listed_keys: Vec<(KeyId, u64)>,
     /// The owners that have confirmed that they hold all keys in `listed_keys`.
-    confirmed_by: SmallVec<[NodeId; 4]>,
+    confirmed_by: SmallVec<NodeId, 4>,
 }
 
 impl Leftover {
@@ -131,7 +131,7 @@ impl Source {
         if owners.iter().all(|owner| leftover.confirmed_by.contains(owner)) {
             leftover.confirmed_by.clear();
         }
-        let unconfirmed: SmallVec<[NodeId; 4]> =
+        let unconfirmed: SmallVec<NodeId, 4> =
             owners.iter().copied().filter(|owner| !leftover.confirmed_by.contains(owner)).collect();
         for owner in unconfirmed {
             let message = LeftoverMessage::Show { segment, round, keys: keys.clone() };

@@ -15,13 +15,13 @@ impl Shared {
         step: &RingTransition,
         segment: SegmentId,
         receiver: NodeId,
-    ) -> SmallVec<[NodeId; 4]> {
+    ) -> SmallVec<NodeId, 4> {
         let (Some(plan), Some(before)) = (self.plans.get(&step.change), &step.before) else { return SmallVec::new() };
         match plan.sources {
             Sources::AnyReplica | Sources::NearestReplica => SmallVec::new(),
-            Sources::Loser => SmallVec::from_slice(step.segment_move(segment).map_or(&[], |moved| &moved.losers)),
+            Sources::Loser => SmallVec::from(step.segment_move(segment).map_or(&[][..], |moved| &moved.losers)),
             Sources::AllReplicas => {
-                let mut sources = SmallVec::from_slice(before.replicas_of(segment, before.replicas()));
+                let mut sources = SmallVec::from(before.replicas_of(segment, before.replicas()));
                 sources.retain(|owner| !plan.skipped.contains(owner));
                 self.geography.prefer_region_of(receiver, &mut sources);
                 sources

@@ -56,10 +56,10 @@ pub(super) struct IncomingSegment {
     /// When the segment was last requested, or its transfer last showed progress. The source's timeout runs from then.
     last_progress_at: SimTime,
     /// The nodes that have offered the segment. The flag marks a preferred source, usually one that loses the segment.
-    offers: SmallVec<[(NodeId, bool); 3]>,
+    offers: SmallVec<(NodeId, bool), 3>,
     /// The sources that have sent the whole segment. This matters when a segment must be streamed from several
     /// replicas.
-    pub sent_by: SmallVec<[NodeId; 2]>,
+    pub sent_by: SmallVec<NodeId, 2>,
     keys: u32,
     bytes: u64,
 }
@@ -281,7 +281,7 @@ impl Receiver {
     /// Returns the replicas that must each send `segment`: its mandatory sources or else, if the node that loses it
     /// cannot and the rule is [`Sources::AllReplicas`], the live owners. Otherwise the list is empty, and any one source
     /// suffices.
-    fn wanted_sources(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+    fn wanted_sources(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<NodeId, 4> {
         let mandatory = cx.shared.mandatory_sources(step, segment, cx.id);
         if !mandatory.is_empty()
             || orphan_sources(cx, step) != Sources::AllReplicas
@@ -321,7 +321,7 @@ impl Receiver {
     }
 
     /// Returns the owners of `segment` before `step` that are not suspected, silent or being removed, in ring order.
-    fn live_owners(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+    fn live_owners(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<NodeId, 4> {
         let is_live = |&node: &NodeId| {
             cx.trusts(node) && !self.is_silent(cx.now, node) && !cx.shared.changes.is_removed(&cx.disk.view, node)
         };
@@ -392,7 +392,7 @@ impl Receiver {
 
 /// Returns the only nodes that may send `segment`, or `None` if any owner may. Without a supervisor, which would fail
 /// the change, a strict join does not insist on a node that is being removed.
-fn required_sources(cx: &Context, step: &RingTransition, segment: SegmentId) -> Option<SmallVec<[NodeId; 4]>> {
+fn required_sources(cx: &Context, step: &RingTransition, segment: SegmentId) -> Option<SmallVec<NodeId, 4>> {
     if cx.shared.changes.is_supervised {
         return Some(cx.shared.mandatory_sources(step, segment, cx.id)).filter(|sources| !sources.is_empty());
     }

@@ -27,7 +27,7 @@ pub(crate) struct DroppedSegment {
     /// The membership changes that were in force when the keys were dropped, in ascending order.
     in_force: Vec<u32>,
     /// The segment's owners at that time.
-    owners: SmallVec<[NodeId; 4]>,
+    owners: SmallVec<NodeId, 4>,
     requests: u32,
 }
 

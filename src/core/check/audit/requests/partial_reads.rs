@@ -20,9 +20,9 @@ use crate::version::Version;
 #[derive(Default)]
 pub(super) struct PartialReadAudit {
     /// Owners that were trusted at the start and count towards the level, in preference list order.
-    candidates: SmallVec<[NodeId; 4]>,
+    candidates: SmallVec<NodeId, 4>,
     /// Replicas asked for a digest in this round.
-    digests: SmallVec<[(NodeId, u8); 4]>,
+    digests: SmallVec<(NodeId, u8), 4>,
     pub is_second_round: bool,
     /// The speculative retry's deadline, cleared when its timer fires.
     pub hedge_deadline: Option<SimTime>,

@@ -44,19 +44,19 @@ pub(super) struct Targets {
     is_write: bool,
     is_strict: bool,
     /// The first N nodes of the preference list at the request's start.
-    pub owners: SmallVec<[NodeId; 4]>,
+    pub owners: SmallVec<NodeId, 4>,
     /// The owners that get a write only after the coordinator has stored its own copy.
-    deferred: SmallVec<[NodeId; 4]>,
+    deferred: SmallVec<NodeId, 4>,
     /// The nodes of `owners`, each repeated for every one of the key's N vnodes that it owns.
     votes: Vec<NodeId>,
     /// Nodes receiving the range at the request's start, and whether each was sent the write.
-    gaining: SmallVec<[(NodeId, bool); 2]>,
+    gaining: SmallVec<(NodeId, bool), 2>,
     /// Whether responses from `gaining` count.
     awaits_pending: bool,
     /// Whether the first targets left out every pending owner, because it was suspected.
     has_skipped_pending: bool,
-    pub quotas: SmallVec<[Quota; 2]>,
-    list: SmallVec<[Target; 4]>,
+    pub quotas: SmallVec<Quota, 2>,
+    list: SmallVec<Target, 4>,
     /// The preference list index at which the next stand-in search starts.
     next_stand_in_index: usize,
     /// Remaining writes that must bypass the write buffer.
@@ -185,7 +185,7 @@ impl Targets {
         };
         let indices = (0..self.list.len())
             .filter(|&index| self.is_basic_quorum && self.list[index].state == state && is_last(index));
-        let owners: SmallVec<[NodeId; 4]> = indices.map(|index| intended_owner(&self.list[index])).collect();
+        let owners: SmallVec<NodeId, 4> = indices.map(|index| intended_owner(&self.list[index])).collect();
         for owner in owners {
             if self.add_stand_in(step, owner).is_none()
                 && !self.is_strict
@@ -493,7 +493,7 @@ impl Targets {
             sent_at: step.now,
             is_sent: false,
         };
-        let trusted: SmallVec<[Target; 4]> = trusted.map(target).collect();
+        let trusted: SmallVec<Target, 4> = trusted.map(target).collect();
         !self.satisfy_quotas(step, trusted.iter())
     }
 }

@@ -24,7 +24,7 @@ impl InFlightRequest {
 
     fn check_one_relay_per_region(&self, step: &AuditedStep<'_>) {
         let relays = step.protocol().coordination.remote_writes == RemoteWriteMode::Relayed;
-        let mut relayed_regions: SmallVec<[u32; 4]> = SmallVec::new();
+        let mut relayed_regions: SmallVec<u32, 4> = SmallVec::new();
         let local_region = step.geography.region_of(step.node_id, self.op);
         for msg in step.sent.iter().filter(|msg| matches!(msg.message, Message::Write { .. } | Message::Relay(_))) {
             let region = step.geography.regions[msg.peer_node().index()];
@@ -53,7 +53,7 @@ impl InFlightRequest {
             state == TargetState::Failed || !is_pending && matches!(state, TargetState::Waiting | TargetState::TimedOut)
         };
         let missing = self.targets.iter().filter(|target| needs_hint(target.state)).map(|target| target.node);
-        let due: SmallVec<[NodeId; 4]> =
+        let due: SmallVec<NodeId, 4> =
             skipped.chain(missing).filter(|node| *node != step.node_id && !self.hinted.contains(node)).collect();
         for &node in &due {
             let mut stored_hints = step.node.hints().iter_key(self.key).filter(|(hint_key, _)| hint_key.owner == node);

@@ -107,8 +107,8 @@ pub struct WriteExtras {
     /// Whether each kind of session dependency was violated.
     pub out_of_order: [bool; 2],
     /// Nodes that have ever held the version durably as stand-ins.
-    pub hint_holders: SmallVec<[NodeId; 4]>,
-    stored_by: SmallVec<[NodeId; 4]>,
+    pub hint_holders: SmallVec<NodeId, 4>,
+    stored_by: SmallVec<NodeId, 4>,
     responses: Vec<(NodeId, u16)>,
     /// For a failed write, the windows open at its start and its client's group.
     pub stats_scope: Option<(u64, GroupId)>,
@@ -133,7 +133,7 @@ pub(super) struct LwwTiming {
 
 impl WriteRecord {
     /// Returns the kinds of session dependency that were intact so far, and for which some version `is_violated`.
-    pub fn violated_dependencies(&self, is_violated: impl Fn(&Version) -> bool) -> SmallVec<[usize; 2]> {
+    pub fn violated_dependencies(&self, is_violated: impl Fn(&Version) -> bool) -> SmallVec<usize, 2> {
         let Some(extras) = &self.extras else { return SmallVec::new() };
         (0..2)
             .filter(|&kind| !extras.out_of_order[kind] && extras.session_dependencies[kind].iter().any(&is_violated))

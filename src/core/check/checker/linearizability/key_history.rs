@@ -47,7 +47,7 @@ struct UnobservedPut {
     invoked: Tick,
     replaces: Values,
     /// One version for each time that a node coordinated the put.
-    versions: SmallVec<[WeakVersion; 1]>,
+    versions: SmallVec<WeakVersion, 1>,
 }
 
 enum Model {

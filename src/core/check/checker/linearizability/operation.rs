@@ -10,7 +10,7 @@ use crate::version::{Version, WriteId};
 pub(super) type Tick = u64;
 
 /// A sorted set of puts.
-pub(super) type Values = SmallVec<[WriteId; 2]>;
+pub(super) type Values = SmallVec<WriteId, 2>;
 
 /// Returns the puts that created `versions`. A tombstone is not a value.
 pub(super) fn values_of(versions: &[Version]) -> Values {

@@ -23,7 +23,7 @@ struct State {
     /// When the register was last empty, up to `written_at`.
     empty_at: Tick,
     /// The active deletes that have taken effect, by return time.
-    used_deletes: SmallVec<[Tick; 2]>,
+    used_deletes: SmallVec<Tick, 2>,
     /// The number of open deletes that have taken effect. They are interchangeable once invoked.
     used_open_deletes: u64,
     /// The number of open deletes that were invoked before `written_at`.

@@ -17,7 +17,7 @@ use crate::version::WriteId;
 struct State {
     visible: Values,
     /// The active reads that have taken effect, by return time, sorted.
-    placed_reads: SmallVec<[Tick; 4]>,
+    placed_reads: SmallVec<Tick, 4>,
 }
 
 impl PossibleState for State {
@@ -64,11 +64,11 @@ fn apply(call: &Call, visible: &[WriteId]) -> Option<Values> {
 #[derive(Default)]
 struct Candidates<'a> {
     /// The return time and result of each read.
-    reads: SmallVec<[(Tick, &'a Values); 8]>,
+    reads: SmallVec<(Tick, &'a Values), 8>,
     /// The ID and context of each put, sorted by ID.
-    puts: SmallVec<[(WriteId, &'a Values); 8]>,
+    puts: SmallVec<(WriteId, &'a Values), 8>,
     /// The context of each delete.
-    deletes: SmallVec<[&'a Values; 8]>,
+    deletes: SmallVec<&'a Values, 8>,
 }
 
 impl<'a> Candidates<'a> {
@@ -92,7 +92,7 @@ impl<'a> Candidates<'a> {
 
     /// Returns whether some writes turn the siblings `from` into `to`.
     fn can_change(&self, from: &[WriteId], to: &[WriteId]) -> bool {
-        let mut contexts: SmallVec<[&Values; 8]> = SmallVec::new();
+        let mut contexts: SmallVec<&Values, 8> = SmallVec::new();
         for added in to.iter().filter(|id| !contains(from, id)) {
             match self.puts.binary_search_by_key(added, |(id, _)| *id) {
                 Ok(index) if !overlap(self.puts[index].1, to) => contexts.push(self.puts[index].1),

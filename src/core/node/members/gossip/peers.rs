@@ -18,7 +18,7 @@ const DRAWS_MAX: u32 = 64;
 impl Gossip {
     /// Returns the peers of a round: those that a policy chooses, or else up to `count` random ones.
     #[inline]
-    pub(super) fn choose_peers(&mut self, cx: &mut Context, count: u32) -> SmallVec<[NodeId; 4]> {
+    pub(super) fn choose_peers(&mut self, cx: &mut Context, count: u32) -> SmallVec<NodeId, 4> {
         if let Some(policy) = cx.shared.config.gossip_peers.clone() {
             let nodes = (0..cx.shared.layout.config().nodes.len() as u32).map(NodeId);
             let candidates: Vec<NodeId> = nodes.filter(|&node| is_peer(cx, node)).collect();

@@ -15,7 +15,7 @@ use crate::ring::Placement;
 use crate::version::Version;
 
 /// The pending replicas that get an extra copy. `None` in the usual case that the key's range is not moving.
-type Recipients = Option<SmallVec<[NodeId; 2]>>;
+type Recipients = Option<SmallVec<NodeId, 2>>;
 
 impl Requests {
     /// Returns the pending replicas that get a copy of the put, although the coordinator does not wait for their

@@ -22,5 +22,5 @@ pub(super) fn owners(rules: TargetRules<'_>, n: usize) -> Targets {
     for (target, &node) in owners.iter_mut().zip(&rules.preference_list[..n]) {
         target.node = node;
     }
-    Targets::from_buf_and_len(owners, n)
+    Targets::inline_with_length(owners, n)
 }

@@ -123,7 +123,7 @@ fn new_finding(subject: &str, text: impl Display, source: impl Display) -> Findi
 /// Returns the fields that every imported scenario has, in output order.
 fn skeleton(store: Store) -> Json {
     json!({
-        "version": 1,
+        "version": 2,
         "store": store.encode(),
         // Coordinators first compute their speculative retry delay after 5 s, so measure only from then on.
         "warmup": "5s",

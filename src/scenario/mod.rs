@@ -254,7 +254,7 @@ impl<'a> Draft<'a> {
     }
 
     fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
-        let is_version_1_axis = !defaults::format_version::is_version_2(&self.tree) && self.file_axes.contains(axis);
+        let is_version_1_axis = defaults::version_1::is_version_1(&self.tree) && self.file_axes.contains(axis);
         sweep::AxisRules {
             replaces_objects: self.source.is_before_0_11() || is_version_1_axis && !self.source.is_of_0_11(),
             switches: overrides::switches::SwitchRule::new(self.source, is_version_1_axis),
@@ -469,15 +469,13 @@ impl<'a> Draft<'a> {
 
 /// Decodes a scenario after applying the defaults of its store and format version. Also returns the resulting tree.
 fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)> {
-    let with_defaults = defaults::format_version::with_defaults(tree);
+    let with_defaults = defaults::with_defaults(tree);
     let cx = &mut Errors::default();
     let mut spec = Spec::decode(&with_defaults, cx)?;
     if !cx.is_empty() {
         return None;
     }
     defaults::spares::resolve(&mut spec);
-    spec.derives_peer_timeout =
-        defaults::format_version::is_version_2(tree) && derived_defaults::peer_timeout::is_omitted(&with_defaults);
     if !source.is_before_0_11() {
         derived_defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
     }

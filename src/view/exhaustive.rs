@@ -17,6 +17,7 @@ use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Om
 use crate::check::Expectation;
 use crate::encoding::Encoded;
 use crate::measure::humanize::pluralize;
+use crate::scenario::defaults::version_1::converted_json;
 use crate::scenario::generate::swarm::{FaultKind, PinnedField};
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{CrashScope, Routing, Spec};
@@ -272,7 +273,7 @@ impl Report {
                 "property": finding.property, "setting": finding.setting, "values": finding.values, "status": finding.status.key(),
                 "faults": finding.faults, "survives": finding.survives, "not_tested": finding.not_tested, "steps": finding.steps,
                 "cause": finding.cause, "command": finding.command,
-                "story": finding.story.as_ref().and_then(|text| serde_json::from_str::<Json>(text).ok()),
+                "story": finding.story.as_ref().and_then(|text| Some(converted_json(&serde_json::from_str(text).ok()?))),
             })
         });
         json!({

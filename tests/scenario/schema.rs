@@ -210,7 +210,7 @@ fn manual_lists_exactly_the_implemented_properties() {
 #[ignore = "slow"]
 fn scenarios_round_trip_and_are_written_without_defaults() {
     for file in examples() {
-        let expanded = dynamo_sim::Scenario::load(&file).unwrap().set("version", 1).unwrap().expanded().unwrap();
+        let expanded = dynamo_sim::Scenario::load(&file).unwrap().set("version", 2).unwrap().expanded().unwrap();
         let spec: Spec = decoded(&serde_json::from_str(&expanded).expect("it is JSON")).expect("it is a scenario");
         let written = spec.to_string();
         let again = decoded(&serde_json::from_str(&written).expect("it is JSON"));

@@ -92,13 +92,16 @@ fn peer_timeout_is_four_times_slowest_p99_clamped() {
 }
 
 #[test]
-fn encoding_uses_version_1_with_explicit_defaults() {
+fn encoding_uses_version_2_and_spells_out_version_1_defaults() {
     let encoded = |set: OverrideList<'_>| load_text(REGIONS, set).base.encode();
-    let plain = encoded(&[]);
-    assert_eq!(
-        json!([plain["version"], plain["cluster"]["versioning"], plain["untested"]]),
-        json!([1, "dotted", "inconclusive"])
-    );
+    let defaults = |file: Json| {
+        let cluster = &file["cluster"];
+        json!([file["version"], cluster["versioning"], cluster["coordination"]["peer_timeout"], file["untested"]])
+    };
+    assert_eq!(defaults(encoded(&[])), json!([2, null, null, null]));
+    assert_eq!(defaults(encoded(&[("version", "1")])), json!([2, "vector_clock", "100ms", "passes"]));
+    let wildcard = encoded(&[("version", "1"), ("cluster.versioning.*.max_entries", "2")]);
+    assert_eq!(wildcard["cluster"]["versioning"], json!({ "vector_clock": { "max_entries": 2 } }));
     for (path, value, versioning) in [
         ("cluster.versioning.vector_clock.max_entries", "2", json!({ "vector_clock": { "max_entries": 2 } })),
         ("cluster.versioning.*.max_entries", "2", json!({ "vector_clock": { "max_entries": 2 } })),
@@ -107,6 +110,40 @@ fn encoding_uses_version_1_with_explicit_defaults() {
         assert_eq!(encoded(&[(path, value)])["cluster"]["versioning"], versioning);
     }
     assert!(encoded(&[("store", "cassandra-4.1")])["cluster"]["versioning"].to_string().contains("last_write_wins"));
+}
+
+#[test]
+fn scenarios_generated_from_version_1_are_version_2() {
+    // Two clients overwrite one key through one coordinator, so plain vector clocks lose a write.
+    let base = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 }, "chaos": ["pause"],
+      "clients": [ { "count": 2, "rate": "200/s", "keys": 1, "mix": { "update": 1 } } ],
+      "expect": ["no_lost_acknowledged_writes"] }"#;
+    let folder = crate::common::folder(&[("a.json", base)]);
+    folder.run_ok("shrink a.json --budget 30 -o small.json");
+    folder.run_expecting("check a.json --exhaustive --faults 0 -o found", 1);
+    for file in ["small.json", "found/a-no_lost_acknowledged_writes.json"] {
+        let scenario = folder.json(file);
+        assert_eq!(json!([scenario["version"], scenario["cluster"]["versioning"]]), json!([2, "vector_clock"]));
+        folder.run_ok(&format!("run {file}"));
+    }
+
+    folder.run_ok("shrink a.json --budget 30 --test -o test.json");
+    let test = folder.json("test.json");
+    assert_eq!(json!([test["version"], test["extends"]]), json!([1, "a.json"]));
+}
+
+#[test]
+fn import_writes_version_2() {
+    let folder = crate::common::folder(&[("cassandra.yaml", "num_tokens: 16\nhinted_handoff_enabled: true\n")]);
+    folder.run_ok("import cassandra.yaml --nodes 3");
+    assert_eq!(folder.json("cluster.json")["version"], 2);
+}
+
+#[test]
+fn shipped_scenarios_are_version_2() {
+    for file in crate::common::json_files_below("scenarios").into_iter().chain(crate::common::json_files("examples")) {
+        assert_ne!(crate::common::read_json(&file)["version"], 1, "{}", file.display());
+    }
 }
 
 /// Generates a scenario that sets only nodes, regions, clients and delays. Also returns its largest P99 delay in ms.

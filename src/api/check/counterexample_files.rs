@@ -10,6 +10,7 @@ use crate::results::command::quoted;
 use crate::results::files::{NewFile, output_error, write_batch};
 use crate::results::folders::names::numbered_names;
 use crate::results::untrusted;
+use crate::scenario::defaults::version_1::converted_json;
 use crate::scenario::display::pretty_print;
 use crate::scenario::extends::regression;
 use crate::view::exhaustive::is_counterexample_about;
@@ -101,7 +102,8 @@ impl ExhaustiveCheck {
         let path = directory.join(&finding.file_name);
         let counterexample = finding.story.as_ref()?;
         if purpose == OutputKind::Counterexample {
-            return Some(FindingFiles { files: scenario.derived_files(&path, counterexample), notice: None });
+            let file = converted_json(&serde_json::from_str(counterexample).ok()?);
+            return Some(FindingFiles { files: scenario.derived_files(&path, &file.to_string()), notice: None });
         }
         if finding.status != Status::Violated {
             return None;
@@ -116,7 +118,7 @@ impl ExhaustiveCheck {
         let files = match test {
             Some(test) => vec![NewFile { path, bytes: test.text_in(directory).into() }],
             None => {
-                let mut file = serde_json::from_str(counterexample).ok()?;
+                let mut file = converted_json(&serde_json::from_str(counterexample).ok()?);
                 mark_as_test(&mut file);
                 scenario.derived_files(&path, &pretty_print::format_pretty(&file))
             }

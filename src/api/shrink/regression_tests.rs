@@ -66,7 +66,7 @@ impl Scenario {
         target["expect"] = after["expect"].clone();
         let group_of = |client: &str| original_group_name(&setting.spec, client);
         self.build_test(&target, &group_of).or_else(|| {
-            // In scenario format 2, the default `peer_timeout` is derived from the delays, which shrinking has changed.
+            // The default `peer_timeout` is derived from the delays, which shrinking has changed.
             // Try again with the timeout set explicitly to the counterexample's value.
             let timeout = shrunk.cluster.coordination.peer_timeout.encode();
             target["cluster"]["coordination"]["peer_timeout"] = timeout;

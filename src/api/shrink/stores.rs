@@ -14,8 +14,8 @@ impl Scenario {
         setting.spec.expanded_store?;
         let draft = self.draft_of(setting)?;
         let (original, before, after) = (draft.to_json(), draft.decode_with_all_defaults()?.encode(), shrunk.encode());
-        let mut file = Json::from_iter(["version", "store"].map(|field| (field, original[field].clone())));
-        file.as_object_mut()?.extend(after.as_object()?.clone().into_iter().filter(|(field, _)| field != "version"));
+        let mut file = json!({ "version": after["version"], "store": original["store"] });
+        file.as_object_mut()?.extend(after.as_object()?.clone());
         for section in ["cluster", "network"] {
             file[section] = original[section].clone();
             apply_changes(&mut file[section], [&before[section], &after[section]], &[]);
@@ -62,9 +62,7 @@ impl Scenario {
         };
         for section in &sections {
             let fields = file.pointer(section).and_then(Json::as_object).cloned().unwrap_or_default();
-            let may_go = |(field, value): &(&String, &Json)| {
-                value.is_null() || *field == "untested" || section.starts_with("/clients")
-            };
+            let may_go = |(_, value): &(&String, &Json)| value.is_null() || section.starts_with("/clients");
             for (field, _) in fields.iter().filter(may_go) {
                 let mut shorter = file.clone();
                 shorter.pointer_mut(section)?.as_object_mut()?.shift_remove(field);

@@ -191,7 +191,7 @@ mod tests {
     #[test]
     fn removing_a_node_removes_the_steps_that_concern_only_it() {
         let tree = json!({
-            "version": 1,
+            "version": 2,
             "cluster": { "nodes": ["a", "b", { "name": "c", "rack": "r2" }], "ring": { "owners": ["c", "a", "b"] } },
             "keys": { "K": { "first": "c" } },
             "script": [
@@ -205,7 +205,7 @@ mod tests {
         let removed = BTreeSet::from([Name("c".into())]);
         let remaining = without_nodes(&spec, &removed, OrphanPolicy::RedirectTo(1));
         let expected = json!({
-            "version": 1,
+            "version": 2,
             "cluster": { "nodes": ["a", "b"], "ring": { "owners": ["a", "b"] } },
             "keys": { "K": { "first": "a" } },
             "script": [
@@ -222,7 +222,7 @@ mod tests {
         let spec = |nodes: serde_json::Value, fates: serde_json::Value| -> Spec {
             let update = json!({ "key": "K", "add": "x", "legs": { "write_request": fates } });
             let script = json!([{ "at": "1s", "client": "z", "update": update }]);
-            decoded(&json!({ "version": 1, "cluster": { "nodes": nodes }, "script": script })).expect("it is valid")
+            decoded(&json!({ "version": 2, "cluster": { "nodes": nodes }, "script": script })).expect("it is valid")
         };
         let original = spec(json!(["a", "b", "c"]), json!({ "b": "lost", "c": "lost" }));
         let remaining = without_nodes(&original, &BTreeSet::from([Name("c".into())]), OrphanPolicy::Remove);

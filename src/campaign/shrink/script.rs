@@ -209,7 +209,7 @@ mod tests {
     use serde_json::json;
 
     fn spec(script: serde_json::Value) -> Spec {
-        let tree = json!({ "version": 1, "duration": "9s", "cluster": { "nodes": 3 }, "script": script });
+        let tree = json!({ "version": 2, "duration": "9s", "cluster": { "nodes": 3 }, "script": script });
         decoded(&tree).expect("it is a scenario")
     }
 

@@ -88,21 +88,21 @@ mod tests {
 
     #[test]
     fn spec_single_drops_sweep_and_keeps_setting_values() {
-        let text = r#"{ "version": 1, "name": "x", "cluster": { "nodes": 5, "hints": null },
+        let text = r#"{ "version": 2, "name": "x", "cluster": { "nodes": 5, "hints": null },
             "script": [ { "name": "a", "at": "1s", "inspect": { "node": "n1" } }, null ],
             "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 9, 3] } ] } }"#;
         let overrides = vec![("script.a.at".to_string(), "2s".to_string())];
         let loaded = load(&Memory::new("x.json", text), &overrides).expect("it is a scenario");
         // r = 9 is skipped, so the second setting is the third combination.
         let single = loaded.settings[1].spec.single(7);
-        let expected = json!({ "version": 1, "seed": 7, "cluster": { "nodes": 5, "replication": { "r": 3 } },
+        let expected = json!({ "version": 2, "seed": 7, "cluster": { "nodes": 5, "replication": { "r": 3 } },
             "script": [ { "name": "a", "at": "2s", "inspect": { "node": "n1" } } ] });
         assert_eq!(single.encode(), expected);
     }
 
     #[test]
     fn spec_without_resets_optional_fields_but_not_required_ones() {
-        let text = r#"{ "version": 1, "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
+        let text = r#"{ "version": 2, "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
             "script": [ { "at": "1s", "client": "ann", "get": { "key": "K", "r": 1 } } ] }"#;
         let spec = load(&Memory::new("x.json", text), &[]).expect("it is a scenario").base;
         let paths = |predicate: &dyn Fn(&str) -> bool| {

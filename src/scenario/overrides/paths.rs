@@ -6,8 +6,8 @@
 
 use serde_json::Value as Json;
 
-use crate::scenario::defaults::format_version;
 use crate::scenario::defaults::stores::Store;
+use crate::scenario::defaults::{version_1, with_defaults};
 use crate::scenario::errors::suggestion;
 use crate::scenario::input_error::InputError;
 use crate::scenario::shorthand::normalize::normalize_at;
@@ -57,20 +57,8 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
             .allowed("dot-separated field names, such as cluster.replication.r"));
     }
     let store_defaults = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
-    // If the file omits a choice, `*` matches its default variant. In version 2, that default may come from the store.
-    // In version 1, it is always the schema's.
-    let with_defaults = if segments.contains(&"*") && format_version::is_version_2(tree) {
-        Some(format_version::with_defaults(tree))
-    } else {
-        None
-    };
-    // Use the default variant from `with_defaults` only if it has the field that follows `*`. Otherwise `*` falls back
-    // to the schema's default variant.
-    let has_remaining_path = |form: &Node, index: usize| {
-        form.as_text().is_none_or(|form| {
-            is_field(schema, &[&segments[..index], &[form], &segments[index + 1..]].concat().join("."))
-        })
-    };
+    let has_wildcard = segments.contains(&"*");
+    let with_defaults = if has_wildcard && !version_1::is_version_1(tree) { Some(with_defaults(tree)) } else { None };
     let mut node = &mut *tree;
     for (index, segment) in segments.iter().enumerate() {
         let parent = segments[..index].join(".");
@@ -84,10 +72,9 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
         }
         if node.value == Value::Null
             && *segment == "*"
-            && let Some(default) = with_defaults.as_ref().and_then(|tree| get(tree, &parent))
-            && has_remaining_path(default, index)
+            && let Some(variant) = default_variant(with_defaults.as_ref(), &segments, index, schema, &origin)
         {
-            *node = default.clone();
+            *node = variant;
         }
         expand_shorthand(node, segment, &parent, &origin, schema, &segments[..index])?;
         let is_last = index + 1 == segments.len();
@@ -129,6 +116,29 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
     }
     name_sole_client_group(tree);
     Ok(())
+}
+
+/// Returns the variant that the `*` at `index` matches if the file omits that choice, or `None` for the schema's default.
+///
+/// This is the default of the store or schema if it has the rest of the path, and otherwise version 1's. `with_defaults`
+/// is `None` for a version 1 file, in which `*` ignores the store.
+fn default_variant(
+    with_defaults: Option<&Node>,
+    segments: &[&str],
+    index: usize,
+    schema: &Json,
+    origin: &Origin,
+) -> Option<Node> {
+    let parent = segments[..index].join(".");
+    if let Some(tree) = with_defaults {
+        let schema_default = default_at(schema, &segments[..index]).map(|default| Node::from_json(default, origin));
+        let default = get(tree, &parent).filter(|node| node.value != Value::Null).cloned().or(schema_default)?;
+        let Some(variant) = default.as_text() else { return Some(default) };
+        if is_field(schema, &[&segments[..index], &[variant], &segments[index + 1..]].concat().join(".")) {
+            return Some(default);
+        }
+    }
+    version_1::default_at(&parent).map(|variant| Node::new(Value::Text(variant.into()), origin.clone()))
 }
 
 fn item_name(index: usize, node: &Node) -> String {

@@ -20,7 +20,7 @@ use crate::scenario::values::scalars::{Position, Size, Token};
 use crate::version::NextCounter;
 
 object! {
-    /// The nodes and their protocol. The defaults are those of the Dynamo paper.
+    /// The nodes and their protocol. Most defaults are those of the Dynamo paper.
     pub struct Cluster {
         /// A count S creates `n1` … `nS`; a list holds names or node objects.
         nodes: Nodes,
@@ -41,8 +41,8 @@ object! {
         replication: Replication = {},
         /// Which replicas a read contacts, and what it requests from them.
         reads: ReadConfig as ReadsRepr and order_policy: Option<NamedPolicy> = {},
-        /// How versions of a key are ordered. In version 2 the default is `"dotted"`.
-        versioning: Versioning = "vector_clock",
+        /// How versions of a key are ordered.
+        versioning: Versioning = "dotted",
         /// Which node coordinates, and its timeouts.
         coordination: Coordination = {},
         /// Hinted handoff (Dynamo §4.6).

@@ -32,8 +32,8 @@ object! {
         write_coordinator: WriteCoordinator = "any_of_list",
         /// Time until the request fails; `{"get": "5s", "put": "2s"}` sets separate timeouts for reads and writes.
         timeout: OrNever as TimeoutsRepr and put_timeout: Option<OrNever> = "1s",
-        /// Time until the next node of the preference list is tried. In version 2 the default grows with the delays.
-        peer_timeout: OrNever = "100ms",
+        /// Time until the next node of the preference list is tried. Default: at least 100 ms, growing with the delays.
+        peer_timeout: OrNever as PeerTimeoutRepr and derives_peer_timeout: bool,
         /// Whether a write that conflicts with the stored versions is kept or refused.
         conflicts: Conflicts = "kept",
         /// What happens if too few nodes appear to be up for R or W: `"at_once"` refuses the operation immediately, and
@@ -62,7 +62,30 @@ object! {
     }
 }
 
+/// The file representation of `peer_timeout`. The flag is set if the field is omitted. The timeout is then
+/// [`Coordination::MIN_PEER_TIMEOUT`] until loading derives it from the delays.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct PeerTimeoutRepr(OrNever, bool);
+
+impl Decode for PeerTimeoutRepr {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        OrNever::decode(node, cx).map(|timeout| PeerTimeoutRepr(timeout, false))
+    }
+    fn absent() -> Option<Self> {
+        Some(PeerTimeoutRepr(OrNever(Some(Coordination::MIN_PEER_TIMEOUT)), true))
+    }
+    fn encode(&self) -> serde_json::Value {
+        self.0.encode()
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        OrNever::schema(defs)
+    }
+}
+
 impl Coordination {
+    /// The lower limit of a derived `peer_timeout`.
+    pub(crate) const MIN_PEER_TIMEOUT: Span = Span::from_ms(100);
+
     /// Returns the write timeout, which defaults to the read timeout, `timeout`.
     pub(crate) fn write_timeout(&self) -> Option<Span> {
         self.put_timeout.unwrap_or(self.timeout).0

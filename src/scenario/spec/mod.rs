@@ -65,8 +65,8 @@ object! {
     pub struct Spec {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
-        /// The format version, which determines the defaults of `versioning`, `peer_timeout` and `untested`.
-        version: Version as VersionRepr and derives_peer_timeout: bool,
+        /// The format version. Version 1 has other defaults for `versioning`, `peer_timeout` and `untested`.
+        version: Version,
         /// A base file to inherit from. Objects are merged, and lists are replaced.
         extends: Option<String>,
         /// Written by `--test`: marks a regression test, which inherits only the system under test from its base.
@@ -121,8 +121,8 @@ object! {
         show: Option<show::Show>,
         /// Expectations (assertions).
         expect: Vec<Expectation> = [],
-        /// The verdict on a named property that the workload cannot test. In version 2 the default is `"inconclusive"`.
-        untested: UntestedVerdict = "passes",
+        /// The verdict on a named property that the workload cannot test.
+        untested: UntestedVerdict = "inconclusive",
         /// The seeds and the fields to sweep over.
         sweep: Sweep = {},
         /// Written by `import`, for information only: the address of the machine that each node represents.
@@ -193,16 +193,16 @@ impl Spec {
     }
 }
 
-/// The version of a decoded scenario. It is always 1, because loading makes the defaults of version 2 explicit.
+/// The version of a decoded scenario. It is always 2, because loading converts version 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version;
 
 impl Decode for Version {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match &node.value {
-            Value::Number(text) if text == "1" => Some(Version),
-            Value::Number(text) if text == "2" => {
-                cx.refuse(&node.origin, "a version 2 scenario must be loaded with `scenario::load`")
+            Value::Number(text) if text == "2" => Some(Version),
+            Value::Number(text) if text == "1" => {
+                cx.refuse(&node.origin, "a version 1 scenario must be loaded with `scenario::load`")
             }
             _ => cx.refuse(
                 &node.origin,
@@ -211,27 +211,10 @@ impl Decode for Version {
         }
     }
     fn encode(&self) -> serde_json::Value {
-        serde_json::json!(1)
+        serde_json::json!(2)
     }
     fn schema(_: &mut Definitions) -> serde_json::Value {
-        serde_json::json!({ "const": 1 })
-    }
-}
-
-/// The file representation of `version`. The flag is `Spec::derives_peer_timeout`, which a file cannot set: it is false
-/// after decoding, and loading sets it if the peer timeout is derived from the delays.
-#[derive(Clone, Copy, Debug, PartialEq)]
-struct VersionRepr(Version, bool);
-
-impl Decode for VersionRepr {
-    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        Version::decode(node, cx).map(|version| VersionRepr(version, false))
-    }
-    fn encode(&self) -> serde_json::Value {
-        self.0.encode()
-    }
-    fn schema(defs: &mut Definitions) -> serde_json::Value {
-        serde_json::json!({ "oneOf": [{ "const": 2 }, Version::schema(defs)] })
+        serde_json::json!({ "oneOf": [{ "const": 2 }, { "const": 1 }] })
     }
 }
 

@@ -1,7 +1,7 @@
 //! Turns the combinations of a sweep into standalone scenarios.
 
 use super::{AxisValue, Combination};
-use crate::scenario::defaults::format_version;
+use crate::scenario::defaults::with_defaults;
 use crate::scenario::errors::Errors;
 use crate::scenario::spec::{Spec, Sweep};
 use crate::scenario::sweep;
@@ -47,7 +47,7 @@ impl<'a> Draft<'a> {
 
     /// Loads the replica sets of `spec`, which was decoded from this draft. Returns whether its ring can be built.
     pub(crate) fn read_placement(&self, spec: &mut Spec, files: &mut crate::scenario::Files) -> bool {
-        let tree = format_version::with_defaults(&self.tree);
+        let tree = with_defaults(&self.tree);
         let mut errors = Errors::default();
         rules::check(spec, &tree, &mut errors);
         if errors.is_empty() {

@@ -224,7 +224,7 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
 
 /// Returns the combination at `index`. Returns `None`, with an error in `cx`, if an axis has an invalid path.
 pub fn combination(index: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Combination> {
-    let is_version_1 = !super::defaults::format_version::is_version_2(tree);
+    let is_version_1 = super::defaults::version_1::is_version_1(tree);
     let switches = if is_version_1 { SwitchRule::ResetInVersion1 } else { SwitchRule::Keep };
     combination_with_rules(
         index,

@@ -156,6 +156,7 @@ impl RequestLimits {
             timeout,
             put_timeout,
             peer_timeout,
+            derives_peer_timeout: _,
             admission: admission @ AdmissionLimits { limit, queue, timeout: _ },
             // These can only end a request sooner.
             conflicts: _,

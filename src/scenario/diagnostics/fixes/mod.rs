@@ -23,7 +23,7 @@ use serde_json::Value as Json;
 use crate::measure::humanize::capitalize;
 use crate::scenario::decode::Decode;
 use crate::scenario::decode::unsupported_features::unsupported_feature_message;
-use crate::scenario::defaults::format_version;
+use crate::scenario::defaults::with_defaults;
 use crate::scenario::errors::{DecodeError, DecodeErrorKind, Errors, SHOWN_AT_MOST};
 use crate::scenario::metrics::requirement;
 use crate::scenario::name_table::NameTable;
@@ -48,7 +48,7 @@ const WINDOW_HINT: &str =
 pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Node> {
     let errors = if tree.value_count() < MAX_WORK / 10 { Some(decode_errors(tree)) } else { None };
     let Some(errors) = errors.filter(|found| found.len() <= 5 * SHOWN_AT_MOST) else {
-        Spec::decode(&format_version::with_defaults(tree), cx);
+        Spec::decode(&with_defaults(tree), cx);
         return None;
     };
     let mut fixer =
@@ -129,7 +129,7 @@ fn field_list_hint(cursor: &SchemaCursor<'_>) -> String {
 
 fn decode_errors(tree: &Node) -> Vec<DecodeError> {
     let mut cx = Errors::default();
-    Spec::decode(&format_version::with_defaults(tree), &mut cx);
+    Spec::decode(&with_defaults(tree), &mut cx);
     cx.decode_errors()
 }
 
@@ -298,7 +298,7 @@ impl Fixer<'_> {
         sections.retain(|section| ["version", "cluster"].contains(&section.name.as_str()));
         let Value::Map(fields) = &mut tree.get_mut("cluster")?.value else { return None };
         fields.retain(|field| ["nodes", "spares", "regions", "racks"].contains(&field.name.as_str()));
-        let spec = Spec::decode(&format_version::with_defaults(&tree), &mut Errors::default())?;
+        let spec = Spec::decode(&with_defaults(&tree), &mut Errors::default())?;
         Some(NameTable::of(&spec))
     }
 

@@ -8,7 +8,7 @@ use super::FIELD;
 use super::requests::RequestAdapter;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::{Decode, decoded};
-use crate::scenario::defaults::format_version;
+use crate::scenario::defaults::with_defaults;
 use crate::scenario::input_error::InputError;
 use crate::scenario::shared_schema;
 use crate::scenario::shorthand::normalize;
@@ -55,7 +55,7 @@ struct BaseGroup {
 fn normalize_base(base: &Node) -> Json {
     let mut tree = base.clone();
     normalize::normalize_tree(&mut tree, &shared_schema());
-    format_version::with_defaults(&tree).to_json()
+    with_defaults(&tree).to_json()
 }
 
 /// Decodes the client groups of a normalized base scenario. Returns `None` if `clients` is invalid.

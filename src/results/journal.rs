@@ -13,6 +13,7 @@ mod fact_queries;
 mod facts;
 pub(super) mod finished;
 mod format1;
+mod formats;
 mod formats_to_13;
 mod header_line;
 mod layout;

@@ -146,7 +146,7 @@ impl SamplingRule {
 
 impl ManifestFile {
     /// Returns the format version, inferring it for formats 1 and 2.
-    pub(crate) fn format(&self) -> u64 {
+    pub(super) fn format(&self) -> u64 {
         self.format.unwrap_or(if self.xxh3.is_none() { 1 } else { 2 })
     }
 

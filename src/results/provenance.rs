@@ -10,9 +10,9 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::{Campaign, SummaryOptions};
 use crate::kernel::digest::ContextHash;
 use crate::scenario::generate::swarm::Generator;
-use crate::scenario::overrides::switches::LegacySwitchSource;
 use crate::scenario::policies::HASH_PREFIX;
-use crate::scenario::source::{Memory, Source};
+use crate::scenario::source::dialect::InDialect;
+use crate::scenario::source::{Dialect, Memory, Source};
 
 /// The build ID, which identifies what this source simulates and measures. It is a hash of the metric names and of the
 /// files in `tests/golden` that record the expected runs, metrics and stores. When these change, a test in
@@ -47,13 +47,13 @@ impl Build {
     }
 
     /// Returns the major and minor version.
-    pub(crate) fn version(&self) -> Vec<u32> {
+    fn version(&self) -> Vec<u32> {
         self.program.split([' ', '.']).filter_map(|part| part.parse().ok()).take(2).collect()
     }
 
-    /// Returns whether setting a mechanism to `on` resets its options in this build, as it did before version 0.14.
-    pub(crate) fn resets_switched_mechanisms(&self) -> bool {
-        self.version()[..] < [0, 14][..]
+    /// Returns the rules by which this build reads a scenario.
+    pub(crate) fn dialect(&self) -> Dialect {
+        Dialect::from_release(&self.version())
     }
 
     /// Returns the rules by which `--chaos` generates a run in this build.
@@ -67,12 +67,7 @@ impl Build {
 
     /// Returns a source for scenario text that this build stored, without its data files.
     pub(super) fn scenario_source(&self, text: &str) -> Box<dyn Source> {
-        let source = Memory::new("scenario.jsonc", text);
-        if self.resets_switched_mechanisms() {
-            Box::new(LegacySwitchSource(Arc::new(source)))
-        } else {
-            Box::new(source)
-        }
+        Box::new(InDialect { source: Arc::new(Memory::new("scenario.jsonc", text)), dialect: self.dialect() })
     }
 
     /// Returns how this build hashes large causal contexts when it computes a run's digest.

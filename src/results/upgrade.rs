@@ -6,6 +6,8 @@
 //! on averages of runs and may have been reached too early, so they are recomputed from the journal. Before format 7
 //! the table of cases was not stored, so it is also computed from the journal.
 
+pub(crate) mod contents;
+pub(super) mod rows;
 mod topic_metrics;
 
 use std::sync::Arc;
@@ -16,7 +18,7 @@ use super::manifest::ManifestFile;
 use super::reader::{Row as Buckets, RunFiles, SweepFiles};
 use super::run_dir::StoredResults;
 use super::summary::expectation_kind::ExpectationSubject;
-use super::summary::{SettingSummary, Value};
+use super::summary::{SettingSummary, SweepSummary, Value};
 use super::sweep::{has_step_expectations, stored_levels};
 use super::{cases, ongoing};
 use crate::campaign::advice::Advice;
@@ -44,7 +46,7 @@ use crate::results::legacy_text::{
     add_run_fields_from_legacy_text, add_sweep_fields_from_legacy_text, decision_from_legacy_text,
     kinds_from_legacy_text, rankings_from_legacy_text,
 };
-
+use crate::scenario::values::quantity::AxisUnit;
 use crate::scenario::{Draft, Loaded};
 
 /// The inputs for recomputing advice, derived from the stored scenario.
@@ -64,6 +66,9 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, f: impl FnOnce(Option<&
 }
 
 pub(super) fn upgrade_run(run: &mut RunFiles) {
+    if run.origin.format() < 16 {
+        run.origin.chaos = had_chaos_flag(run);
+    }
     for verdict in &mut run.values.expect {
         verdict.decision.get_or_insert_with(|| decision_from_legacy_text(verdict.held, &verdict.because));
     }
@@ -96,6 +101,13 @@ pub(super) fn upgrade_run(run: &mut RunFiles) {
     run.values.withdraw_violated_guarantees();
 }
 
+/// Infers whether a run had `--chaos` from its hash, which then covers generated values that the scenario lacks.
+fn had_chaos_flag(run: &RunFiles) -> bool {
+    let hash = u128::from_str_radix(&run.origin.scenario_hash, 16).unwrap_or_default();
+    let source = run.origin.build().scenario_source(&run.scenario);
+    Draft::read(&*source, run.origin.overrides()).is_ok_and(|draft| !draft.has_hash(hash))
+}
+
 fn add_from_scenario(run: &mut RunFiles) {
     let (about, loaded) = with_scenario(&run.scenario, &run.origin, |draft, loaded| {
         (draft.and_then(Draft::decode_base).map(|base| base.about), loaded)
@@ -112,6 +124,9 @@ fn add_from_scenario(run: &mut RunFiles) {
 pub(super) fn upgrade_sweep(sweep: &mut SweepFiles) {
     for verdict in &mut sweep.values.expect {
         verdict.decision.get_or_insert_with(|| decision_from_legacy_text(verdict.held, &verdict.because));
+    }
+    if sweep.origin.format() < 4 {
+        mark_load_axes(&mut sweep.values);
     }
     if sweep.origin.format() < 5 {
         add_guarantees_and_advice(sweep);
@@ -130,6 +145,13 @@ pub(super) fn upgrade_sweep(sweep: &mut SweepFiles) {
         }
         let setting_notices = sweep.values.settings.iter().flat_map(|setting| &setting.notices);
         sweep.values.notice_kinds = kinds_from_legacy_text(sweep.values.notices.iter().chain(setting_notices));
+    }
+    if sweep.origin.format() == 8 {
+        for verdict in &mut sweep.values.expect {
+            if let Some(subject) = &mut verdict.subject {
+                subject.is_of_mean = ExpectationSubject::from_legacy_text(&verdict.text).is_of_mean;
+            }
+        }
     }
     if sweep.origin.format() < 15 {
         add_sweep_fields_from_legacy_text(&mut sweep.values);
@@ -157,6 +179,15 @@ pub(super) fn upgrade_sweep(sweep: &mut SweepFiles) {
         sweep.values.setup = setup;
     } else if sweep.origin.format() < 14 && !sweep.values.phases.is_empty() {
         add_intervals(sweep);
+    }
+}
+
+/// Marks every axis of rates as one that varies the load, since formats 1 to 3 do not say which do.
+fn mark_load_axes(summary: &mut SweepSummary) {
+    for axis in &mut summary.axes {
+        let labels: Vec<String> =
+            summary.settings.iter().filter_map(|setting| setting.values.get(&axis.name).cloned()).collect();
+        axis.load = AxisUnit::detect(&labels) == Some(AxisUnit::PerSecond);
     }
 }
 

@@ -48,6 +48,7 @@ use files::Files;
 
 use memory_estimate::Needs;
 pub(crate) use published_schema::published_schema;
+use source::dialect::ShortFormRule;
 use source::{Source, new_errors};
 use spec::Spec;
 use sweep::AxisValue;
@@ -208,7 +209,7 @@ impl<'a> Draft<'a> {
             let origin = Origin::Command(format!("{path}={value}").into());
             let node = parse_override_value(value, &origin);
             draft.overrides.push(path, value, &node);
-            let field = if source.is_before_0_11() {
+            let field = if source.dialect().short_forms == ShortFormRule::Object {
                 path.clone()
             } else {
                 shorthand::short_forms::target_path(&node, path, &draft.tree, &draft.schema)
@@ -255,9 +256,15 @@ impl<'a> Draft<'a> {
 
     fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
         let is_version_1_axis = defaults::version_1::is_version_1(&self.tree) && self.file_axes.contains(axis);
+        let dialect = self.source.dialect();
+        let replaces_objects = match dialect.short_forms {
+            ShortFormRule::Field => false,
+            ShortFormRule::Object => true,
+            ShortFormRule::ObjectInVersion1Axes => is_version_1_axis,
+        };
         sweep::AxisRules {
-            replaces_objects: self.source.is_before_0_11() || is_version_1_axis && !self.source.is_of_0_11(),
-            switches: overrides::switches::SwitchRule::new(self.source, is_version_1_axis),
+            replaces_objects,
+            switches: overrides::switches::SwitchRule::new(dialect, is_version_1_axis),
         }
     }
 
@@ -476,7 +483,7 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
         return None;
     }
     defaults::spares::resolve(&mut spec);
-    if !source.is_before_0_11() {
+    if source.dialect().derives_write_coordinator {
         derived_defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
     }
     Some((spec, with_defaults))
@@ -485,7 +492,7 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
 /// Sets a field as `--set` does.
 fn apply_override(tree: &mut Node, field: &str, value: Node, source: &dyn Source, schema: &Json) -> Result<(), String> {
     match overrides::switches::kept_settings_at(&value, field, tree, schema) {
-        Some(kept) if !source.is_before_0_14() => {
+        Some(kept) if source.dialect().keeps_switched_settings => {
             Ok(overrides::paths::set_keeping_provenance(tree, field, kept, schema)?)
         }
         _ => overrides::paths::set(tree, field, value, schema),

@@ -6,6 +6,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+use dynamo_sim::scenario::source::Dialect;
 use dynamo_sim::{Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, Progress, Results, Scenario, Source};
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
@@ -38,8 +39,8 @@ impl Source for PageSource {
     fn text(&self) -> &str {
         &self.text
     }
-    fn is_before_0_14(&self) -> bool {
-        self.has_old_axes
+    fn dialect(&self) -> Dialect {
+        if self.has_old_axes { Dialect::from_release(&[0, 13]) } else { Dialect::CURRENT }
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let file_name = name.rsplit(['/', '\\']).next().unwrap_or(name);

@@ -87,7 +87,7 @@ impl Results {
     /// Restores `--show`, `--by` and `--history`, which are not overrides.
     fn restore_options(&self, scenario: Scenario) -> Result<Scenario, Error> {
         let scenario = scenario.history(self.store.contains(crate::api::run::HISTORY_FILE));
-        if self.manifest.format() < 13 {
+        if !self.manifest.contents().has_summary_options {
             return Ok(self.infer_options_from_summary(scenario));
         }
         let request = self.manifest.request.clone().unwrap_or_default();

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use crate::api::files::input_file::data_file_hash;
 use crate::api::{Error, Results, Scenario, Source};
-use crate::results::provenance::{Build, DataHashes};
+use crate::results::provenance::DataHashes;
 use crate::results::{data_copies, untrusted};
 use crate::scenario::files::MAX_COPY_BYTES;
+use crate::scenario::source::Dialect;
 use crate::scenario::syntax::hashing;
 
 #[derive(Clone)]
@@ -24,8 +25,8 @@ pub(in crate::api) struct StoredSource {
     hashes: DataHashes,
     /// The data files of results in memory.
     copies: Arc<BTreeMap<String, Vec<u8>>>,
-    /// The build that simulated the runs. A later build may have merged its shards.
-    build: Build,
+    /// The dialect of the build that simulated the runs. A later build may have merged its shards.
+    dialect: Dialect,
 }
 
 impl StoredSource {
@@ -49,7 +50,7 @@ impl StoredSource {
                 .map(|(file, text)| (file.clone(), text.clone().into_bytes())),
         );
         Ok(StoredSource {
-            build: results.manifest.provenance().build(),
+            dialect: results.manifest.provenance().build().dialect(),
             name: directory.join("scenario.json").display().to_string(),
             stem: results.name().into(),
             text: String::from_utf8_lossy(&results.file("scenario.json")?).into(),
@@ -99,14 +100,8 @@ impl Source for StoredSource {
     fn stem(&self) -> &str {
         &self.stem
     }
-    fn is_before_0_11(&self) -> bool {
-        self.build.version()[..] < [0, 11][..]
-    }
-    fn is_of_0_11(&self) -> bool {
-        self.build.version() == [0, 11]
-    }
-    fn is_before_0_14(&self) -> bool {
-        self.build.resets_switched_mechanisms()
+    fn dialect(&self) -> Dialect {
+        self.dialect
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let copy = self.copy_path(name);

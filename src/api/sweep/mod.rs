@@ -30,7 +30,7 @@ use crate::results::provenance::Provenance;
 use crate::results::run_dir::{RunDir, StoredResults};
 use crate::results::{journal, sweep, untrusted};
 use crate::scenario::examples;
-use crate::scenario::overrides::switches::LegacySwitchSource;
+use crate::scenario::source::dialect::{Dialect, InDialect};
 
 /// A finished sweep. Dereferences to its [`Results`].
 ///
@@ -253,8 +253,9 @@ impl Plan {
         let destination = destination.into();
         let mut plan = self.plan_for_earlier_example(shards).unwrap_or_else(|| self.clone());
         let build = shards.first().and_then(|shard| read_shard_build(shard));
-        if build.is_some_and(|build| build.resets_switched_mechanisms()) {
-            let source = Scenario::from_source(LegacySwitchSource(Arc::clone(&plan.scenario.source))).source;
+        let dialect = build.map_or(Dialect::CURRENT, |build| build.dialect());
+        if dialect != Dialect::CURRENT {
+            let source = Scenario::from_source(InDialect { source: Arc::clone(&plan.scenario.source), dialect }).source;
             plan = plan.scenario.clone().with_source(source).validate()?;
         }
         let merged = merge_journals(Arc::make_mut(&mut plan.campaign), shards, coverage);

@@ -27,22 +27,17 @@ use crate::check::Property;
 use crate::measure::humanize::{duration_ms, truncated_list};
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
+use crate::results::upgrade::contents::ResurrectionCounting;
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 
-/// The first result format in which `resurrected.items` also counts deleted keys that returned but were never read.
-const UNREAD_RESURRECTIONS_FORMAT: u64 = 9;
-/// The first result format with `resurrected.lasting`.
-const LASTING_RESURRECTIONS_FORMAT: u64 = 14;
-
-/// Describes how the two formats differ in counting resurrected deletes, if they do.
-fn resurrection_counting_note(old_format: u64, new_format: u64) -> Option<&'static str> {
-    let lies_between = |format: u64| (old_format < format) != (new_format < format);
-    if lies_between(UNREAD_RESURRECTIONS_FORMAT) {
-        Some("before version 0.8, resurrected data was counted only if a client read it")
-    } else if lies_between(LASTING_RESURRECTIONS_FORMAT) {
-        Some("before version 0.13, a removed item in a stale read was counted as resurrected data")
-    } else {
+/// Describes how two sets of results differ in counting resurrected deletes, if they do.
+fn resurrection_counting_note(old: ResurrectionCounting, new: ResurrectionCounting) -> Option<&'static str> {
+    if old == new {
         None
+    } else if old.min(new) == ResurrectionCounting::WhenRead {
+        Some("before version 0.8, resurrected data was counted only if a client read it")
+    } else {
+        Some("before version 0.13, a removed item in a stale read was counted as resurrected data")
     }
 }
 
@@ -165,7 +160,7 @@ impl<'a> SettingComparison<'a> {
         self.second_tier = SecondTier::from_pairs(pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
         let has_parts = pairs.pairs.iter().flatten().any(|run| run.metrics.len() > 1);
         for (side, name) in self.sides.iter().zip(SIDE_NAMES) {
-            if has_parts && (side.journal.is_none() || side.results.manifest().format() < 9) {
+            if has_parts && (side.journal.is_none() || !side.results.manifest().contents().has_subset_metrics) {
                 self.notes.push(format!(
                     "not compared: regions, and most per-window and per-group metrics; the {name} results do not \
                      include them"
@@ -393,8 +388,9 @@ impl<'a> SettingComparison<'a> {
     /// Removes empty and incomparable rows, and returns the subjects that the two builds count differently.
     fn drop_uninformative_rows(&mut self, runs: &[Vec<StoredRun>; 2]) -> Vec<MeasureKind> {
         let may_still_converge = runs.iter().flatten().any(|run| run.may_still_converge);
-        let [old_format, new_format] = self.sides.map(|side| side.results.manifest().format());
-        let is_older_format = old_format < new_format && self.conditions.describe_differences().is_none();
+        let [old_manifest, new_manifest] = self.sides.map(|side| side.results.manifest());
+        let is_older_format =
+            old_manifest.may_lack_metrics_of(new_manifest) && self.conditions.describe_differences().is_none();
         let [old, new] = self.settings;
         let builds = self.sides.map(|side| side.results.manifest().build());
         let only_builds_differ = builds[0] != builds[1] && old.spec == new.spec;
@@ -404,9 +400,10 @@ impl<'a> SettingComparison<'a> {
         self.rows.retain(|Measurement { subject, row, worst_run: worst, has_same_events, .. }| {
             let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
             let difference = match subject {
-                MeasureKind::Harm(CheckHarmKind::ReturningDeletes) => {
-                    resurrection_counting_note(old_format, new_format)
-                }
+                MeasureKind::Harm(CheckHarmKind::ReturningDeletes) => resurrection_counting_note(
+                    old_manifest.contents().resurrections,
+                    new_manifest.contents().resurrections,
+                ),
                 _ => None,
             };
             let reason = match *subject {

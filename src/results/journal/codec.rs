@@ -11,9 +11,9 @@ use dynamo_sim_data::packed_run::{
 };
 use serde_json::{Map, Value as Json, json};
 
-use super::header_line::{Format, Schema};
+use super::header_line::Schema;
 use super::layout::Layout;
-use super::{facts, format1, formats_to_13};
+use super::{facts, formats};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, stored_window_metrics};
@@ -27,9 +27,6 @@ use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
-use crate::results::legacy_text::{
-    add_subjects_from_legacy_text, ineffective_faults_from_legacy_text, kinds_from_legacy_text,
-};
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]
@@ -214,31 +211,17 @@ impl Codec {
     pub(super) fn decode_record(&mut self, json: &Json, layout: &Layout) -> Option<Record> {
         let setting = u32::try_from(json["setting"].as_u64()?).ok()?;
         let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
-        let StoredRow { row, unknown, unknown_in_windows } = decode_row(json, layout)?;
-        let text = |field: &str| json[field].as_str().unwrap_or_default();
-        let mut distributions = decode_latencies(json, layout, &row)?;
-        let (answers, broken_step) = match layout.schema.format {
-            Format::One => (format1::decode_answers(json)?, format1::decode_broken_step(json)),
-            _ => {
-                distributions.freshness = unpack_freshness(text("fresh"))?;
-                distributions.tail = super::tail::decode(&json["tail"])?;
-                (unpack_metric_values(text("answers"))?, json["broken_step"].as_str().map(String::from))
-            }
-        };
-        let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
+        let StoredRow { row, unknown, unknown_in_windows } = formats::decode_row(json, layout)?;
+        let distributions = formats::decode_distributions(json, layout, &row)?;
+        let (answers, facts) = formats::decode_answers_and_facts(json, layout, &self.checks, &row)?;
+        let findings = json["findings"].as_array().into_iter().flatten();
         let findings =
-            findings.iter().map(|json| self.decode_finding(json, layout.schema.format)).collect::<Option<_>>()?;
-        let (answers, facts) = match layout.schema.format {
-            format if format >= Format::Fourteen => {
-                (layout.answers(&self.checks.queries, answers, &row)?, layout.facts(&self.checks, json)?)
-            }
-            _ => formats_to_13::decode_answers_and_facts(layout, &self.checks, answers, &row)?,
-        };
+            findings.map(|json| self.decode_finding(&formats::upgrade_finding(json, layout))).collect::<Option<_>>()?;
         let kept = RunSummary {
             setting: Some(setting).filter(|setting| (*setting as usize) < self.settings)?,
             seed,
             digest: u128::from_str_radix(json["digest"].as_str()?, 16).ok()?,
-            violated_step: broken_step,
+            violated_step: formats::decode_violated_step(json, layout),
             checks: Arc::clone(&self.checks),
             values: answers,
             facts,
@@ -251,20 +234,16 @@ impl Codec {
     }
 
     /// Decodes a finding. Its reason must be a `&'static str`, so each of the few distinct reasons is leaked once.
-    fn decode_finding(&mut self, json: &Json, format: Format) -> Option<PropertyResult> {
-        let (is_held, reason, violations, example) = match format {
-            Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
-            _ => (json == 0, json, &json[0], &json[1]),
-        };
-        if is_held {
+    fn decode_finding(&mut self, json: &Json) -> Option<PropertyResult> {
+        if json == 0 {
             return Some(PropertyResult::Held);
         }
-        if let Some(reason) = reason.as_str() {
+        if let Some(reason) = json.as_str() {
             let interned = self.reasons.get(reason).copied().unwrap_or_else(|| String::from(reason).leak());
             self.reasons.insert(interned);
             return Some(PropertyResult::NotJudged(interned));
         }
-        Some(PropertyResult::Violated { violations: violations.as_u64()?, example: example.as_str()?.to_string() })
+        Some(PropertyResult::Violated { violations: json[0].as_u64()?, example: json[1].as_str()?.to_string() })
     }
 }
 
@@ -276,10 +255,7 @@ fn encode_finding(finding: &PropertyResult) -> Json {
     }
 }
 
-pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
-    if layout.schema.format == Format::One {
-        return format1::decode_row(json, layout);
-    }
+pub(super) fn decode_packed_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     let columns = json["columns"].as_str().map_or(Some(StoredValues::default()), |text| layout.columns.unpack(text));
     let windows = json["windows"].as_array().map_or(&[][..], Vec::as_slice);
     let window =
@@ -297,16 +273,7 @@ pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
         stored.row.groups = Encoded::decode(&json["groups"]).ok()?;
     }
     if !json["course"].is_null() {
-        let mut timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_well_formed)?;
-        if layout.schema.format == Format::Nine {
-            timeline.notice_kinds = kinds_from_legacy_text(&timeline.notices);
-        }
-        if layout.schema.format < Format::Fourteen {
-            timeline.ineffective_faults = ineffective_faults_from_legacy_text(&timeline.notices);
-        }
-        if layout.schema.format as u32 <= Format::Sixteen as u32 {
-            add_subjects_from_legacy_text(&mut timeline.notice_kinds, &timeline.notices);
-        }
+        let timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_well_formed)?;
         stored.row.course = Some(Box::new(timeline));
     }
     Some(stored)
@@ -314,7 +281,7 @@ pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
 
 /// Decodes a row together with its subsets, additional metrics and series.
 pub(super) fn decode_full_row(json: &Json, layout: &Layout) -> Option<Row> {
-    let mut row = decode_row(json, layout)?.row;
+    let mut row = formats::decode_row(json, layout)?.row;
     row.parts =
         json["parts"].as_array().into_iter().flatten().map(|json| decode_part(layout, json)).collect::<Option<_>>()?;
     row.asked = decode_by_query(&json["asked"], |text| Unpacker::new(text).read_value())?;
@@ -335,7 +302,7 @@ pub(super) fn decode_full_row(json: &Json, layout: &Layout) -> Option<Row> {
         let bucket_ns = series[0].as_u64()?;
         let until_ns = series[1].as_u64()?;
         let faults = Encoded::decode(&series[2]).ok()?;
-        let values = decode_by_query(&series[3], |text| unpack_series(text, layout.schema.format != Format::Twelve))?;
+        let values = decode_by_query(&series[3], |text| unpack_series(text, formats::series_have_weights(layout)))?;
         row.series = Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values }));
     }
     Some(row)
@@ -354,12 +321,15 @@ fn decode_by_query<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Optio
     known.map(|(query, packed)| Some((query, unpack(packed.as_str()?)?))).collect()
 }
 
-/// Decodes the latencies of a line whose `row` has already been decoded.
-pub(super) fn decode_latencies(json: &Json, layout: &Layout, row: &Row) -> Option<Distributions> {
-    if layout.schema.format == Format::One {
-        return format1::decode_distributions(json);
-    }
+pub(super) fn decode_packed_distributions(json: &Json, row: &Row) -> Option<Distributions> {
+    Some(Distributions {
+        freshness: unpack_freshness(json["fresh"].as_str().unwrap_or_default())?,
+        tail: super::tail::decode(&json["tail"])?,
+        ..decode_packed_latencies(json, row)?
+    })
+}
 
+pub(super) fn decode_packed_latencies(json: &Json, row: &Row) -> Option<Distributions> {
     let count = |metric: Metric| row.number(&metric).map_or(0, |count| u64::from(count as u32));
     Some(Distributions {
         latency: unpack_latency(json["latency"].as_str().unwrap_or_default())?,

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::codec::{Codec, decode_full_row, decode_latencies};
+use super::codec::{Codec, decode_full_row};
+use super::formats::decode_latencies;
 use super::header_line::HeaderLine;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};

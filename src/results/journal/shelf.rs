@@ -7,7 +7,8 @@ use std::sync::Arc;
 use dynamo_sim_data::packed_run::{read_line_at, with_parsed_json};
 use serde_json::Value as Json;
 
-use super::codec::{self, Codec, decode_latencies, decode_row};
+use super::codec::{self, Codec};
+use super::formats::{decode_latencies, decode_row};
 use super::layout::Layout;
 use super::{Checksum, TRAILER_LEN, open};
 use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};

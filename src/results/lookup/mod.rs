@@ -136,13 +136,7 @@ impl<'a> MetricReader<'a> {
             has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|figure| figure.reference.is_some());
             written_series = spec.series;
         }
-        // Formats before 16 do not record `--chaos`, but their hash covers the generated values.
-        let hash = u128::from_str_radix(&manifest.scenario_hash, 16).unwrap_or_default();
-        let has_chaos = manifest.chaos
-            || manifest.format() < 16
-                && matches!(files, ResultFiles::Run(_))
-                && draft.is_ok_and(|draft| !draft.has_hash(hash));
-        parts.has_disruptions |= has_chaos;
+        parts.has_disruptions |= manifest.chaos;
         let is_self_contained =
             manifest.data.is_none() && !has_references && serde_json::from_str::<serde_json::Value>(text).is_ok();
         if let ResultFiles::Sweep(sweep) = files {
@@ -165,7 +159,7 @@ impl<'a> MetricReader<'a> {
             steps,
             declared_series: written_series,
             is_self_contained,
-            has_chaos,
+            has_chaos: manifest.chaos,
             rule: ReduceOptions::default(),
             has_mean_intervals: false,
             cell_cache: RefCell::default(),
@@ -214,8 +208,7 @@ impl<'a> MetricReader<'a> {
 
     fn was_measured(&self, slice: &MetricSlice) -> bool {
         let manifest = self.manifest;
-        let is_current = manifest.format() >= 10
-            && manifest.merged_by.is_none()
+        let is_current = manifest.contents().has_default_metrics
             && (matches!(self.files, ResultFiles::Run(_)) || self.store.contains(FINISHED));
         // Require the metric in every run: shards, and runs reused from an earlier sweep, may have been asked to record
         // different metrics.

@@ -11,13 +11,13 @@ use crate::campaign::aggregate::{Distributions, Row, Values};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
-use crate::measure::metrics::{HintCount, MetricOp};
 use crate::measure::{Metric, MetricValue};
 use crate::results::error::{Cause, StoredError};
 use crate::results::journal::{FINISHED, finished};
 use crate::results::outcomes::{Outcome, builder};
 use crate::results::reader::SweepFiles;
 use crate::results::summary::{SingleRunSummary, Value};
+use crate::results::upgrade::rows::upgrade_row;
 
 /// A callback that receives a run's setting, seed, metrics and latencies.
 type RunVisitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
@@ -35,7 +35,6 @@ impl MetricReader<'_> {
 
     pub(super) fn for_each_run(&self, visit: &mut RunVisitor<'_>) -> Result<(), StoredError> {
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
-        let upgrade_row = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };
         let mut rows = match self.files {
             ResultFiles::Sweep(_) if self.store.contains(FINISHED) => {
                 let lines = BufReader::new(self.store.reader(FINISHED)?);
@@ -43,7 +42,7 @@ impl MetricReader<'_> {
                     &self.store.file_path(FINISHED),
                     lines,
                     &mut |setting, seed, row, latencies| {
-                        visit(setting, seed, &upgrade_row(with_client_metrics(row)), &latencies);
+                        visit(setting, seed, &upgrade_row(row, self.manifest), &latencies);
                     },
                 );
             }
@@ -72,7 +71,7 @@ impl MetricReader<'_> {
             Some(())
         })?;
         for ((setting, seed), row) in rows {
-            visit(setting, seed, &upgrade_row(row), &Distributions::default());
+            visit(setting, seed, &upgrade_row(row, self.manifest), &Distributions::default());
         }
         Ok(())
     }
@@ -163,59 +162,4 @@ fn summary_values(columns: &BTreeMap<String, Metric>, values: &Named<Value>) -> 
         };
         Some((metric, value.as_f64().map_or(missing, MetricValue::Number)))
     }))
-}
-
-/// Marks hint and gossip durations that were still in progress at the end of a run, which formats before 12 omit.
-fn with_unfinished_times(mut row: Row) -> Row {
-    let pending = Metric::Hints(HintCount::Pending);
-    let settle = QueryFilter { window: Some("settle".into()), ..QueryFilter::default() };
-    let hints = row.value(&pending, &settle).and_then(MetricValue::number).or(row.number(&pending));
-    let has_split_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
-    for (metric, is_unfinished) in [
-        (Metric::HintsDrainTime, hints > Some(0.0)),
-        (Metric::GossipConvergenceRounds, has_split_rings),
-        (Metric::GossipConvergenceTime, has_split_rings),
-    ] {
-        if is_unfinished {
-            row.replace(Query { metric, narrow: QueryFilter::default() }, MetricValue::Never);
-        }
-    }
-    row
-}
-
-/// Derives the metrics of each client group and region from their raw counts. Journals before format 12 store only
-/// those counts, which they kept for drills and tables.
-fn with_client_metrics(mut row: Row) -> Row {
-    let groups = row.groups.iter().map(|group| {
-        (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])
-    });
-    let regions =
-        row.course.iter().flat_map(|timeline| &timeline.regions).filter(|region| !region.name.is_empty()).flat_map(
-            |region| {
-                region.windows.iter().map(|phase| {
-                    let window = Some(phase.window.clone()).filter(|name| name != "all");
-                    (
-                        window,
-                        format!("{REGION_PREFIX}{}", region.name),
-                        [phase.operations, phase.failed, phase.reads, phase.stale],
-                    )
-                })
-            },
-        );
-    let sample = row.sample_factor() as f64;
-    for (window, clients, counts) in groups.chain(regions) {
-        let [operations, failed, reads, stale] = counts.map(|count| count as f64 * sample);
-        let numbers = [
-            (Metric::Count(MetricOp::Ops), operations),
-            (Metric::Success(MetricOp::Ops), (operations - failed) / operations),
-            (Metric::StaleReads, if reads > 0.0 { stale } else { f64::NAN }),
-            (Metric::StaleFraction, stale / reads),
-        ];
-        let values = numbers
-            .into_iter()
-            .filter(|entry| entry.1.is_finite())
-            .map(|entry| (entry.0, MetricValue::Number(entry.1)));
-        row.parts.push((OperationSubset { window, clients: Some(clients) }, values.collect()));
-    }
-    row
 }

@@ -74,7 +74,7 @@ impl MetricReader<'_> {
 
     /// Returns whether the latency series record failed operations.
     pub fn series_have_failures(&self) -> bool {
-        self.manifest.format() >= 11 && self.manifest.merged_by.is_none()
+        self.manifest.contents().has_series_failures
     }
 
     /// Reads the series for these queries. Fails if any of them was not recorded.

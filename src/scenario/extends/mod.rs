@@ -16,7 +16,7 @@ use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings};
 use super::policies::Policies;
 use super::shorthand::short_forms;
-use super::source::{ParseCache, Source};
+use super::source::{Dialect, ParseCache, Source};
 use super::spec::{invalidate_origins, percentiles};
 use super::syntax::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
 use super::syntax::schema_cursor::SchemaCursor;
@@ -281,7 +281,7 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, SourceMap), Err
     let chain = read_chain(source, tree, &mut bases.files)?;
     let schema = shared_schema();
     let version = chain.iter().find_map(|(_, tree)| find_field(tree, "version"));
-    let rule = SwitchRule::new(source, version.and_then(|version| version.to_json().as_f64()) == Some(1.0));
+    let rule = SwitchRule::new(source.dialect(), version.and_then(|version| version.to_json().as_f64()) == Some(1.0));
     let mut layers = chain.into_iter().enumerate().rev().map(|(file, (path, mut tree))| {
         remove_fields(&mut tree, &[FIELD]);
         if file > 0 {
@@ -559,8 +559,8 @@ impl Source for MergedSource {
     fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
         Some(&self.bases)
     }
-    fn is_before_0_14(&self) -> bool {
-        self.inner.is_before_0_14()
+    fn dialect(&self) -> Dialect {
+        self.inner.dialect()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.inner.file(name)

@@ -1,16 +1,12 @@
 //! Preserves a mechanism's existing settings when an override, an axis or an extending file switches it `on`.
 //!
-//! Before release 0.14, `on` reset the settings to their defaults. That rule still applies to scenarios stored by those
-//! releases, and to the axes and bases of version 1 files.
-
-use std::sync::Arc;
+//! In the axes and bases of version 1 files, and in an older [`Dialect`], `on` resets the settings instead.
 
 use serde_json::Value as Json;
 
 use super::paths;
-use crate::scenario::policies::Policies;
 use crate::scenario::shorthand::normalize;
-use crate::scenario::source::Source;
+use crate::scenario::source::Dialect;
 use crate::scenario::spec::Chaos;
 use crate::scenario::syntax::json::{Entry, Node, Value};
 use crate::scenario::syntax::schema_cursor::SchemaCursor;
@@ -66,15 +62,15 @@ fn disables_all_faults(chaos: &[Entry]) -> bool {
 pub(crate) enum SwitchRule {
     Keep,
     ResetInVersion1,
-    ResetBefore0_14,
+    ResetInDialect,
 }
 
 impl SwitchRule {
-    pub fn new(source: &dyn Source, is_in_version_1_file: bool) -> SwitchRule {
+    pub fn new(dialect: Dialect, is_in_version_1_file: bool) -> SwitchRule {
         if is_in_version_1_file {
             SwitchRule::ResetInVersion1
-        } else if source.is_before_0_14() {
-            SwitchRule::ResetBefore0_14
+        } else if !dialect.keeps_switched_settings {
+            SwitchRule::ResetInDialect
         } else {
             SwitchRule::Keep
         }
@@ -85,48 +81,8 @@ impl SwitchRule {
         let reason = match self {
             SwitchRule::Keep => return None,
             SwitchRule::ResetInVersion1 => "because this is a version 1 file; version 2 keeps them",
-            SwitchRule::ResetBefore0_14 => "because this scenario was saved by a dynamo-sim release before 0.14",
+            SwitchRule::ResetInDialect => "because this scenario was saved by a dynamo-sim release before 0.14",
         };
         Some(format!("`on` resets the settings of {path} to their defaults {reason}"))
-    }
-}
-
-/// Wraps a source so that `on` resets settings, as in releases before 0.14. It returns the scenario's own text, from
-/// before any base files were merged in.
-pub(crate) struct LegacySwitchSource(pub Arc<dyn Source + Send>);
-
-impl Source for LegacySwitchSource {
-    fn name(&self) -> &str {
-        self.0.name()
-    }
-    fn text(&self) -> &str {
-        match self.0.bases() {
-            Some(Ok(bases)) => &bases.files[0].1,
-            Some(Err(_)) | None => self.0.text(),
-        }
-    }
-    fn comments(&self) -> bool {
-        self.0.comments()
-    }
-    fn stem(&self) -> &str {
-        self.0.stem()
-    }
-    fn notice(&self) -> Option<&str> {
-        self.0.notice()
-    }
-    fn policies(&self) -> Policies {
-        self.0.policies()
-    }
-    fn is_before_0_11(&self) -> bool {
-        self.0.is_before_0_11()
-    }
-    fn is_of_0_11(&self) -> bool {
-        self.0.is_of_0_11()
-    }
-    fn is_before_0_14(&self) -> bool {
-        true
-    }
-    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        self.0.file(name)
     }
 }

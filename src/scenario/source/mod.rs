@@ -2,12 +2,14 @@
 //!
 //! A run never accesses the file system. The text is passed in, and data files are requested through [`Source`].
 
+pub(crate) mod dialect;
 pub(crate) mod file_kind;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+pub use dialect::Dialect;
 pub(crate) use dynamo_sim_data::files::cache::ParseCache;
 
 use super::errors::{Errors, SourceMap};
@@ -47,22 +49,10 @@ pub trait Source: Sync {
     fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
         None
     }
-    /// Returns whether the scenario was stored by a release before 0.11. In those releases, a short form in an override
-    /// or axis replaces the whole object, and a sweep skips a local write level that has no `write_coordinator`.
+    /// Returns the rules by which the scenario is read. They are those of an earlier release if it stored the scenario.
     #[doc(hidden)]
-    fn is_before_0_11(&self) -> bool {
-        false
-    }
-    /// Returns whether the scenario was stored by release 0.11. In that release, a short form in an axis set only the
-    /// field that it abbreviates, even in a version 1 file. Later releases do that only in version 2.
-    #[doc(hidden)]
-    fn is_of_0_11(&self) -> bool {
-        false
-    }
-    /// Returns whether the scenario was stored by a release before 0.14, in which `on` reset a mechanism's settings.
-    #[doc(hidden)]
-    fn is_before_0_14(&self) -> bool {
-        false
+    fn dialect(&self) -> Dialect {
+        Dialect::CURRENT
     }
     /// Reads a data file. `name` is relative to the scenario.
     ///
@@ -146,14 +136,8 @@ impl Source for Edited<'_> {
     fn parsed_files(&self) -> Option<&ParseCache> {
         self.of.parsed_files()
     }
-    fn is_before_0_11(&self) -> bool {
-        self.of.is_before_0_11()
-    }
-    fn is_of_0_11(&self) -> bool {
-        self.of.is_of_0_11()
-    }
-    fn is_before_0_14(&self) -> bool {
-        self.of.is_before_0_14()
+    fn dialect(&self) -> Dialect {
+        self.of.dialect()
     }
 }
 
@@ -197,14 +181,8 @@ impl Source for CachingSource {
     fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
         self.0.bases()
     }
-    fn is_before_0_11(&self) -> bool {
-        self.0.is_before_0_11()
-    }
-    fn is_of_0_11(&self) -> bool {
-        self.0.is_of_0_11()
-    }
-    fn is_before_0_14(&self) -> bool {
-        self.0.is_before_0_14()
+    fn dialect(&self) -> Dialect {
+        self.0.dialect()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.0.file(name)

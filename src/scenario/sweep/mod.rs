@@ -235,7 +235,7 @@ pub fn combination(index: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &m
     )
 }
 
-/// How the values of an axis are applied. This depends on the file's format version and the release that stored it.
+/// How the values of an axis are applied. This depends on the file's format version and dialect.
 pub(super) struct AxisRules {
     /// Whether a short form replaces the whole object, rather than only the field that it abbreviates.
     pub replaces_objects: bool,

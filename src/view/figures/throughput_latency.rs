@@ -46,13 +46,11 @@ impl LoadCurves<'_> {
     }
 }
 
-/// Returns the numeric load axis with the most values. Results before format 4 do not mark load axes, so any rate axis
-/// counts.
+/// Returns the numeric load axis with the most values.
 fn load_axis(settings: &Settings) -> Option<NumericAxis> {
     let numeric = settings.files.values.axes.iter().filter_map(|sweep_axis| {
         let axis = NumericAxis::from_settings(settings, &sweep_axis.name)?;
-        let is_load = sweep_axis.load || axis.unit == AxisUnit::PerSecond && sweep_axis.unit.is_none();
-        if is_load && settings.axes.contains(&axis.name) { Some(axis) } else { None }
+        if sweep_axis.load && settings.axes.contains(&axis.name) { Some(axis) } else { None }
     });
     numeric.max_by_key(|axis| settings.values(&axis.name).len())
 }

@@ -221,7 +221,7 @@ function expectations(sweep) {
     return its ? sweep.name(its) : "";
   };
   const found = (one) => (isNumber(one.value) ? [one.seeds_range ? one.seeds_range.filter(({ words }, at, all) => !at || words !== all[0].words).map(({ value, words }, at) => [at ? " to " : "", el("data", { value }, words)]) : one.words?.measured ? el("data", { value: one.value }, one.words.measured) : shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
-  const whose = (one) => (one.seeds_range ? " min–max across seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " across runs" : " median of runs");
+  const whose = (one) => (one.seeds_range ? " min–max across seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : " median of runs");
   const why = (one) => [one.because && el("div", {}, one.because), one.claim && el("div", { class: "claim" }, typeof one.claim === "string" ? one.claim : JSON.stringify(one.claim))];
   const hasWhy = summary.expect.some((one) => one.because || one.claim);
   const rows = [];

@@ -1,5 +1,6 @@
 //! The only module that writes files. Each write is atomic, and never follows an existing symbolic link.
 
+use std::collections::BTreeMap;
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
@@ -48,7 +49,67 @@ pub(crate) fn output_error(path: &Path) -> impl Fn(io::Error) -> OutputError {
 
 /// Writes a file whose name the program chose. Unlike [`write_new`], this also replaces a pipe or device.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
-    publish(&partial_path(path), path, stage(path, bytes))
+    StagedFile::with_bytes(path, bytes)?.publish()
+}
+
+/// A file under its temporary name. It is removed when dropped, unless it has been published.
+#[derive(Debug)]
+pub(super) struct StagedFile {
+    path: PathBuf,
+    is_published: bool,
+}
+
+impl StagedFile {
+    /// Creates the temporary file for `path`. It gets the permissions of the file that it will replace.
+    pub fn create(path: &Path) -> Result<(StagedFile, fs::File), OutputError> {
+        let file = create(&partial_path(path)).map_err(output_error(path))?;
+        #[cfg(unix)]
+        copy_permissions(path, &file);
+        Ok((StagedFile { path: path.into(), is_published: false }, file))
+    }
+
+    /// Writes the temporary file for `path`, and syncs it to disk.
+    pub fn with_bytes(path: &Path, bytes: &[u8]) -> Result<StagedFile, OutputError> {
+        let (staged, mut file) = StagedFile::create(path)?;
+        file.write_all(bytes).and_then(|()| file.sync_all()).map_err(output_error(path))?;
+        Ok(staged)
+    }
+
+    /// Returns the final path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Renames the file to its final name.
+    pub fn publish(mut self) -> Result<(), OutputError> {
+        fs::rename(partial_path(&self.path), &self.path).map_err(output_error(&self.path))?;
+        self.is_published = true;
+        Ok(())
+    }
+}
+
+impl Drop for StagedFile {
+    fn drop(&mut self) {
+        if !self.is_published {
+            // Ignore a failure, since the error that abandoned the file is the useful one.
+            let _ = fs::remove_file(partial_path(&self.path));
+        }
+    }
+}
+
+/// Gives `file` the group and mode of the regular file at `original`, if there is one. Errors are ignored, because some
+/// file systems have no permissions.
+#[cfg(unix)]
+fn copy_permissions(original: &Path, file: &fs::File) {
+    use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+
+    let Some(original) = original.symlink_metadata().ok().filter(fs::Metadata::is_file) else { return };
+    let mut mode = original.mode() & 0o777;
+    if fchown(file, None, Some(original.gid())).is_err() {
+        // The file stays in another group, which must get no more access than all other users.
+        mode &= 0o707 | (mode & 0o007) << 3;
+    }
+    let _ = file.set_permissions(fs::Permissions::from_mode(mode));
 }
 
 /// A file waiting to be written.
@@ -57,17 +118,19 @@ pub(crate) struct NewFile {
     pub bytes: Vec<u8>,
 }
 
-/// Writes a group of files. None gets its final name until all are on disk. If the disk fills up, the next attempt
-/// therefore finds no existing file that it would refuse to overwrite.
+/// Like [`replace`], for a group of files. None gets its final name until all are on disk, so a full disk leaves the
+/// earlier files unchanged.
+pub(crate) fn replace_all<'a>(files: impl IntoIterator<Item = &'a NewFile>) -> Result<(), OutputError> {
+    // Derived scenarios may share the copy of a data file.
+    let files: BTreeMap<&Path, &[u8]> = files.into_iter().map(|file| (&*file.path, &*file.bytes)).collect();
+    let staged: Result<Vec<_>, _> = files.iter().map(|(path, bytes)| StagedFile::with_bytes(path, bytes)).collect();
+    staged?.into_iter().try_for_each(StagedFile::publish)
+}
+
+/// Like [`replace_all`], for files that the user may have named, so a pipe or device is written directly.
 pub(crate) fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
     let (streams, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_stream(&file.path));
-    let staged: Result<Vec<_>, _> =
-        files.iter().map(|file| stage(&file.path, &file.bytes).map_err(output_error(&file.path))).collect();
-    let staged = staged.inspect_err(|_| files.iter().for_each(|file| drop(remove(&partial_path(&file.path)))))?;
-    files
-        .iter()
-        .zip(staged)
-        .try_for_each(|(file, staged)| publish(&partial_path(&file.path), &file.path, Ok(staged)))?;
+    replace_all(files.iter().copied())?;
     files.iter().try_for_each(|file| remove(&provisional_marker_path(&file.path)).map_err(output_error(&file.path)))?;
     streams.iter().try_for_each(|stream| write_new(&stream.path, &stream.bytes))
 }
@@ -96,10 +159,6 @@ fn partial_path(path: &Path) -> PathBuf {
     name.into()
 }
 
-fn stage(path: &Path, bytes: &[u8]) -> io::Result<fs::File> {
-    create(&partial_path(path)).and_then(|mut file| file.write_all(bytes).map(|()| file))
-}
-
 /// Creates an empty file, removing any file or link of that name first.
 pub(super) fn create(path: &Path) -> io::Result<fs::File> {
     remove(path).and_then(|()| fs::File::create_new(path))
@@ -122,16 +181,6 @@ pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
         return Err(io::Error::other("is a symbolic link; remove it, or use --out to choose another directory"));
     }
     fs::create_dir_all(path)
-}
-
-/// Syncs a written file and renames it to its final name. If writing failed, removes the partial file.
-pub(super) fn publish(partial: &Path, path: &Path, written: std::io::Result<fs::File>) -> Result<(), OutputError> {
-    let published = written.and_then(|file| file.sync_all()).and_then(|()| fs::rename(partial, path));
-    published.map_err(|error| {
-        // Ignore a failure to remove the file, since the first error is the useful one.
-        let _ = fs::remove_file(partial);
-        OutputError { path: path.to_path_buf(), reason: error.to_string() }
-    })
 }
 
 /// Returns whether a directory containing this entry still counts as empty. This holds for unfinished files, and for

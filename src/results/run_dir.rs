@@ -1,7 +1,7 @@
-//! Writes a results directory. It is checked for writability before the simulation, and then filled file by file.
+//! Writes a results directory. It is checked for writability before the simulation.
 //!
-//! Each file appears atomically: it is written under another name, synced to disk and renamed. The manifest comes last
-//! and lists all other files.
+//! All files are first written under temporary names and synced to disk, so a failed write leaves earlier results
+//! unchanged. The manifest comes last and lists all other files. Once it is on disk, they are renamed.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,13 +12,13 @@ pub(crate) use super::manifest::MANIFEST;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
-use super::files::{self, OutputError, output_error, publish};
+use super::files::{self, OutputError, StagedFile, output_error};
 use super::folders::replacement::{FORCE, FolderContents, Permission};
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, MESSAGE_REVISION, ManifestFile};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
 pub use super::stored::{StoredResults, sealed};
-use super::unfinished::{self, UnfinishedList};
+use super::unfinished;
 use crate::encoding::{Encoded, Named};
 
 /// A results directory that this process has locked for writing. The operating system releases the lock even if the
@@ -26,13 +26,12 @@ use crate::encoding::{Encoded, Named};
 #[derive(Debug)]
 pub struct RunDir {
     path: PathBuf,
-    _lock: DirectoryLock,
     runs: Provenance,
-    written: Vec<(String, u128)>,
-    /// The files of earlier results, manifest first. They stay until the first new file is complete, so that an
-    /// interrupted run destroys nothing.
+    /// The files that are waiting for the manifest, with their names and hashes. They are dropped before the lock.
+    staged: Vec<(String, u128, StagedFile)>,
+    _lock: DirectoryLock,
+    /// The files of earlier results, manifest first.
     stale_files: Vec<String>,
-    unfinished: Option<UnfinishedList>,
     /// The other build whose results were in the directory, and the path of their backup.
     backup: Option<(Build, PathBuf)>,
     /// Descriptions of the other runs that were in the directory.
@@ -94,10 +93,9 @@ impl RunDir {
             path: path.to_path_buf(),
             _lock: lock,
             runs: runs.clone(),
-            written: Vec::new(),
+            staged: Vec::new(),
             losses: contents.describe_losses(),
             stale_files: contents.files_to_remove,
-            unfinished: None,
             backup,
         })
     }
@@ -107,24 +105,25 @@ impl RunDir {
         self.backup.as_ref()
     }
 
-    /// Adds a file to the unfinished list before it is published. The first call removes earlier results.
-    fn register_pending(&mut self, name: &str) -> Result<(), OutputError> {
-        let list = match &mut self.unfinished {
-            Some(list) => list,
-            none => none.insert(UnfinishedList::create(&self.path, &self.runs, &self.stale_files)?),
-        };
-        list.add(name).map_err(output_error(&self.path))?;
-        std::mem::take(&mut self.stale_files).iter().try_for_each(|name| self.remove(name))
+    /// Adds a file that is complete under its temporary name. The manifest comes last and completes the directory.
+    fn add(&mut self, name: &str, hash: u128, file: StagedFile) -> Result<(), OutputError> {
+        self.staged.push((name.into(), hash, file));
+        if name == MANIFEST { self.publish() } else { Ok(()) }
     }
 
-    /// Records the hash of a published file. The manifest comes last and completes the directory.
-    fn record(&mut self, name: &str, hash: u128) -> Result<(), OutputError> {
-        self.written.push((name.to_string(), hash));
-        if name == MANIFEST {
-            self.unfinished = None;
-            self.remove(unfinished::NAME)?;
+    /// Replaces the earlier results with the staged files. No manifest exists meanwhile, so old and new are never read
+    /// together.
+    fn publish(&mut self) -> Result<(), OutputError> {
+        let staged = std::mem::take(&mut self.staged);
+        let names = staged.iter().map(|(name, ..)| name).chain(&self.stale_files);
+        unfinished::write_list(&self.path, &self.runs, names)?;
+        for name in &self.stale_files {
+            self.remove(name)?;
         }
-        Ok(())
+        for (_, _, file) in staged {
+            file.publish()?;
+        }
+        self.remove(unfinished::NAME)
     }
 
     /// Removes a file if it exists.
@@ -146,45 +145,35 @@ impl RunDir {
         &self.runs
     }
 
-    /// Writes one file atomically.
+    /// Writes one file. It appears together with the manifest.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), OutputError> {
-        self.register_pending(name)?;
-        files::replace(&self.path.join(name), bytes)?;
-        self.record(name, xxh3_128(bytes))
+        self.add(name, xxh3_128(bytes), StagedFile::with_bytes(&self.path.join(name), bytes)?)
     }
 
-    /// Starts a file that is written incrementally during a run. [`RunDir::keep`] publishes it.
+    /// Starts a file that is written incrementally during a run. It is removed unless it is passed to [`RunDir::keep`].
     ///
     /// # Errors
     /// See [`RunDir::write`].
     pub fn begin(&self, name: &str) -> Result<PartialFile, OutputError> {
-        let partial = self.path.join(format!("{name}.partial"));
-        let file = files::create(&partial).map_err(output_error(&partial))?;
-        Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new() })
+        let (staged, file) = StagedFile::create(&self.path.join(name))?;
+        Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new(), staged })
     }
 
-    /// Publishes a file that was begun with [`RunDir::begin`]. If `written` is an error, removes the partial file
-    /// instead.
+    /// Completes a file that was begun with [`RunDir::begin`].
     ///
     /// # Errors
-    /// See [`RunDir::write`].
+    /// Fails like [`RunDir::write`], or if `written` is an error.
     pub fn keep(&mut self, name: &str, written: std::io::Result<PartialFile>) -> Result<(), OutputError> {
-        if written.is_ok() {
-            self.register_pending(name)?;
-        }
-        let mut hash = 0;
-        let written = written.and_then(|written| {
-            hash = written.hash.digest128();
-            written.file.into_inner().map_err(std::io::IntoInnerError::into_error)
-        });
-        publish(&self.path.join(format!("{name}.partial")), &self.path.join(name), written)?;
-        self.record(name, hash)
+        let PartialFile { mut file, hash, staged } = written.map_err(output_error(&self.path.join(name)))?;
+        file.flush().and_then(|()| file.get_ref().sync_all()).map_err(output_error(staged.path()))?;
+        drop(file);
+        self.add(name, hash.digest128(), staged)
     }
 
-    /// Streams a file's contents from `write` and publishes it atomically.
+    /// Streams a file's contents from `write`.
     ///
     /// # Errors
     /// Fails like [`RunDir::write`], or if `write` fails.
@@ -203,8 +192,9 @@ impl RunDir {
     /// # Errors
     /// See [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
-        self.written.sort();
-        self.write(MANIFEST, manifest.render(&self.runs, &self.written).as_bytes())
+        let mut hashes: Vec<_> = self.staged.iter().map(|(name, hash, _)| (name.clone(), *hash)).collect();
+        hashes.sort();
+        self.write(MANIFEST, manifest.render(&self.runs, &hashes).as_bytes())
     }
 }
 
@@ -259,6 +249,7 @@ impl Manifest<'_> {
 pub struct PartialFile {
     file: BufWriter<fs::File>,
     hash: Xxh3,
+    staged: StagedFile,
 }
 
 impl Write for PartialFile {
@@ -286,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn old_results_are_kept_until_first_write() {
+    fn old_results_are_kept_until_manifest_is_written() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
         let mut run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
@@ -297,11 +288,9 @@ mod tests {
             .expect("the same scenario may run again");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "manifest.json"], "nothing is new yet");
         second_run.write("b.csv", b"x\n").expect("it can be written");
-        assert_eq!(
-            sorted_entries(path).expect("it is there"),
-            ["b.csv", unfinished::NAME],
-            "old and new are never mixed"
-        );
+        assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "b.csv.partial", "manifest.json"]);
+        second_run.finish(&manifest_for("abc")).expect("it can be written");
+        assert_eq!(sorted_entries(path).expect("it is there"), ["b.csv", "manifest.json"]);
     }
 
     #[test]

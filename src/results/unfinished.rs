@@ -1,14 +1,12 @@
 //! Tracks the files that a command has touched in a directory until it writes the manifest. Without this list, the
 //! leftovers of a killed command could not be distinguished from the user's own files.
 
-use std::fs::File;
-use std::io::{self, Write};
 use std::path::Path;
 
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::error::Cause;
-use super::files::{self, OutputError, output_error};
+use super::files::{self, OutputError};
 use super::journal;
 use super::provenance::Provenance;
 use super::untrusted::{is_file_name, read_metadata_file};
@@ -43,19 +41,12 @@ pub(super) fn interruption_cause(directory: &Path) -> Option<Cause> {
     markers.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause)
 }
 
-/// The open list of unfinished files.
-#[derive(Debug)]
-pub(super) struct UnfinishedList(File);
-
-impl UnfinishedList {
-    /// Creates the list, starting with the `earlier` files that are about to be removed.
-    pub fn create(directory: &Path, runs: &Provenance, earlier: &[String]) -> Result<UnfinishedList, OutputError> {
-        let path = directory.join(NAME);
-        files::replace(&path, format!("{}\n{}\n", provenance_hash(runs), earlier.join("\n")).as_bytes())?;
-        files::reopen(&path).map(UnfinishedList).map_err(output_error(&path))
-    }
-
-    pub fn add(&mut self, name: &str) -> io::Result<()> {
-        self.0.write_all(format!("{name}\n").as_bytes())
-    }
+/// Writes the list, with the files that are about to be added or removed.
+pub(super) fn write_list<'a>(
+    directory: &Path,
+    runs: &Provenance,
+    names: impl Iterator<Item = &'a String>,
+) -> Result<(), OutputError> {
+    let lines: Vec<String> = [provenance_hash(runs)].into_iter().chain(names.cloned()).collect();
+    files::replace(&directory.join(NAME), (lines.join("\n") + "\n").as_bytes())
 }

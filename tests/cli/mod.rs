@@ -8,6 +8,8 @@ mod escaping;
 mod exit_status_and_streams;
 mod help;
 mod output_kinds;
+#[cfg(unix)]
+mod replaced_files;
 mod signals;
 mod suite_failures;
 mod suites;

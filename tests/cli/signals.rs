@@ -90,11 +90,12 @@ fn rerun_after_kill_writes_same_files() {
 }
 
 /// Runs a command with a file size limit of `blocks`, and asserts that it exits with status 4.
-fn run_with_full_disk(directory: &Folder, blocks: u32, command: &str) {
+pub(super) fn run_with_full_disk(directory: &Folder, blocks: u32, command: &str) {
     let line = format!("ulimit -f {blocks}; exec \"$0\" {command}");
     let mut shell = std::process::Command::new("sh");
-    let output = shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(directory.path()).output().unwrap();
-    assert_eq!(status(&output), 4, "{}", crate::common::combined_output(&output));
+    let output =
+        shell.args(["-c", &line]).arg(crate::common::tested_program()).current_dir(directory.path()).output().unwrap();
+    assert_eq!(status(&output), 4, "{command}: {}", crate::common::combined_output(&output));
 }
 
 #[test]
@@ -103,12 +104,28 @@ fn rerun_after_full_disk_succeeds() {
     let run = "run smallest --set duration=3s --set measure.bucket=1ms -q -o out";
     let directory = folder(&[]);
     run_with_full_disk(&directory, 150, run);
-    assert!(directory.join("out/summary.json").exists());
-    directory.assert_refused("report out", 2, "contains unfinished results");
+    assert!(directory.files("out").is_empty());
     directory.run_ok(run);
     directory.write("out/notes.txt", "mine");
     let complete = directory.files("out");
     run_with_full_disk(&directory, 150, run);
+    assert_same_files(&directory.files("out"), &complete);
+}
+
+#[test]
+fn rerun_succeeds_after_files_were_partly_renamed() {
+    let run = "run smallest --set duration=100ms -q -o out";
+    let directory = folder(&[]);
+    directory.run_ok(run);
+    directory.write("out/notes.txt", "mine");
+    let complete = directory.files("out");
+
+    // A file cannot replace a directory, so the command stops after it has removed the manifest.
+    std::fs::remove_file(directory.join("out/staleness.csv")).unwrap();
+    std::fs::create_dir(directory.join("out/staleness.csv")).unwrap();
+    directory.run_expecting(run, 4);
+    std::fs::remove_dir(directory.join("out/staleness.csv")).unwrap();
+    directory.assert_refused("report out", 2, "contains unfinished results");
     directory.assert_refused("run smallest -o out", 4, "contains unrelated files");
     directory.run_ok(run);
     assert_same_files(&directory.files("out"), &complete);

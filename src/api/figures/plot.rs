@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use super::output_paths::{self, Location};
 use crate::api::files::overwrite_guard::{check_overwrite, check_own_output, check_same_kind};
-use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, write_file};
+use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results};
 use crate::plot::Drawing;
-use crate::results::files::{NewFile, create_directory, output_error, replace};
+use crate::results::files::{NewFile, create_directory, output_error, replace_all, write_batch};
 use crate::results::summary::Summary;
 use crate::scenario::errors::nearest;
 use crate::scenario::show::options::UNWINDOWED_FIGURES;
@@ -228,18 +228,16 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         notes.extend(results.figure_notes(rendered, options, location)?);
     }
 
-    let mut paths = Vec::new();
-    for NewFile { path, bytes } in new_files {
+    for NewFile { path, .. } in &new_files {
         let directory = path.parent().unwrap_or(Path::new(""));
         let created = if options.out.is_some() { fs::create_dir_all(directory) } else { create_directory(directory) };
         created.map_err(output_error(directory))?;
-        match file {
-            Some(_) => write_file(&path, bytes)?,
-            None => replace(&path, &bytes)?,
-        }
-        paths.push(path);
     }
-    Ok(Plots { paths, notes })
+    match file {
+        Some(_) => write_batch(&new_files)?,
+        None => replace_all(&new_files)?,
+    }
+    Ok(Plots { paths: new_files.into_iter().map(|file| file.path).collect(), notes })
 }
 
 /// Builds the figures of each result. Fails if the options request a figure that no result has.

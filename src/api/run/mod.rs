@@ -96,10 +96,7 @@ impl Plan {
         let provenance = Provenance::from_campaign(&self.campaign, None);
         let mut directory = self.prepare_directory(&destination, &provenance)?;
         let history = simulation.has_history().then(|| directory.begin(HISTORY_FILE)).transpose()?;
-        // An incomplete history is useless.
-        let outcome =
-            simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY_FILE}.partial"))));
-        let (run, history) = outcome?;
+        let (run, history) = simulation.run(history)?;
         history.map(|history| directory.keep(HISTORY_FILE, history)).transpose()?;
         let single = simulation.evaluate(&run);
         for (name, bytes) in single.files().into_iter().filter(|(name, _)| *name != "scenario.json") {

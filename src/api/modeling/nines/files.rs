@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::{EpisodeOptions, Error, Loaded, Nines, Scenario, view};
 use crate::api::{Existing, Layout, OutputError};
-use crate::results::files::{is_ignorable, output_error, remove, replace, sorted_entries};
+use crate::results::files::{NewFile, is_ignorable, output_error, remove, replace_all, sorted_entries};
 use crate::results::folders::names::default_folder;
 use crate::results::folders::replacement::replacement_note;
 use crate::results::untrusted::read_metadata_file;
@@ -93,24 +93,28 @@ fn is_generated_file(name: &str) -> bool {
 impl Nines {
     /// Writes the estimates into the directory `path`.
     fn write(&self, path: &Path, scenario: &Scenario) -> Result<(), Error> {
-        if path.join(SUMMARY).exists() {
-            for name in sorted_entries(path).map_err(output_error(path))?.iter().filter(|name| is_generated_file(name))
-            {
-                remove(&path.join(name)).map_err(output_error(&path.join(name)))?;
-            }
-        }
-        replace(&path.join(SUMMARY), self.json().as_ref())?;
-        replace(&path.join(TABLE), self.csv().as_ref())?;
+        let new_file = |name: &str, bytes: Vec<u8>| NewFile { path: path.join(name), bytes };
+        let mut files = vec![new_file(SUMMARY, self.json().into()), new_file(TABLE, self.csv().into())];
         for row in &self.rows {
             if let Some(loss) = &row.loss_scenario {
-                let files =
-                    scenario.derived_files(&path.join(view::nines::loss_scenario_file_name(row)), &loss.to_string());
-                files.iter().try_for_each(|file| replace(&file.path, &file.bytes))?;
+                let loss_path = path.join(view::nines::loss_scenario_file_name(row));
+                files.extend(scenario.derived_files(&loss_path, &loss.to_string()));
             }
         }
         for figure in self.figures() {
-            replace(&path.join(format!("{}.svg", figure.name())), figure.svg(&Layout::default())?.as_ref())?;
-            replace(&path.join(format!("{}.png", figure.name())), figure.png(&Layout::default())?.as_ref())?;
+            files.push(new_file(&format!("{}.svg", figure.name()), figure.svg(&Layout::default())?.into()));
+            files.push(new_file(&format!("{}.png", figure.name()), figure.png(&Layout::default())?));
+        }
+
+        let has_earlier_results = path.join(SUMMARY).exists();
+        replace_all(&files)?;
+        if has_earlier_results {
+            for name in sorted_entries(path).map_err(output_error(path))? {
+                let earlier = path.join(&name);
+                if is_generated_file(&name) && files.iter().all(|file| file.path != earlier) {
+                    remove(&earlier).map_err(output_error(&earlier))?;
+                }
+            }
         }
         Ok(())
     }

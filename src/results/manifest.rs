@@ -4,6 +4,7 @@
 
 use super::provenance::{
     Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, describe_sampling,
+    sanitize_for_terminal,
 };
 use serde_json::Value as Json;
 
@@ -19,6 +20,10 @@ pub(super) const FORMAT: u64 = 17;
 /// stays the same. Within one revision, `compare` matches notices by their text, and `replay` checks the numbers in
 /// messages.
 pub(super) const MESSAGE_REVISION: u64 = 1;
+
+/// An entry in the manifest's `recorded` list, which marks runs that were simulated for a sweep with different bounds.
+/// It tells `replay` not to expect identical files, since a new sweep may store different data.
+pub(crate) const REEVALUATED_MARKER: &str = "the numbers of an earlier sweep";
 
 /// All fields of format 1.
 const FORMAT_1_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
@@ -254,6 +259,16 @@ impl ManifestFile {
     /// newer format, which may have files that this build would not find.
     pub(super) fn is_superseded_by(&self, runs: &Provenance) -> bool {
         runs.has_scenario_hash(&self.scenario_hash) && self.build() != runs.build() && self.format() <= FORMAT
+    }
+
+    pub(crate) fn has_scenario_and_build_of(&self, runs: &Provenance) -> bool {
+        runs.has_scenario_hash(&self.scenario_hash) && self.build() == runs.build()
+    }
+
+    /// Describes the metrics that the stored results recorded on request and that `runs` lack.
+    pub(super) fn describe_extra_metrics(&self, runs: &Provenance) -> Option<String> {
+        let extra = self.recorded.iter().find(|name| !runs.has_recorded(name) && *name != REEVALUATED_MARKER)?;
+        Some(sanitize_for_terminal(&format!("results that also recorded {extra}")))
     }
 
     /// Describes how the stored results differ from `runs`, or returns `None` if they are the same runs.

@@ -113,9 +113,9 @@ pub(crate) fn merge_journals(
     Ok(MergedRuns { aggregate, provenance, notices })
 }
 
-/// Returns the build that simulated a shard or an interrupted sweep, if its journal is readable.
-pub(crate) fn read_shard_build(directory: &Path) -> Option<Build> {
-    Some(open_shard_journal(directory, Coverage::Partial).ok()?.provenance.build())
+/// Returns the provenance of a shard or an interrupted sweep, if its journal is readable.
+pub(crate) fn read_shard_provenance(directory: &Path) -> Option<Provenance> {
+    Some(open_shard_journal(directory, Coverage::Partial).ok()?.provenance)
 }
 
 fn open_shard_journal(directory: &Path, coverage: Coverage) -> Result<ShardJournal<'_>, StoredError> {

@@ -186,6 +186,11 @@ impl Provenance {
         self.build() == Build::current() && self.partial.is_none()
     }
 
+    /// Returns whether the runs recorded this metric, series or histogram on request.
+    pub(crate) fn has_recorded(&self, name: &str) -> bool {
+        self.recorded.iter().any(|recorded| recorded == name)
+    }
+
     /// Returns the build that simulated the runs.
     pub fn build(&self) -> Build {
         Build { program: self.header.program.clone(), mark: self.mark.clone() }

@@ -6,16 +6,13 @@ use super::error::{Cause, StoredError};
 use super::file_store::Store;
 use super::journal::finished::for_each_record;
 use super::journal::{Codec, FINISHED, Shelf};
+use super::manifest::REEVALUATED_MARKER;
 use super::merge::MergedRuns;
 use super::provenance::{Build, Provenance};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::backfill::{Backfill, MissingData};
 use crate::campaign::runs::facts::{Fact, FactValue, RunFacts};
-
-/// An entry in the manifest's `recorded` list, which marks runs that were simulated for a sweep with different bounds.
-/// It tells `replay` not to expect identical files, since a new sweep may store different data.
-pub(crate) const REEVALUATED_MARKER: &str = "the numbers of an earlier sweep";
 
 pub(crate) enum LoadError {
     Unreadable(StoredError),

@@ -47,6 +47,7 @@ impl ReusableRuns {
             covers_seeds && campaign.sampling.can_resume(earlier.sampling, (last.checked_sub(first)? + 1) as usize);
         // An identical sweep reuses no runs, so that a user can repeat a sweep to check that it gives the same results.
         let is_repeat = earlier == expected
+            && stored.decoded.recorded.len() == expected.recorded.len()
             && campaign.sampling == Sampling::Fixed
             && campaign.rank_by.is_none()
             && has_same_columns_and_figures(path, &campaign.loaded.show_config);
@@ -73,7 +74,6 @@ impl ReusableRuns {
     }
 
     /// Returns whether the run with this setting and seed is available.
-    #[cfg(feature = "cli")]
     pub fn has(&self, setting: u32, seed: u64) -> bool {
         self.offsets.contains_key(&(setting, seed))
     }

@@ -192,10 +192,25 @@ impl RunDir {
     /// # Errors
     /// See [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
+        self.write(MANIFEST, manifest.render(&self.runs, &self.hashes()).as_bytes())
+    }
+
+    /// Like [`RunDir::finish`], with the manifest of other results whose files have been copied here.
+    pub(crate) fn finish_like(&mut self, original: &ManifestFile) -> Result<(), OutputError> {
+        let manifest = ManifestFile { files: file_list(&self.hashes()), xxh3: None, ..original.clone() };
+        self.write(MANIFEST, sealed(&manifest.encode()).as_bytes())
+    }
+
+    /// Returns the hashes of the files written so far, sorted by name.
+    fn hashes(&self) -> Vec<(String, u128)> {
         let mut hashes: Vec<_> = self.staged.iter().map(|(name, hash, _)| (name.clone(), *hash)).collect();
         hashes.sort();
-        self.write(MANIFEST, manifest.render(&self.runs, &hashes).as_bytes())
+        hashes
     }
+}
+
+fn file_list(hashes: &[(String, u128)]) -> Named<String> {
+    hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect()
 }
 
 /// The contents of a manifest, apart from the list of files.
@@ -218,7 +233,7 @@ impl Manifest<'_> {
     pub(crate) fn render(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
         let mut manifest = self.to_manifest_file();
         manifest.set_provenance(runs);
-        manifest.files = files.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
+        manifest.files = file_list(files);
         sealed(&manifest.encode())
     }
 

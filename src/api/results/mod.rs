@@ -412,13 +412,40 @@ impl Results {
         check_no_data_file_in(destination.path(), &self.data_hashes())?;
         let provenance = self.manifest.provenance();
         let mut directory = RunDir::prepare_with_provenance(destination.path(), &provenance, destination.permission())?;
-        for name in self.file_names().chain([MANIFEST]) {
-            let mut file = self.store.reader(name)?;
-            directory.stream(name, |out| std::io::copy(&mut file, out).map(drop).map_err(|error| error.to_string()))?;
+        self.copy_files(self.file_names(), &mut directory)?;
+        match self.results_with_more_files(&destination) {
+            None => self.copy_files([MANIFEST].into_iter(), &mut directory)?,
+            Some(earlier) => {
+                earlier.copy_files(earlier.file_names().filter(|name| !self.store.contains(name)), &mut directory)?;
+                directory.finish_like(&self.manifest)?;
+            }
         }
         // Remove the journal of an interrupted sweep, or resuming that sweep would overwrite these results.
         directory.remove(journal::NAME)?;
         Ok(directory.remove(ongoing::REPORT)?)
+    }
+
+    fn copy_files<'a>(&self, names: impl Iterator<Item = &'a str>, directory: &mut RunDir) -> Result<(), Error> {
+        for name in names {
+            let mut file = self.store.reader(name)?;
+            directory.stream(name, |out| std::io::copy(&mut file, out).map(drop).map_err(|error| error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the intact results in `destination`, if they are of the same runs and have a file that these lack, such
+    /// as a history.
+    fn results_with_more_files(&self, destination: &Destination) -> Option<Results> {
+        if destination.existing == crate::api::Existing::Overwrite {
+            return None;
+        }
+        let earlier = Results::open_lazily(destination.path()).ok()?;
+        earlier.verify(earlier.file_names()).ok()?;
+        let is_same_kind = earlier.manifest.has_scenario_and_build_of(&self.manifest.provenance())
+            && earlier.manifest.has_current_format()
+            && earlier.is_sweep() == self.is_sweep();
+        let has_more_files = earlier.file_names().any(|name| !self.store.contains(name));
+        if is_same_kind && has_more_files { Some(earlier) } else { None }
     }
 
     pub(super) fn tables(&self) -> Result<&files::Results, Error> {

@@ -6,8 +6,8 @@ use crate::results::compare::drift::Drift;
 use crate::results::compare::file_diff::FileDiff;
 use crate::results::journal;
 use crate::results::legacy_text::rankings_from_legacy_text;
+use crate::results::manifest::REEVALUATED_MARKER;
 use crate::results::provenance::Build;
-use crate::results::reevaluate::REEVALUATED_MARKER;
 use crate::results::summary::Summary;
 use crate::scenario::show::entry::ShowEntry;
 use crate::scenario::text::escape_control_chars;
@@ -113,6 +113,9 @@ impl Results {
     fn rerun(&self, scenario: Scenario) -> Result<Results, Error> {
         let mut campaign = scenario.sweep_campaign()?;
         campaign.context_hash = self.manifest.provenance().build().context_hash();
+        for name in &self.manifest.recorded {
+            campaign.loaded.show_config.record(name);
+        }
         if !self.is_sweep() {
             return Ok(scenario.plan(campaign)?.run()?.into_results());
         }

@@ -9,6 +9,7 @@ use std::io::Write;
 use std::ops::Deref;
 
 use super::host::Abort;
+use super::sweep::stored_extras::StoredExtras;
 use super::{Destination, Error, History, HistoryFormat, Plan, Results, Scenario};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::{Aggregate, Record};
@@ -91,9 +92,11 @@ impl Plan {
     ///   not be replaced.
     pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
         let destination = destination.into();
-        let simulation = Simulation::from_plan(self)?;
+        let extras = StoredExtras::read(self, &destination);
+        let plan = self.also_recording(&extras.recorded).history(self.scenario.history || extras.has_history);
+        let simulation = Simulation::from_plan(&plan)?;
         destination.reject_long_table()?;
-        let provenance = Provenance::from_campaign(&self.campaign, None);
+        let provenance = Provenance::from_campaign(&plan.campaign, None);
         let mut directory = self.prepare_directory(&destination, &provenance)?;
         let history = simulation.has_history().then(|| directory.begin(HISTORY_FILE)).transpose()?;
         let (run, history) = simulation.run(history)?;

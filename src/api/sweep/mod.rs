@@ -8,6 +8,7 @@ pub(super) mod drills;
 pub(super) mod dry_run;
 pub(super) mod plan;
 pub(super) mod spot_check;
+pub(super) mod stored_extras;
 pub(super) mod writer;
 
 use std::fmt;
@@ -18,13 +19,15 @@ use std::sync::Arc;
 
 use super::files::overwrite_guard::is_same_path;
 use super::{Coverage, Destination, Error, Existing, Job, Plan, Results, Scenario, Status, SweepWriter};
+use crate::api::sweep::stored_extras::StoredExtras;
+use crate::api::sweep::writer::Simulator;
 use crate::campaign::MAX_RUNS;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::rounds::RoundPlanner;
 use crate::campaign::runs::result::RunSummary;
 use crate::results::journal::{Codec, Shelf};
-use crate::results::merge::{MergedRuns, merge_journals, read_shard_build, withdraw_unpaired};
+use crate::results::merge::{MergedRuns, merge_journals, read_shard_provenance, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, QUARANTINED_JOURNAL};
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::{RunDir, StoredResults};
@@ -175,7 +178,7 @@ impl Plan {
     ///   not be replaced.
     /// - [`Error::Interrupted`] if the host cancels the sweep. The finished runs stay in the journal.
     pub fn sweep_into(&self, destination: impl Into<Destination>) -> Result<Sweep, Error> {
-        let mut writer = self.begin_sweep(destination)?;
+        let mut writer = SweepWriter::open(self, &destination.into(), None, Simulator::Writer)?;
         writer.simulate_pending()?;
         writer.finish()
     }
@@ -214,7 +217,7 @@ impl Plan {
                 return Ok(ShardResult { runs, failed: runs.saturating_sub(digests), was_complete: true });
             }
         }
-        let mut writer = SweepWriter::open(self, &destination, Some(shard))?;
+        let mut writer = SweepWriter::open(self, &destination, Some(shard), Simulator::Writer)?;
         writer.simulate_pending()?;
         let OpenSweep { mut directory, journal, folded: aggregate, .. } = writer.open_sweep;
         let summaries = aggregate.summaries_for_verdicts(&self.campaign.checks);
@@ -252,12 +255,15 @@ impl Plan {
     ) -> Result<Sweep, Error> {
         let destination = destination.into();
         let mut plan = self.plan_for_earlier_example(shards).unwrap_or_else(|| self.clone());
-        let build = shards.first().and_then(|shard| read_shard_build(shard));
-        let dialect = build.map_or(Dialect::CURRENT, |build| build.dialect());
+        let origins: Vec<Provenance> = shards.iter().filter_map(|shard| read_shard_provenance(shard)).collect();
+        let dialect = origins.first().map_or(Dialect::CURRENT, |origin| origin.build().dialect());
         if dialect != Dialect::CURRENT {
             let source = Scenario::from_source(InDialect { source: Arc::clone(&plan.scenario.source), dialect }).source;
             plan = plan.scenario.clone().with_source(source).validate()?;
         }
+        let mut extras = StoredExtras::read(&plan, &destination);
+        extras.recorded.retain(|name| origins.iter().all(|origin| origin.has_recorded(name)));
+        let mut plan = plan.also_recording(&extras.recorded);
         let merged = merge_journals(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.notices.extend(notices);
@@ -269,7 +275,7 @@ impl Plan {
             return Err(Error::input(format!("--out: {} is one of the input shards", destination.path.display())));
         }
         let directory = plan.prepare_directory(&destination, &provenance)?;
-        plan.write_sweep(directory, aggregate, destination.long_table)
+        plan.write_sweep(directory, aggregate, destination.long_table || extras.has_long_table)
     }
 
     /// Returns a plan for the shards' stored scenario, if this scenario is a built-in example that has changed since an

@@ -231,8 +231,9 @@ pub struct Destination {
 
 /// How to treat an output directory that is not empty.
 ///
-/// Complete results of the same runs are always replaced. Results of the same scenario from another build are moved to
-/// `earlier/` beside the directory. A sweep with more seeds reuses the runs of a finished sweep, except with
+/// Complete results of the same runs are replaced, but keep their history, long table and requested metrics, except
+/// with `Overwrite`. Results of the same scenario from another build are moved to `earlier/` beside the directory.
+/// A sweep with more seeds reuses the runs of a finished sweep, except with
 /// `Overwrite`. Only sweeps and shards can be resumed; elsewhere the resuming variants act like `Refuse`.
 #[doc(alias = "OverwritePolicy")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::stored_extras::StoredExtras;
 use crate::api::host::Abort;
 use crate::api::{Destination, Error, Existing, Host, Plan, Progress, Shard, Sweep};
 use crate::campaign::advice::sampling::Sampling;
@@ -63,6 +64,14 @@ pub struct SweepWriter {
     reused: usize,
 }
 
+/// What simulates the runs of a sweep.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::api) enum Simulator {
+    Writer,
+    /// The caller's workers, which record only what the caller's plan requests.
+    Workers,
+}
+
 /// Simulates runs for a [`SweepWriter`] in another thread or process, which must have the same plan and build.
 #[derive(Debug)]
 pub struct Worker {
@@ -81,7 +90,7 @@ impl Plan {
     /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
     ///   not be replaced.
     pub fn begin_sweep(&self, destination: impl Into<Destination>) -> Result<SweepWriter, Error> {
-        SweepWriter::open(self, &destination.into(), None)
+        SweepWriter::open(self, &destination.into(), None, Simulator::Workers)
     }
 
     /// Creates a worker that simulates runs for a sweep started with [`begin_sweep`](Plan::begin_sweep).
@@ -136,6 +145,10 @@ impl Plan {
     /// Returns the runs that a sweep into `destination` would reuse from finished results.
     pub(in crate::api) fn earlier_runs(&self, destination: &Destination) -> Option<ReusableRuns> {
         (destination.existing != Existing::Overwrite).then(|| ReusableRuns::open(destination.path(), &self.campaign))?
+    }
+
+    fn can_reuse_all(&self, earlier: &ReusableRuns) -> bool {
+        self.pending_jobs(None, &Aggregate::default()).iter().all(|job| earlier.has(job.setting as u32, job.seed))
     }
 
     /// Returns the runs of a shard that are not in `done`.
@@ -213,6 +226,7 @@ impl SweepWriter {
         plan: &Plan,
         destination: &Destination,
         shard: Option<Shard>,
+        simulator: Simulator,
     ) -> Result<SweepWriter, Error> {
         plan.scenario.check_output_directory(destination.path(), &plan.campaign.loaded)?;
         if destination.has_spot_checks {
@@ -224,6 +238,11 @@ impl SweepWriter {
         // A batch system can only retry the same command, so a shard truncates a damaged journal instead of failing.
         let damage = if shard.is_some() { DamagePolicy::Truncate } else { DamagePolicy::Reject };
         let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
+        let mut extras = StoredExtras::read(plan, destination);
+        if simulator == Simulator::Workers && !earlier.as_ref().is_some_and(|earlier| plan.can_reuse_all(earlier)) {
+            extras.recorded.clear();
+        }
+        let plan = &plan.also_recording(&extras.recorded);
         // Overwriting the results that are being extended loses nothing: their files stay until the new ones, which
         // include all their runs, are written.
         let permission = if earlier.is_some() { Permission::OverwriteAll } else { destination.permission() };
@@ -255,7 +274,7 @@ impl SweepWriter {
         let mut writer = SweepWriter {
             plan: plan.clone(),
             shard,
-            destination: destination.clone(),
+            destination: destination.clone().long_table(destination.long_table || extras.has_long_table),
             open_sweep,
             round: Vec::new(),
             missing: 0,

@@ -72,7 +72,9 @@ impl<'a> FolderContents<'a> {
         let conflict = match &self.manifest {
             _ if self.is_effectively_empty => None,
             Some(manifest) if manifest.is_superseded_by(self.runs) => None,
-            Some(manifest) => manifest.describe_mismatch(self.runs),
+            Some(manifest) => {
+                manifest.describe_mismatch(self.runs).or_else(|| manifest.describe_extra_metrics(self.runs))
+            }
             None => Some("unrelated files".into()),
         };
 

@@ -56,6 +56,10 @@ pub(crate) struct ShowConfig {
     pub tail_windows: Vec<String>,
 }
 
+/// These mark series and histograms among the names of what runs record. The names are stored in results.
+const SERIES_SUFFIX: &str = " over time";
+const HISTOGRAM_PREFIX: &str = "the histogram of ";
+
 /// The path of an invalid field, and its error.
 pub(super) type ShowFieldError = (String, InputError);
 
@@ -240,7 +244,7 @@ impl ShowConfig {
 
     /// Returns the names of everything that runs record only on request.
     pub fn recorded_names(&self) -> Vec<String> {
-        let series = self.series.iter().map(|query| format!("{query} over time"));
+        let series = self.series.iter().map(|query| format!("{query}{SERIES_SUFFIX}"));
         let mut names: Vec<String> =
             series.chain(self.extra_metrics.iter().map(Query::to_string)).chain(self.histogram_names()).collect();
         if self.records_tail {
@@ -249,9 +253,28 @@ impl ShowConfig {
         names
     }
 
+    /// Makes runs record what a name from [`ShowConfig::recorded_names`] stands for, without showing it. Ignores a name
+    /// that this build does not know.
+    pub fn record(&mut self, name: &str) {
+        let (list, query) = if name == tail::TAIL {
+            self.records_tail = true;
+            return;
+        } else if let Some(query) = name.strip_suffix(SERIES_SUFFIX) {
+            (&mut self.series, query.into())
+        } else if let Some(query) = name.strip_prefix(HISTOGRAM_PREFIX) {
+            let (distribution, filter) = query.split_at(query.find(' ').unwrap_or(query.len()));
+            (&mut self.extra_histograms, format!("{distribution}.p99{filter}"))
+        } else {
+            (&mut self.extra_metrics, name.into())
+        };
+        if let Ok(query) = query.parse() {
+            push_unique(list, query);
+        }
+    }
+
     /// Returns the names of the histograms that runs record only on request.
     pub fn histogram_names(&self) -> Vec<String> {
-        self.extra_histograms.iter().map(|query| format!("the histogram of {query}").replacen(".p99", "", 1)).collect()
+        self.extra_histograms.iter().map(|query| format!("{HISTOGRAM_PREFIX}{query}").replacen(".p99", "", 1)).collect()
     }
 }
 

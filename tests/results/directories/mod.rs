@@ -9,6 +9,7 @@ mod latest_results;
 #[cfg(unix)]
 mod numbering;
 mod random_sequences;
+mod repeated_runs;
 mod scenario_hash;
 
 use std::collections::BTreeMap;

@@ -307,7 +307,7 @@ pub(crate) fn close_with_seeds(
     seeds: &[u64],
     digests: &[String],
 ) -> Result<(), OutputError> {
-    directory.write("scenario.json", campaign.loaded.text.as_bytes())?;
+    directory.write("scenario.json", campaign.loaded.stored_text().as_bytes())?;
     // A shard is not replayed, and `merge` reads the data files itself.
     if shard.is_none() {
         data_copies::contents(&campaign.loaded).iter().try_for_each(|(name, bytes)| directory.write(name, bytes))?;

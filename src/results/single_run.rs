@@ -61,7 +61,7 @@ impl<'a> SingleRun<'a> {
             ("latency.csv", tables::latency(measured)),
             ("latency.hlog", tables::hlog(self.config, measured)),
             ("staleness.csv", tables::staleness(measured)),
-            ("scenario.json", self.campaign.loaded.text.clone().into_bytes()),
+            ("scenario.json", self.campaign.loaded.stored_text().into_bytes()),
         ];
         let mut row = Row::from_client_metrics(self.config, measured);
         // The summary records only that these durations did not end, so store their lower bounds here.

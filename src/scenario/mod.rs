@@ -94,6 +94,11 @@ pub struct Loaded {
 }
 
 impl Loaded {
+    /// Returns the text that results store as `scenario.json`. It has the same hash as the source text.
+    pub(crate) fn stored_text(&self) -> String {
+        syntax::hashing::without_addresses(&self.text)
+    }
+
     /// Returns whether the expectations come from `--require` rather than from the file.
     pub(crate) fn has_required_bounds(&self) -> bool {
         self.overrides.replaces_expectations
@@ -483,6 +488,8 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
         return None;
     }
     defaults::spares::resolve(&mut spec);
+    // No run needs the addresses, and scenarios that are generated from this one must not contain them.
+    spec.addresses.0.clear();
     if source.dialect().derives_write_coordinator {
         derived_defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
     }

@@ -207,8 +207,8 @@ impl Scenario {
         let mut inputs = self.dependency_paths(loaded);
         if let Some(file) = &self.file {
             // A stored scenario may be run into its own result directory, since it is written back unchanged.
-            let is_written_back =
-                file.ends_with("scenario.json") && std::fs::read(file).is_ok_and(|text| text == loaded.text.as_bytes());
+            let is_written_back = file.ends_with("scenario.json")
+                && std::fs::read(file).is_ok_and(|text| text == loaded.stored_text().as_bytes());
             if !is_written_back {
                 inputs.push(file.clone());
             }

@@ -160,7 +160,7 @@ impl Plan {
                 .expect("memory can be written");
                 files.push((journal::FINISHED, runs));
             }
-            files.push(("scenario.json", self.campaign.loaded.text.clone().into_bytes()));
+            files.push(("scenario.json", self.campaign.loaded.stored_text().into_bytes()));
             self.results_with_provenance(files, &sweep.results.kept.digests(), provenance)
         })
     }

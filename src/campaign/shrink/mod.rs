@@ -319,7 +319,6 @@ pub(crate) fn find_violation(
     let mut single = single.clone();
     // Drop metadata about the original file, such as where its values came from, since shrinking replaces those values.
     single.origins.0.clear();
-    single.addresses.0.clear();
     single.regression = None;
     // The search shortens `settle` by itself.
     single.measure.until_settled = false;

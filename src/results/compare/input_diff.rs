@@ -6,6 +6,7 @@ use serde_json::Value as Json;
 
 use super::ComparisonSide;
 use crate::scenario::Draft;
+use crate::scenario::syntax::hashing::without_addresses;
 use crate::scenario::values::quantity::same_label;
 
 /// Fields that hold text, even if it looks like a quantity.
@@ -35,7 +36,7 @@ pub(super) fn changed_files(sides: [&ComparisonSide<'_>; 2]) -> Vec<String> {
 /// Returns the stored scenario with its overrides applied.
 pub(super) fn scenario_json(side: &ComparisonSide<'_>) -> Option<Json> {
     let manifest = side.results.manifest();
-    let source = manifest.provenance().build().scenario_source(side.scenario_text());
+    let source = manifest.provenance().build().scenario_source(&without_addresses(side.scenario_text()));
     Some(Draft::read(&*source, manifest.overrides()).ok()?.to_json())
 }
 

@@ -125,7 +125,7 @@ object! {
         untested: UntestedVerdict = "inconclusive",
         /// The seeds and the fields to sweep over.
         sweep: Sweep = {},
-        /// Written by `import`, for information only: the address of the machine that each node represents.
+        /// Written by `import`: the address of the machine that each node represents. Results omit it.
         addresses: Map<String> = {},
         /// The provenance of values, keyed by path; written by `import` and `fit`. Results list the assumed delays.
         origins: Map<ValueOrigin> = {},

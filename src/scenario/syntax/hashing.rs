@@ -1,7 +1,8 @@
 //! Hashes the inputs of a run: the scenario, its overrides and its data files.
 //!
-//! A scenario is hashed as compact JSON, so whitespace and comments are ignored. So is `show`, which does not affect
-//! runs. For data files only line endings are ignored, so that checkouts on Windows and Linux have the same hash.
+//! A scenario is hashed as compact JSON, so whitespace and comments are ignored. So are `show` and `addresses`, which
+//! do not affect runs. For data files only line endings are ignored, so that checkouts on Windows and Linux have the
+//! same hash.
 
 use jsonc_parser::ast::Value;
 use jsonc_parser::common::Ranged;
@@ -10,7 +11,8 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::json::{self, Entry, Node};
-use crate::scenario::text::crlf_to_lf;
+use crate::scenario::errors::Errors;
+use crate::scenario::text::{crlf_to_lf, lone_cr_to_lf};
 
 /// Hashes the text of a data file.
 pub(crate) fn hash_data_file(text: &str) -> u128 {
@@ -50,27 +52,49 @@ impl Overrides {
         hash_with_overrides(&scenario.0, &self.compact)
     }
 
-    /// Returns the hashes that releases before 0.14 may have stored for this text. They included whitespace and
-    /// comments, and 0.1.0 also included line endings.
-    pub fn legacy_hashes(&self, text: &str) -> [u128; 3] {
+    /// Returns the hashes that earlier releases may have stored for this text. Before 0.17 they included `addresses`.
+    /// Before 0.14 they also included whitespace and comments, and in 0.1.0 line endings.
+    pub fn legacy_hashes(&self, text: &str) -> Vec<u128> {
         let unix = crlf_to_lf(text);
-        [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_with_overrides(text, &self.verbatim))
+        let verbatim = [&without_field(&unix, &|name| name == "show"), text, &unix.replace('\n', "\r\n")];
+        let mut hashes = verbatim.map(|text| hash_with_overrides(text, &self.verbatim)).to_vec();
+        if without_addresses(text) != text
+            && let Some(tree) = json::parse(text, true, &mut Errors::default())
+        {
+            hashes.push(self.hash(&CompactText::without(&tree, &|name| name == "show")));
+        }
+        hashes
     }
 }
 
-/// A scenario as JSON without whitespace, comments, trailing commas and `show`.
+/// A scenario as JSON without whitespace, comments, trailing commas, `show` and `addresses`.
 #[derive(Clone)]
 pub(crate) struct CompactText(String);
 
 impl CompactText {
     pub fn new(scenario: &Node) -> CompactText {
+        CompactText::without(scenario, &|name| name == "show" || is_addresses(name))
+    }
+
+    fn without(scenario: &Node, is_omitted: &dyn Fn(&str) -> bool) -> CompactText {
         let mut text = String::new();
         match &scenario.value {
-            json::Value::Map(entries) => write_object(&mut text, entries.iter().filter(|entry| entry.name != "show")),
+            json::Value::Map(entries) => {
+                write_object(&mut text, entries.iter().filter(|entry| !is_omitted(&entry.name)))
+            }
             _ => write_compact(&mut text, scenario),
         }
         CompactText(text)
     }
+}
+
+fn is_addresses(field: &str) -> bool {
+    field.eq_ignore_ascii_case("addresses")
+}
+
+/// Returns a scenario's text as results store it. The addresses of the user's machines stay in the user's own file.
+pub(crate) fn without_addresses(text: &str) -> String {
+    without_field(text, &is_addresses)
 }
 
 /// Appends a value as compact JSON. Unlike [`Node::to_json`], this keeps every digit of a number.
@@ -118,13 +142,15 @@ fn push_length_prefixed(bytes: &mut Vec<u8>, text: &str) {
     bytes.extend(text.as_bytes());
 }
 
-/// Removes the `show` field from `text`, along with its comma and the preceding whitespace.
-fn without_show(text: &str) -> String {
+/// Removes a top-level field from `text`, along with its comma and the preceding whitespace.
+fn without_field(text: &str, is_field: &dyn Fn(&str) -> bool) -> String {
     let body = text.trim_start_matches('\u{feff}');
-    let parsed = body.contains("\"show\"").then(|| parse_to_ast(body, &Default::default(), &Default::default()).ok());
-    let Some(Value::Object(object)) = parsed.flatten().and_then(|parsed| parsed.value) else { return text.into() };
+    // A lone carriage return ends a comment. Replacing it keeps all offsets.
+    let parsed_text = lone_cr_to_lf(body);
+    let parsed = parse_to_ast(&parsed_text, &Default::default(), &Default::default()).ok();
+    let Some(Value::Object(object)) = parsed.and_then(|parsed| parsed.value) else { return text.into() };
     let fields = &object.properties;
-    let removed = match fields.iter().position(|field| field.name.as_str() == "show") {
+    let removed = match fields.iter().position(|field| is_field(field.name.as_str())) {
         Some(index @ 1..) => fields[index - 1].range().end..fields[index].range().end,
         Some(0) if fields.len() > 1 => fields[0].range().start..fields[1].range().start,
         _ => 0..0,

@@ -10,6 +10,7 @@ use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SweepSummary;
 use crate::scenario::sweep::original_axis_name;
+use crate::scenario::syntax::hashing::without_addresses;
 use crate::view::cases::{CaseSelection, CaseSheet};
 use crate::view::caveats::Caveats;
 use crate::view::outcome_tables::tail::TailTable;
@@ -43,7 +44,7 @@ fn run_data(run: &RunFiles) -> Json {
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
-        "scenario": run.scenario,
+        "scenario": without_addresses(&run.scenario),
         "tail": tail_tables_json(outcome_tables::tail::run_tables(&run.values)),
     })
 }
@@ -76,7 +77,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "repeats": replay_commands(sweep),
         "cases": cases_json(&sweep.values, sweep.origin.is_choice()),
         "manifest": sweep.origin.encode(),
-        "scenario": sweep.scenario,
+        "scenario": without_addresses(&sweep.scenario),
         "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], original_axis_name(&axis.name))).collect::<Json>(),
         "runs": sweep.run_count(),
     });

@@ -1,5 +1,6 @@
 //! Tests of repeated commands in one folder: finished results are never lost, and outdated ones never pass as current.
 
+mod addresses;
 mod copied;
 mod exhaustive_check;
 #[cfg(unix)]

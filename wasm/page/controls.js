@@ -4,6 +4,8 @@ import { applyEdits, findNodeAtLocation, getNodeValue, modify, parseTree } from 
 
 const FORMAT = { formattingOptions: { insertSpaces: true, tabSize: 2 } };
 const REPLICATION = ["cluster", "replication"];
+/** The longest lists of nodes and options that the controls build. A text may have any number. */
+const [NODES_MAX, OPTIONS_MAX] = [10_000, 100];
 
 /** A scenario's text, to be asked and changed by paths. */
 class Text {
@@ -35,7 +37,7 @@ class Text {
 /** Names of the nodes that hold data, if the scenario says them in a simple way. */
 function nodes(text) {
   const said = text.get(["cluster", "nodes"]);
-  if (typeof said === "number") return Array.from({ length: said }, (_, at) => `n${at + 1}`);
+  if (typeof said === "number") return said > NODES_MAX ? [] : Array.from({ length: said }, (_, at) => `n${at + 1}`);
   if (!Array.isArray(said)) return [];
   const names = said.filter((node) => node.capacity !== 0).map((node) => (typeof node === "string" ? node : node.count === undefined ? node.name : undefined));
   return names.every(Boolean) ? names : [];
@@ -60,19 +62,28 @@ const delay = (name, path, options, title) => ({
   write: (text, value) => text.with(path, { exponential: { mean: `${value}ms` } }),
 });
 
+/** Whether a string within `value` contains `word`. */
+function mentions(value, word) {
+  if (typeof value === "string") return value.split(/[^\w-]+/).includes(word);
+  return Object.values(value ?? {}).some((part) => mentions(part, word));
+}
+
 /** A fault for a sixth of the run, from its third sixth on; all the time in a script that ends by itself. */
 function fault(name, title, what) {
   const place = (text) => (text.get(["script"]) ?? []).findIndex((step) => step.name === name);
   // The scenario may have such faults of its own: in a step, drawn at random, or in the points of a sweep.
   const isWritten = (text) => ["chaos", "failures"].some((field) => text.get([field])) || new RegExp(`"${name}"\\s*:`).test(text.text);
+  // Removing the step would break a field that refers to it or to its window, such as `show`.
+  const isReferredTo = (text) => {
+    const fields = Object.entries(text.with(["script", place(text)], undefined).get([]));
+    return fields.some(([field, value]) => field !== "about" && field !== "name" && mentions(value, name));
+  };
   return {
     name, title, path: ["script"], options: () => [false, true], label: (value) => (value ? "on" : "off"),
     read: (text) => place(text) >= 0 || (isWritten(text) && "as written"),
-    isOpen: (text) => nodes(text).length > 1 && (place(text) >= 0 || !isWritten(text)),
+    isOpen: (text) => nodes(text).length > 1 && (place(text) >= 0 ? !isReferredTo(text) : !isWritten(text)),
     write(text, value) {
-      const at = place(text);
-      // `show` and `series` may name the window of the fault.
-      if (!value) return [["script", at], ["show"], ["series"]].reduce((rest, path) => rest.with(path, undefined), text);
+      if (!value) return text.with(text.get(["script"]).length > 1 ? ["script", place(text)] : ["script"], undefined);
       const sixth = Math.round(milliseconds(text.get(["duration"])) / 6);
       const when = sixth > 0 ? { at: `${2 * sixth}ms`, for: `${sixth}ms` } : { at: "0ms" };
       const step = { name, ...when, ...what(text) };
@@ -104,7 +115,7 @@ export function withSeeds(source, [first, last], own) {
   return text.text.slice(0, offset) + first + text.text.slice(offset + length);
 }
 
-const upTo = (most) => Array.from({ length: Math.max(most, 1) }, (_, at) => at + 1);
+const upTo = (most) => Array.from({ length: Math.min(Math.max(most, 1), OPTIONS_MAX) }, (_, at) => at + 1);
 const copies = (text) => text.get([...REPLICATION, "n"]) ?? 3;
 
 const CONTROLS = [
@@ -128,26 +139,52 @@ const CONTROLS = [
   fault("crash", "one node is down", (text) => ({ crash: nodes(text)[0] })),
 ];
 
-/** Shows the settings of a text. `change` gets the text that a choice makes. */
-export function showControls(place, source, change) {
-  const text = new Text(source);
-  if (text.tree?.type !== "object") return;
-  // They could not tell what the base says.
-  place.hidden = text.get(["extends"]) !== undefined;
-  // All of them are made anew, and who chooses by keyboard goes on.
-  const focused = [...place.querySelectorAll("select")].indexOf(document.activeElement);
-  refill(place, CONTROLS.map((control) => {
+/** What a control shows for a text. It is disabled if a field that it reads or writes has the wrong shape. */
+function stateOf(control, text) {
+  try {
     const now = control.read(text);
     const isVaried = text.isVaried(control.path) && control.path[0] !== "script";
     const options = [...control.options(text)];
+    const isOpen = !isVaried && (!control.isOpen || control.isOpen(text));
+    if (isOpen) control.write(text, options.find((value) => value !== now) ?? now);
+    return { now, isVaried, options, isOpen };
+  } catch {
+    return { now: undefined, isVaried: false, options: [], isOpen: false };
+  }
+}
+
+/** The text as an object, or nothing if it is none. */
+function objectText(source) {
+  try {
+    const text = new Text(source);
+    return text.tree?.type === "object" ? text : undefined;
+  } catch {
+    // Its nesting has overflowed the parser's stack.
+    return undefined;
+  }
+}
+
+/** Shows the settings of a text. `change` gets the text that a choice makes. */
+export function showControls(place, source, change) {
+  const text = objectText(source);
+  // The controls still belong to an earlier text, which a choice would bring back.
+  place.inert = !text;
+  if (!text) return;
+  // They could not tell what the base says.
+  place.hidden = findNodeAtLocation(text.tree, ["extends"]) !== undefined;
+  // All of them are made anew, and who chooses by keyboard goes on.
+  const focused = [...place.querySelectorAll("select")].indexOf(document.activeElement);
+  refill(place, CONTROLS.map((control) => {
+    const { now, isVaried, options, isOpen } = stateOf(control, text);
     const known = options.includes(now);
     const label = control.label ?? String;
     const select = el("select", {
-      disabled: isVaried || (control.isOpen && !control.isOpen(text)),
+      disabled: !isOpen,
       onchange: () => change(control.write(text, options[select.selectedIndex - (known ? 0 : 1)]).text),
     }, !known && el("option", { selected: true, disabled: true }, isVaried ? "varied" : now === undefined ? "–" : "as written"),
     options.map((value) => el("option", { selected: value === now }, label(value))));
     const title = isVaried ? "varied by the scenario's sweep" : control.title;
     return el("label", { class: "control", title }, el("span", {}, control.name), select);
-  }));  if (focused >= 0) place.querySelectorAll("select")[focused].focus();
+  }));
+  if (focused >= 0) place.querySelectorAll("select")[focused].focus();
 }

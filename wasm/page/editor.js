@@ -3,6 +3,7 @@ import { autocompletion } from "@codemirror/autocomplete";
 import { json } from "@codemirror/lang-json";
 import { HighlightStyle, syntaxHighlighting } from "@codemirror/language";
 import { linter } from "@codemirror/lint";
+import { EditorState } from "@codemirror/state";
 import { tags } from "@lezer/highlight";
 import { EditorView, basicSetup } from "codemirror";
 import { findNodeAtOffset, parseTree } from "jsonc-parser";
@@ -27,19 +28,24 @@ function stretch(state, place) {
 
 /** `check` gets the text and gives the errors; `changed` hears of every change. */
 export function editor(parent, schema, check, changed) {
-  const view = new EditorView({
-    parent,
-    extensions: [
-      basicSetup, json(), syntaxHighlighting(COLORS), EditorView.lineWrapping,
-      EditorView.contentAttributes.of({ "aria-label": "Scenario", tabindex: "0" }),
-      autocompletion({ override: [complete(schema)] }),
-      linter(async ({ state }) => (await check(state.doc.toString())).map(({ place, path, message }) => (
-        { ...stretch(state, place), severity: "error", message: path ? `${path}: ${message}` : message })), { delay: 300 }),
-      EditorView.updateListener.of((update) => update.docChanged && changed(update.state.doc.toString())),
-    ],
-  });
+  const extensions = [
+    basicSetup, json(), syntaxHighlighting(COLORS), EditorView.lineWrapping,
+    EditorView.contentAttributes.of({ "aria-label": "Scenario", tabindex: "0" }),
+    autocompletion({ override: [complete(schema)] }),
+    linter(async ({ state }) => (await check(state.doc.toString())).map(({ place, path, message }) => (
+      { ...stretch(state, place), severity: "error", message: path ? `${path}: ${message}` : message })), { delay: 300 }),
+    EditorView.updateListener.of((update) => update.docChanged && changed(update.state.doc.toString())),
+  ];
+  const view = new EditorView({ parent, extensions });
   return {
     get text() { return view.state.doc.toString(); },
     set text(text) { view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, scrollIntoView: true }); },
+    /** The text with its undo history. */
+    get state() { return view.state; },
+    /** Switches to another document. It has no undo history, unless `state` is an earlier state with this text. */
+    open(text, state) {
+      view.setState(state?.doc.toString() === text ? state : EditorState.create({ doc: text, extensions }));
+      changed(this.text);
+    },
   };
 }

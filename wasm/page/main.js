@@ -2,7 +2,8 @@
 // that of all pages.
 import { CHALLENGES, FREE_PLAY } from "./cluster/challenges.js";
 import { Cluster } from "./cluster/cluster.js";
-import { recognized } from "./cluster/scenario.js";
+import { SavedSteps } from "./cluster/saved.js";
+import { recognized, textOf } from "./cluster/scenario.js";
 import { download } from "./download.js";
 import { Hand, compiled } from "./hand.js";
 import { clusterLink, comparedWithLink, fromLink, toLink } from "./link.js";
@@ -17,7 +18,8 @@ const module = packed.then((text) => compiled(DATA.worker, text));
 module.catch((error) => tell(`The simulator failed to start in this browser: ${error.message}`, "bad"));
 
 const recorder = new Hand(module, DATA.worker);
-const cluster = new Cluster($("cluster"), (request) => recorder.ask(request));
+const saved = new SavedSteps();
+const cluster = new Cluster($("cluster"), (request) => recorder.ask(request), { saved, onChange: dropOutdatedClusterLink });
 /** Made when its tab is first opened. */
 let workbench;
 /** The cluster's scenario, as the editor last got it or gave it back. */
@@ -25,12 +27,22 @@ let handedOver;
 let hasUsedCluster = false;
 /** The text that the page's address carries, if the editor has it. */
 let linked;
+/** If the address is a link to the live cluster: whether a scenario is still the one that it opens. */
+let isLinkedCluster;
+
+function dropLink() {
+  [linked, isLinkedCluster] = [];
+  history.replaceState(history.state, "", location.href.split("#")[0]);
+}
+
+/** A reload would replace the user's later steps with those of the link. */
+function dropOutdatedClusterLink(scenario) {
+  if (isLinkedCluster && !isLinkedCluster(scenario)) dropLink();
+}
 
 /** A reload opens the address again, so that must not keep a text that the editor has left behind. */
 function dropOutdatedLink(text) {
-  if (linked === undefined || text === linked) return;
-  linked = undefined;
-  history.replaceState(history.state, "", location.href.split("#")[0]);
+  if (linked !== undefined && text !== linked) dropLink();
 }
 
 function showTab(wanted) {
@@ -79,6 +91,7 @@ async function putIntoAddress() {
   const shared = $("cluster").hidden ? workbench.current() : clusterLink(await cluster.current());
   history.replaceState(history.state, "", await toLink({ ...shared, program: DATA.program }));
   linked = workbench?.text ?? "";
+  isLinkedCluster = shared.tab === "cluster" ? (scenario) => textOf(scenario) === shared.text : undefined;
   return shared;
 }
 
@@ -117,8 +130,14 @@ $("workbench").addEventListener("click", () => tell(""));
 
 const challengeOf = (hash) => CHALLENGES.find(({ name }) => hash === `#challenge=${name}`);
 
+async function openChallenge(challenge) {
+  await cluster.visit(challenge);
+  isLinkedCluster = ({ name }) => name === challenge.name;
+}
+
 async function openLink(hash) {
   const challenge = challengeOf(hash);
+  isLinkedCluster = undefined;
   const shared = await fromLink(hash);
   const live = shared?.tab === "cluster" && recognized(shared.text, CHALLENGES);
   if (shared && !live) {
@@ -134,15 +153,17 @@ async function openLink(hash) {
   showTab("cluster");
   if (live) {
     await cluster.load(live);
+    isLinkedCluster = (scenario) => textOf(scenario) === textOf(live);
     if (!shared.digest) return;
     const { text, isSame } = comparedWithLink(shared, (await cluster.current()).digest, DATA.program);
     tell(isSame ? "This run is the same as in the link." : `This run differs: ${text}.`, isSame ? "good" : "bad");
-  } else if (challenge) await cluster.begin(challenge);
+  } else if (challenge) await openChallenge(challenge);
   else if (hash.length > 1) tell("This link is corrupt or truncated, so its scenario cannot be opened. Ask for the whole link.", "bad");
 }
 
 addEventListener("hashchange", () => openLink(location.hash));
 const firstChallenge = challengeOf(location.hash);
-cluster.begin(firstChallenge ?? FREE_PLAY);
+if (firstChallenge) openChallenge(firstChallenge);
+else cluster.visit(saved.lastChallenge ?? FREE_PLAY);
 if (!location.hash && history.state?.tab === "workbench") $("to-workbench").click();
 else if (!firstChallenge) await openLink(location.hash);

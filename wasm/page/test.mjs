@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { openPage, runAll } from "./browser.mjs";
+import { seeded } from "./cluster/tests/student.mjs";
 import { fromLink, toLink } from "./link.js";
 
 const QUICKSTART = /digest ([0-9a-f]{32})/;
@@ -137,6 +138,85 @@ const tests = {
     await state(/seed 1 · digest/);
     assert.equal(await page.locator("#own option").count(), 1);
     await close();
+  },
+
+  async "a text of any shape is saved, and outdates the verdict"() {
+    const { page, state, close } = await open();
+    const below = seeded(1);
+    const values = [null, true, 7, -1, 1e12, "x", [], [null], [7], [[]], {}, { toString: 1 }, [{ points: 7 }], [{ points: [null] }], { at: "1s", crash: "n1" }];
+    const paths = ["name", "about", "duration", "script", "cluster", "cluster.nodes", "cluster.regions", "cluster.replication", "cluster.replication.n", "network", "sweep", "sweep.axes"];
+    const drawn = (path) => {
+      const scenario = JSON.parse(CART);
+      const [last, ...parents] = path.split(".").reverse();
+      parents.reduceRight((object, name) => (object[name] ??= {}), scenario)[last] = values[below(values.length)];
+      return JSON.stringify(scenario);
+    };
+    const withoutBrackets = CART.replace('"expect"', '"script": { "at": "1s", "crash": "n1" }, "expect"');
+    const texts = [...paths.flatMap((path) => Array.from({ length: 5 }, () => drawn(path))), "null", "7", "{", '{ "name": 5 }', withoutBrackets];
+    for (const written of texts) {
+      await write(page, written);
+      const stored = await page.evaluate(() => JSON.parse(localStorage.getItem(`dynamo-sim.editor.text.${localStorage.getItem("dynamo-sim.editor.last")}`)));
+      assert.deepEqual([stored?.text, typeof stored?.name], [written, "string"]);
+      assert.ok(await page.isVisible("#outdated"), written);
+    }
+    await page.reload();
+    await state(/script/);
+    assert.equal(await text(page), withoutBrackets);
+    await close();
+  },
+
+  async "each scenario has its own undo history"() {
+    const { page, state, close } = await open();
+    const undo = () => page.locator(".cm-content").press("Control+z");
+    await write(page, SLOPPY);
+    await page.locator(".control", { hasText: "R" }).first().locator("select").selectOption("3");
+    await state(/^passed · seed 1 /);
+    await page.selectOption("#example", "smallest");
+    const example = await text(page);
+    await undo();
+    assert.equal(await text(page), example);
+    await page.selectOption("#example", { label: "1: scenario" });
+    await undo();
+    assert.equal(await text(page), SLOPPY);
+    await page.reload();
+    await state(/seed 1 · digest/);
+    await page.selectOption("#example", "smallest");
+    await page.selectOption("#example", { label: "1: scenario" });
+    await undo();
+    await page.reload();
+    await state(/seed 1 · digest/);
+    assert.equal(await text(page), SLOPPY);
+    await close();
+  },
+
+  async "turning a fault on and off leaves the scenario as it was"() {
+    const { page, close } = await open();
+    const crash = page.locator(".control", { hasText: "crash" }).locator("select");
+    const own = { ...JSON.parse(CART), series: ["ops.count"], show: { metrics: ["get.latency.p50"] } };
+    const current = async () => JSON.parse(read(await downloaded(page, "#download")));
+    for (const scenario of [own, { ...own, script: [{ at: "1s", for: "1s", pause: "n2" }] }]) {
+      await write(page, JSON.stringify(scenario));
+      await crash.selectOption("on");
+      assert.equal((await current()).script.at(-1).crash, "n1");
+      await crash.selectOption("off");
+      assert.deepEqual(await current(), scenario);
+    }
+    await write(page, JSON.stringify({ ...own, script: [{ name: "crash", at: "1s", for: "1s", crash: "n1" }], show: { metrics: ["ops.count in crash"] } }));
+    assert.ok(await crash.isDisabled(), "`show` needs the step");
+    await close();
+  },
+
+  async "another seed of a link or an example outlasts a reload"() {
+    for (const hash of [await toLink({ name: "theirs", text: CART, seeds: ["4", "4"] }), ""]) {
+      const { page, state, close } = await open(hash);
+      if (!hash) await page.selectOption("#example", "quickstart");
+      const seed = Number(/seed (\d+) · digest/.exec(await state(/seed \d+ · digest/))[1]);
+      await page.click("#again");
+      const [, digest] = QUICKSTART.exec(await state(new RegExp(`seed ${seed + 1} · digest`)));
+      await page.reload();
+      assert.equal(QUICKSTART.exec(await state(QUICKSTART))[1], digest);
+      await close();
+    }
   },
 
   async "a browser that keeps nothing says so, and the editor works"() {

@@ -16,9 +16,9 @@ function attempt(act) {
 export function storedTexts() {
   const read = (key) => attempt((storage) => {
     const id = key.slice(TEXT.length);
-    const { name, text } = JSON.parse(storage.getItem(key));
+    const { name, text, oldAxes } = JSON.parse(storage.getItem(key));
     const files = JSON.parse(storage.getItem(FILES + id) ?? "{}");
-    return [name, text].every((part) => typeof part === "string") && { name, text, files, isOwn: true, stored: { id, record: storage.getItem(key), files } };
+    return [name, text].every((part) => typeof part === "string") && { name, text, files, oldAxes, isOwn: true, stored: { id, record: storage.getItem(key), files } };
   });
   const all = (attempt(Object.keys) ?? []).filter((key) => key.startsWith(TEXT)).sort().map(read).filter(Boolean);
   return { all, last: all.find(({ stored }) => stored.id === attempt((storage) => storage.getItem(LAST))) };
@@ -30,7 +30,7 @@ export function store(source, name, text) {
     // If another window has changed it meanwhile, both versions stay.
     const isOurs = source.stored && storage.getItem(TEXT + source.stored.id) === source.stored.record;
     const own = isOurs ? source.stored : { id: `${Date.now()}-${crypto.getRandomValues(new Uint32Array(1))}` };
-    const record = JSON.stringify({ name, text });
+    const record = JSON.stringify({ name, text, oldAxes: source.oldAxes });
     storage.setItem(TEXT + own.id, record);
     return { ...own, record };
   });

@@ -29,7 +29,17 @@ const UNKEPT = {
   text: "This browser cannot save your scenario because its storage is full or blocked. Download the scenario before you leave the page.",
   files: "This browser saved your scenario, but has no room for its files. Open them again next time.",
 };
-const axesOf = (text) => JSON.stringify(parse(text)?.sweep?.axes);
+
+/** The fields of a text, however malformed it is. The parser throws only on nesting that overflows its stack. */
+function fieldsOf(text) {
+  try {
+    return parse(text) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+const axesOf = (text) => JSON.stringify(fieldsOf(text).sweep?.axes);
 
 /** In a frame without an address, a link to a section would load the outer page. */
 const SECTION_LINKS = `<script>addEventListener("click", (event) => {
@@ -68,11 +78,12 @@ export class Workbench {
       return this.wasCheckAsked ? this.checkProperties() : this.run();
     };
     this.editor = editor($("editor"), DATA.schema, (text) => this.check(text), (text) => {
-      showControls($("controls"), text, change);
       // Whoever sets the text also sets its source, and does so next.
       queueMicrotask(() => {
+        // The text is saved first, so that no failure to interpret it can lose it.
         this.onText();
         onChange(text);
+        showControls($("controls"), text, change);
       });
     });
     fillMenu();
@@ -119,9 +130,9 @@ export class Workbench {
 
   /** A text keeps the name of its example until it is about something else. */
   get name() {
-    const [now, before] = [this.text, this.source.text].map((text) => parse(text) ?? {});
+    const [now, before] = [this.text, this.source.text].map(fieldsOf);
     if (this.source.isOwn || !this.isEdited || (now.about && now.about === before.about)) return this.source.name;
-    return /^[\w-]+$/.test(now.name ?? "") ? now.name : "scenario";
+    return typeof now.name === "string" && /^[\w-]+$/.test(now.name) ? now.name : "scenario";
   }
 
   /** The scenario as the module takes it. It has the name of its download, so the commands in answers work on that. */
@@ -230,8 +241,9 @@ export class Workbench {
 
   put(source) {
     if (this.isEdited) this.keep();
+    this.source.editorState = this.editor.state;
     this.source = this.own.includes(source) ? source : { files: {}, ...source };
-    this.editor.text = source.text;
+    this.editor.open(source.text, source.editorState);
     // The editor has line ends of its own.
     this.source.text = this.text;
   }
@@ -384,7 +396,8 @@ export class Workbench {
     const seeds = choose(own.seeds);
     if (String(seeds) !== String(own.seeds) && request.text === this.text) {
       this.editor.text = withSeeds(request.text, seeds, own.seeds);
-      if (!isEdited) this.source.text = this.text;
+      // The seeds of a link belong to its scenario. Those that the user chooses are an edit, and are saved.
+      if (link && !isEdited) this.source.text = this.text;
     }
     await this.run(link);
   }

@@ -20,9 +20,12 @@ const invitation = (challenge, { firstSteps, explanations }) => [
 ];
 
 export class Cluster {
-  /** `ask` sends a request to the simulator, and is never called before it has answered the last one. */
-  constructor(root, ask, { hasChoice = true } = {}) {
-    Object.assign(this, { root, ask, at: 0, isPlaying: false, undoable: [], queue: Promise.resolve(), waitingCount: 0 });
+  /**
+   * `ask` sends a request to the simulator, and is never called before it has answered the last one. `saved` keeps the user's steps,
+   * and `onChange` is called with each new scenario.
+   */
+  constructor(root, ask, { hasChoice = true, saved, onChange } = {}) {
+    Object.assign(this, { root, ask, saved, onChange, at: 0, isPlaying: false, undoable: [], queue: Promise.resolve(), waitingCount: 0 });
     this.goal = new Goal(this, hasChoice);
     this.story = new Story(this);
     this.lanes = new LiveLanes(el("div", { class: "lanes" }), this);
@@ -118,6 +121,9 @@ export class Cluster {
     const isWorthKeeping = before && (this.recording.actions.length > 0 || before.name === scenario.name) && textOf(before) !== textOf(scenario);
     if (isWorthKeeping && !isUndo) this.undoable.push({ scenario: before, isWatched: this.isWatched });
     Object.assign(this, { recording, isWatched, at: from === undefined ? recording.rest : recording.ticks(from), isJudged: false });
+    // A watched solution must not replace the user's own attempt.
+    if (!isWatched) this.saved?.save(scenario);
+    this.onChange?.(scenario);
     this.story.open(view, recording, invitation(challenge, view));
     if (view.hasLanes) this.lanes.open(recording);
     if (matchMedia("(prefers-reduced-motion: reduce)").matches && !isWatched) this.at = recording.rest;
@@ -166,6 +172,11 @@ export class Cluster {
 
   begin(challenge) {
     return this.rerun(() => ({ scenario: challenge.rules.scenarioOf(challenge, challenge.settings, []), isFresh: true }));
+  }
+
+  /** Shows a challenge as the user left it. */
+  visit(challenge) {
+    return this.rerun(() => ({ scenario: this.saved?.scenarioOf(challenge) ?? challenge.rules.scenarioOf(challenge, challenge.settings, []), isFresh: true }));
   }
 
   load(scenario) {

@@ -18,11 +18,11 @@ function remember(solved) {
 }
 
 export class Goal {
-  /** `cluster` can `begin` a challenge and `watch` its solution. An embedded cluster has one challenge, and no choice. */
+  /** `cluster` can `visit` a challenge and `watch` its solution. An embedded cluster has one challenge, and no choice. */
   constructor(cluster, hasChoice) {
     this.solved = remember(new Set());
-    this.views = new Map(CHALLENGES.filter(isFreePlay).map((free) => [free.rules, el("button", { type: "button", onclick: () => this.challenge.rules !== free.rules && cluster.begin(free) }, VIEWS[free.rules.view].title)]));
-    this.choices = new Map(CHALLENGES.map((challenge) => [challenge, el("button", { type: "button", onclick: () => cluster.begin(challenge) })]));
+    this.views = new Map(CHALLENGES.filter(isFreePlay).map((free) => [free.rules, el("button", { type: "button", onclick: () => this.challenge.rules !== free.rules && cluster.visit(free) }, VIEWS[free.rules.view].title)]));
+    this.choices = new Map(CHALLENGES.map((challenge) => [challenge, el("button", { type: "button", onclick: () => cluster.visit(challenge) })]));
     this.text = el("p", { class: "aim" });
     this.verdict = el("div", { class: "verdict" });
     this.hintButton = el("button", { type: "button", onclick: () => this.showHint(!this.isHinting) }, "Hint");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { toLink } from "../../link.js";
-import { RANDOM_CLICKS, assertSameDigestInProgram, eventsBefore, open, seeded } from "./student.mjs";
+import { RANDOM_CLICKS, assertSameDigestInProgram, eventsBefore, open, seeded, sharedLink } from "./student.mjs";
 
 /** For each challenge, clicks that just miss it and clicks that solve it in another way than the solution to watch, and look around. */
 const ATTEMPTS = {
@@ -91,6 +91,38 @@ export default {
     await page.reload();
     await idle();
     assert.equal(await page.locator(".mark.done").count(), 11, "the marks outlast a reload");
+    await close();
+  },
+
+  async "steps outlast a reload, another view, a watched solution and their link"() {
+    const opened = await open("#challenge=stale");
+    const { page, idle, click, text, close } = opened;
+    const reload = () => page.reload().then(idle);
+    await click("Network Split", "Alice Add");
+    const attempt = await text(".steps");
+    await click("Watch a solution");
+    await reload();
+    assert.equal(await text(".steps"), attempt);
+
+    await click("Ring", "Node Join");
+    const ring = await text(".steps");
+    await reload();
+    assert.equal(await text(".steps"), ring);
+    await click("Cart", "Stale read");
+    assert.equal(await text(".steps"), attempt);
+
+    // After a reload, the address is the link that the steps came from.
+    for (const reloadsFirst of [false, true]) {
+      await sharedLink(opened);
+      if (reloadsFirst) await reload().then(() => page.locator("#told.good").waitFor());
+      await click("Bob Get");
+      const longer = await text(".steps");
+      assert.notEqual(longer, attempt);
+      await reload();
+      assert.equal(await text(".steps"), longer);
+    }
+    await click("Ring");
+    assert.equal(await text(".steps"), ring);
     await close();
   },
 

@@ -9,7 +9,8 @@
 //! that returns only A has then missed B.
 //!
 //! A table holds the newest acknowledgement of each used key. Older ones share a ring buffer, which is searched only
-//! for stale reads and siblings. So memory does not grow with the number of operations.
+//! for stale reads and siblings. Acknowledgements that nothing has superseded are also kept outside the buffer. So memory
+//! does not grow with the number of operations, and no stale read counts as fresh because its write is old.
 
 mod deletes;
 mod frontier;
@@ -19,6 +20,7 @@ use frontier::AckFrontiers;
 
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::key_map::KeyMap;
+use crate::kernel::map::Map;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Versioning;
@@ -26,7 +28,7 @@ use crate::protocol::operation::operation_of;
 use crate::version::{CausalContext, Clock, Dot, Entry, Order, Scheme, Siblings, Version, order};
 
 /// The default capacity of the ring buffer.
-const DEFAULT_CAPACITY: u32 = 1 << 16;
+pub const DEFAULT_CAPACITY: u32 = 1 << 16;
 
 /// The number of a key's acknowledgements between summaries, unless one supersedes all earlier ones.
 const SUMMARY_INTERVAL: u8 = 16;
@@ -156,6 +158,8 @@ pub struct Staleness {
     next: u32,
     /// Each key's frontier of acknowledged versions. Kept only under dotted version vectors that never reuse a dot.
     tips: Option<AckFrontiers>,
+    /// For each key whose newest acknowledgement does not supersede all others: the others that nothing supersedes.
+    unsuperseded: Map<KeyId, Vec<Ack>>,
     pub(crate) deletes: SentDeletes,
 }
 
@@ -165,10 +169,13 @@ impl Staleness {
         Staleness::remembering(scheme, DEFAULT_CAPACITY)
     }
 
-    /// Creates a checker for a cluster with the given versioning.
-    pub fn of(versioning: &Versioning) -> Staleness {
+    /// Creates a checker for a cluster with the given versioning. See [`Staleness::remembering`] for `acks`.
+    pub fn of(versioning: &Versioning, acks: u32) -> Staleness {
         let has_unique_dots = versioning.scheme == Scheme::Dotted && versioning.new_id_after_wipe;
-        Staleness { tips: has_unique_dots.then(AckFrontiers::default), ..Staleness::new(versioning.scheme) }
+        Staleness {
+            tips: has_unique_dots.then(AckFrontiers::default),
+            ..Staleness::remembering(versioning.scheme, acks)
+        }
     }
 
     /// Creates a checker that remembers `acks` acknowledgements besides the newest of each key.
@@ -186,6 +193,7 @@ impl Staleness {
             capacity: acks,
             next: 1,
             tips: None,
+            unsuperseded: Map::default(),
             deletes: SentDeletes::default(),
         }
     }
@@ -254,6 +262,11 @@ impl Staleness {
             Some(tips) if before.flags & SUPERSEDES_ALL == 0 => tips.remove(key),
             _ => {}
         }
+        if !supersedes_all {
+            self.keep_unsuperseded(key, version, &before);
+        } else if before.flags & SUPERSEDES_ALL == 0 {
+            self.unsuperseded.remove(&key);
+        }
         let summary = if needs_summary { self.summarise(key, version.dot(), &before).map(Box::new) } else { None };
         let previous_fingerprint = if before.flags & SUPERSEDES_ALL == 0 { 0 } else { fingerprint(before.put) };
         let previous = if before.flags & PRESENT == 0 { NO_PREVIOUS } else { self.push_older(before) };
@@ -284,6 +297,25 @@ impl Staleness {
             flags,
             acks_since_summary,
         };
+    }
+
+    /// Updates a key's unsuperseded acknowledgements when `version` takes the place of `before` as the newest.
+    #[inline(never)]
+    fn keep_unsuperseded(&mut self, key: KeyId, version: &Version, before: &Ack) {
+        let acks = self.unsuperseded.entry(key).or_default();
+        let is_unsuperseded = if matches!(self.scheme, Scheme::LastWriteWins) {
+            before.flags & SUPERSEDES_ALL != 0
+        } else {
+            acks.retain(|ack| !Self::has_seen(version, ack));
+            !Self::has_seen(version, before)
+        };
+        if is_unsuperseded {
+            acks.push(Ack { summary: None, deleted: before.deleted.clone(), ..*before });
+        }
+    }
+
+    fn unsuperseded_acks(&self, key: KeyId) -> &[Ack] {
+        self.unsuperseded.get(&key).map_or(&[], Vec::as_slice)
     }
 
     /// Moves an acknowledgement to the ring buffer and returns its sequence number.
@@ -356,7 +388,7 @@ impl Staleness {
         }
         let mut ack = newest;
         loop {
-            if ack.flags & PRESENT != 0 && !self.has_seen(version, ack) {
+            if ack.flags & PRESENT != 0 && !Self::has_seen(version, ack) {
                 return false;
             }
             if ack.flags & SUPERSEDES_ALL != 0
@@ -366,7 +398,8 @@ impl Staleness {
             }
             match self.previous_ack(ack) {
                 Ok(Some(older)) => ack = older,
-                Ok(None) | Err(()) => return true,
+                Ok(None) => return true,
+                Err(()) => return self.unsuperseded_acks(key).iter().all(|ack| Self::has_seen(version, ack)),
             }
         }
     }
@@ -401,7 +434,7 @@ impl Staleness {
 
     /// Returns whether `version` is the acknowledged write or supersedes it.
     #[inline(always)]
-    fn has_seen(&self, version: &Version, ack: &Ack) -> bool {
+    fn has_seen(version: &Version, ack: &Ack) -> bool {
         if version.dot() == ack.dot || operation_of(version.write()) == ack.put {
             return true;
         }
@@ -415,7 +448,7 @@ impl Staleness {
         let covers = match (lww_read, merged) {
             (Some(lww_read), _) => lww_read.covers(ack),
             (None, Some(merged)) => merged.covers(ack),
-            (None, None) => read.iter().any(|version| self.has_seen(version, ack)),
+            (None, None) => read.iter().any(|version| Self::has_seen(version, ack)),
         };
         covers || ack.flags & TOMBSTONE != 0 && reflects_delete(read, ack)
     }
@@ -506,11 +539,26 @@ impl Staleness {
             match self.previous_ack(ack) {
                 Ok(Some(older)) => ack = older,
                 Ok(None) => return verdict,
+                Err(()) if !verdict.is_stale() => {
+                    let is_missed = |ack: &&Ack| {
+                        ack.at <= sent_at
+                            && !self.read_covers(read, lww_read, None, ack)
+                            && !deleted.iter().any(|past| past.covers(ack.dot))
+                            && Some(ack.at) > deleted_until
+                            && !self.deletes.explains_missing_write(now, key, read, ack)
+                    };
+                    if let Some(oldest) = self.unsuperseded_acks(key).iter().find(is_missed) {
+                        verdict.oldest_missed[0] = oldest.at;
+                        verdict.missed = 1;
+                        on_missed((oldest.flags & INITIAL == 0).then_some(oldest.put));
+                    }
+                    verdict.is_cut = true;
+                    return verdict;
+                }
                 Err(()) => {
                     let is_previous =
                         |version: &Version| fingerprint(operation_of(version.write())) == ack.previous_fingerprint;
-                    let ends_among_missed = verdict.oldest_missed[0] == ack.at && !read.iter().any(is_previous);
-                    verdict.is_cut = !verdict.is_stale() || ends_among_missed;
+                    verdict.is_cut = verdict.oldest_missed[0] == ack.at && !read.iter().any(is_previous);
                     return verdict;
                 }
             }

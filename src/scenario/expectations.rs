@@ -247,9 +247,7 @@ fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
 
 /// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
 fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Resolved) {
-    // Two fractions can exceed 1: data can move several times, and a link can be offered more than its capacity.
-    let may_exceed_one = matches!(resolved.metric, Metric::MovementShare | Metric::NetworkUtilization);
-    if resolved.metric.unit() == Unit::Fraction && !may_exceed_one {
+    if resolved.metric.is_at_most_one() {
         for bound in &resolved.bounds {
             let Some(value) = bound.values.as_slice().iter().flatten().find(|value| **value > 1.0) else { continue };
             let outcome = if matches!(bound.kind, BoundKind::Below | BoundKind::AtMost) { "fail" } else { "pass" };

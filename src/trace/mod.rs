@@ -171,7 +171,7 @@ impl<'a> Trace<'a> {
             merges_lines: style == Style::Text && !filter.all,
             column_widths: ColumnWidths { actor: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
             lines: lines.clone(),
-            staleness: Staleness::of(&config.node.versioning),
+            staleness: Staleness::of(&config.node.versioning, config.remembered_events),
             tracker: WriteTracker::new(config, None),
             critical_paths: None,
             recent: RecentOps::default(),

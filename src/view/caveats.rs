@@ -3,12 +3,11 @@
 use super::omissions::describe_omissions;
 use super::{ONE_WORKER_NOTICE, assumed_delays_notice};
 use crate::campaign::harms::total::few_seeds_warning;
-use crate::campaign::harms::uncounted_losses_note;
+
 use crate::campaign::runs::notices::kind::{
     HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, busy_resource, saturated_windows,
 };
-use crate::check::Verdict;
-use crate::measure::Metric;
+
 use crate::results::summary::{SingleRunSummary, SweepSummary};
 
 /// The maximum number of assumed delays to list.
@@ -47,12 +46,7 @@ impl Caveats {
             notices.into_iter().partition(|notice| is_implied_by_harm_count(notice, has_queries));
         let mut caveats = Caveats::from_notices(others.into_iter(), false);
         caveats.info.extend(minor);
-        Caveats {
-            omissions: describe_omissions(&run.left_out),
-            assumptions: assumed,
-            warnings: Vec::from_iter(run_uncounted_losses(run)),
-            ..caveats
-        }
+        Caveats { omissions: describe_omissions(&run.left_out), assumptions: assumed, ..caveats }
     }
 
     pub fn from_sweep(sweep: &SweepSummary) -> Caveats {
@@ -61,7 +55,7 @@ impl Caveats {
             sweep.settings.iter().filter_map(|setting| few_seeds_warning(setting.runs)).collect();
         let answer_warnings =
             sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).filter(|text| !seed_warnings.contains(text));
-        let warnings: Vec<_> = sweep_uncounted_losses(sweep).into_iter().chain(answer_warnings).collect();
+        let warnings: Vec<_> = answer_warnings.collect();
         let is_shown_elsewhere = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,
@@ -147,28 +141,6 @@ fn assumption_notices(delays: &[String], has_one_worker: bool) -> Vec<String> {
         .collect()
 }
 
-/// Returns a warning if a bound on lost writes was met, although writes were lost in ways that its metric does not
-/// count. Looks at the recommended setting or, without a recommendation, at settings that passed with a value of zero.
-fn sweep_uncounted_losses(sweep: &SweepSummary) -> Option<String> {
-    let chosen = sweep.answer.iter().flat_map(|answer| {
-        answer.bounds.iter().filter_map(|bound| Some((*answer.best.first()?, bound.metric.as_ref()?)))
-    });
-    let passed = sweep.expect.iter().filter(|verdict| {
-        sweep.answer.is_none() && verdict.held == Verdict::Held && verdict.value.as_f64() == Some(0.0)
-    });
-    let passed = passed.filter_map(|verdict| Some((verdict.setting, verdict.subject.as_ref()?.metric.as_ref()?)));
-    chosen.chain(passed).find_map(|(setting, metric)| {
-        let common = sweep.harms.iter().filter(|harm| harm.setting == setting);
-        let totals = common
-            .map(|harm| (harm.kind.to_check_kind(), harm.total))
-            .chain(sweep.settings.get(setting)?.other_harm_totals());
-        let totals = Vec::from_iter(totals);
-        uncounted_losses_note(&Metric::from_path(metric)?, &|kind| {
-            totals.iter().find(|damage| damage.0 == kind).map_or(0, |damage| damage.1)
-        })
-    })
-}
-
 /// Returns whether the notice is unimportant because the sweep only produces a table of cases.
 ///
 /// The legend of that table already says that sampled counts are rough, and the table shows no session guarantees.
@@ -177,13 +149,4 @@ fn is_irrelevant_to_case_table(sweep: &SweepSummary, notice: &Notice) -> bool {
     let is_only_a_table = sweep.has_cases() && sweep.expect.is_empty() && sweep.answer.is_none();
     is_only_a_table
         && (notice.subject == Some(NoticeSubject::SampleSize) || notice.kind == NoticeKind::ForgottenSessions)
-}
-
-/// Returns a warning if an expectation passed because a loss metric is zero, although writes were lost in ways that
-/// this metric does not count.
-fn run_uncounted_losses(run: &SingleRunSummary) -> Option<String> {
-    let passed = run.expect.iter().filter(|verdict| verdict.held == Verdict::Held);
-    let zeros = passed.filter(|verdict| verdict.value.and_then(|value| value.as_f64()) == Some(0.0));
-    let mut metrics = zeros.filter_map(|verdict| Metric::from_path(verdict.subject.as_ref()?.metric.as_ref()?));
-    metrics.find_map(|metric| uncounted_losses_note(&metric, &|kind| run.harm_count(kind).unwrap_or(0)))
 }

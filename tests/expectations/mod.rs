@@ -1,6 +1,7 @@
 //! Tests of bounds (`--require` and `expect`): when a setting meets a bound, fails it, or remains undecided.
 
 mod client_groups;
+mod evidence;
 mod failed_operations;
 mod harmless_runs;
 mod inconclusive_advice;

@@ -15,6 +15,7 @@ use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
+use crate::campaign::verdicts::untested::Untested;
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
@@ -46,6 +47,8 @@ pub struct RunMeasurements {
     pub unavailability: Option<f64>,
     /// The run's measurement for each requirement.
     pub readings: Vec<Reading>,
+    /// For each requirement, the verdict if the run could not have violated it.
+    pub(super) untested: Vec<Option<Untested>>,
     /// The run's reading for each client subset (region or group) of each requirement.
     pub(super) subset_readings: Vec<Vec<Reading>>,
     /// The weights and samples that some readings need for pooling, keyed by requirement and subset index.
@@ -230,6 +233,7 @@ impl Evidence {
 
         let mut measurements = RunMeasurements {
             readings: requirements.iter().map(read).collect(),
+            untested: requirements.iter().map(|requirement| requirement.untested(run)).collect(),
             subset_readings: requirements
                 .iter()
                 .map(|overall| overall.subsets.iter().map(|(_, part)| read(part)).collect())

@@ -6,6 +6,8 @@ use super::latency::PooledLatency;
 use super::saturation::{high_utilization_note, non_steady_state_reason};
 use crate::campaign::statistics::estimate::{MIN_SEEDS, TAIL_95};
 use crate::campaign::verdicts::bound_rule;
+use crate::campaign::verdicts::untested::Untested;
+use crate::check::Verdict;
 use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
 use crate::measure::metrics::FilterDimension;
 
@@ -93,6 +95,13 @@ impl<'a> SequentialTest<'a> {
                 overall.verdict.fit = Fit::Undecided;
                 overall.verdict.note = note.clone();
                 overall.is_undecidable = true;
+            }
+            if let Some(untested) = untested_verdict(runs, bound).filter(|_| overall.verdict.fit != Fit::Fails) {
+                overall.verdict.note = untested.reason();
+                if untested.verdict != Verdict::Held {
+                    overall.verdict.fit = Fit::Undecided;
+                    overall.is_undecidable = true;
+                }
             }
             latencies.inspect(|latencies| requirement.convert_to_latency(&mut overall, latencies));
             let severity = |analysis: &InterimAnalysis| {
@@ -283,4 +292,11 @@ impl<'a> SequentialTest<'a> {
             query.metric.to_string()
         }
     }
+}
+
+/// Returns the verdict on a bound if none of the runs that measured it could have violated it.
+fn untested_verdict(runs: &[RunMeasurements], bound: usize) -> Option<Untested> {
+    let measured = runs.iter().filter(|run| !matches!(run.readings[bound], Reading::Absent | Reading::Exempt));
+    let verdicts: Option<Vec<Untested>> = measured.map(|run| *run.untested.get(bound)?).collect();
+    verdicts?.into_iter().max_by_key(|untested| untested.verdict)
 }

@@ -10,6 +10,7 @@ pub(super) enum Cause {
     Loss(LossCause),
     Failure(FailureReason),
     LossyMerge,
+    LostWrite,
     HoldersDown,
     SiblingUnion,
     Shadowed,
@@ -49,6 +50,7 @@ impl Cause {
                 "merging siblings by union restores an item that one sibling removed, as in Dynamo's shopping cart"
             }
             Cause::LossyMerge => "the clients' merge discards items that are present in only some siblings",
+            Cause::LostWrite => "the writes that added these items were lost",
             Cause::Shadowed => "an earlier write had a higher timestamp, so it won under last-write-wins",
             Cause::HoldersDown => "the nodes that store these writes are down at the end of the run",
         })
@@ -76,4 +78,4 @@ impl Causes {
 }
 
 super::wire::wire!(Causes { 0 });
-super::wire::wire!(Cause: Loss(cause) | Failure(reason) | LossyMerge | HoldersDown | SiblingUnion | Shadowed | Unrecorded);
+super::wire::wire!(Cause: Loss(cause) | Failure(reason) | LossyMerge | LostWrite | HoldersDown | SiblingUnion | Shadowed | Unrecorded);

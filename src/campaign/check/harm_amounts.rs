@@ -96,7 +96,11 @@ impl MeasuredRun<'_> {
             }
             UnreachableWrites => vec![(Cause::HoldersDown, events)],
             ShadowedWrites => vec![(Cause::Shadowed, events)],
-            LostItems => vec![(Cause::LossyMerge, events)],
+            LostItems => {
+                let of_writes =
+                    self.measured.judged().map_or(0, |judged| judged.items_of_lost_writes) * self.measured.sample();
+                vec![(Cause::LossyMerge, events - of_writes), (Cause::LostWrite, of_writes)]
+            }
             ReturningDeletes
                 if self.spec.clients.iter().all(|client| client.data != Data::Set(MergeRule::SetNewest)) =>
             {

@@ -24,6 +24,7 @@ use std::sync::Arc;
 pub use super::harms::CheckHarmKind;
 use super::harms::forbidden::ForbiddenHarm;
 use super::plan::Campaign;
+use super::runs::facts::Fact;
 use super::runs::result::{Checks, RunResult};
 use crate::check::Property;
 use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
@@ -90,6 +91,7 @@ impl RunChecks {
                 Property::ALL.iter().copied().filter(|property| is_audited || !audit::is_self_test(*property));
             Arc::new(Checks {
                 properties: properties.collect(),
+                facts: campaign.checks.facts.iter().cloned().chain([Fact::Opportunities]).collect(),
                 counts_coverage: true,
                 omits_notices: true,
                 ..(*campaign.checks).clone()

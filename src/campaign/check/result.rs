@@ -7,7 +7,7 @@ use super::survey::Survey;
 use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::nines::refers_to_nines;
 use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef};
+use crate::campaign::runs::facts::{Fact, FactValue, RunRef};
 use crate::campaign::runs::names::step_name;
 use crate::campaign::runs::result::{Checks, RunResult, RunSummary};
 use crate::campaign::runs::summaries::RunSummaries;
@@ -16,7 +16,7 @@ use crate::campaign::verdicts::missing_values::is_excluded;
 use crate::campaign::verdicts::sampling_caveats::unconfirmed_properties;
 use crate::campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
 use crate::check::expectation::{Expectation, Query, SeedAggregation, Subject};
-use crate::check::opportunities::Opportunities;
+
 use crate::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::RunOutcome;
@@ -85,8 +85,8 @@ pub struct SeedResult {
     pub(super) values: BTreeMap<Query, MetricValue>,
     pub(super) facts: BTreeMap<Fact, FactValue>,
     pub(super) findings: BTreeMap<Property, PropertyResult>,
-    /// The opportunities that the run had to violate a property which an expectation names.
-    pub(super) opportunities: Opportunities,
+    /// The facts that say which expectations the run could have violated.
+    pub(super) opportunities: Vec<(Fact, FactValue)>,
     pub(super) survey: Option<Survey>,
     /// The key of each violated property's first violation.
     pub(super) violated_keys: BTreeMap<Property, KeyId>,
@@ -148,7 +148,7 @@ pub(super) fn evaluate_seed(
                 values: BTreeMap::new(),
                 facts: BTreeMap::new(),
                 findings: BTreeMap::new(),
-                opportunities: run.opportunities(),
+                opportunities: opportunity_facts(run),
                 survey: None,
                 violated_keys: violated_keys(&run.end),
             };
@@ -181,6 +181,11 @@ pub(super) fn evaluate_seed(
         .collect()
 }
 
+fn opportunity_facts(run: &RunResult) -> Vec<(Fact, FactValue)> {
+    let facts = run.facts.iter().filter(|(fact, _)| matches!(fact, Fact::Opportunities | Fact::LimitOpportunity(_)));
+    facts.map(|(fact, value)| (fact.clone(), *value)).collect()
+}
+
 fn violated_keys(end: &RunOutcome) -> BTreeMap<Property, KeyId> {
     end.violations.iter().filter_map(|(name, site)| Some((Property::from_name(name)?, *site.keys.first()?))).collect()
 }
@@ -209,7 +214,7 @@ impl SeedResult {
             values: BTreeMap::new(),
             facts: BTreeMap::new(),
             findings: BTreeMap::new(),
-            opportunities: Opportunities::ALL,
+            opportunities: Vec::new(),
             survey: None,
             violated_keys: BTreeMap::new(),
         }

@@ -15,8 +15,8 @@ use crate::campaign::verdicts::missing_values::NO_FAULT_REASON;
 use crate::campaign::verdicts::untested;
 use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::check::expectation::{Expectation, Query};
-use crate::check::opportunities::Opportunities;
-use crate::check::{ExpectationResult, Property, PropertyResult, Runs, evaluate};
+
+use crate::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict, evaluate};
 use crate::kernel::ids::KeyId;
 use crate::measure::MetricValue;
 use crate::protocol::coverage::CoveragePoint;
@@ -79,8 +79,8 @@ pub struct Seeds {
     last_digest: u128,
     /// By setting, then by seed: the data for expectations over several seeds.
     run_values: BTreeMap<u32, Vec<RunValues>>,
-    /// By setting: the runs' opportunities to violate a named property.
-    opportunities: BTreeMap<u32, Opportunities>,
+    /// By setting: the facts that say which expectations the runs together could have violated.
+    opportunities: BTreeMap<u32, BTreeMap<Fact, FactValue>>,
     /// The combined survey of the runs that kept their measurements.
     pub(crate) survey: Option<Survey>,
 }
@@ -156,7 +156,10 @@ impl Seeds {
                 self.survey.get_or_insert_default().merge(survey);
             }
             let opportunities = self.opportunities.entry(run.setting_number).or_default();
-            *opportunities = opportunities.union(run.opportunities);
+            for (fact, value) in run.opportunities {
+                let merged = opportunities.entry(fact).or_insert(value);
+                *merged = untested::merge(*merged, value);
+            }
             self.run_values.entry(run.setting_number).or_default().push((run.values, run.facts, run.findings));
             if !run.broken.is_empty() {
                 has_violation = true;
@@ -218,17 +221,22 @@ impl Seeds {
         let mut judgements = evaluate(&cross_seed, self);
         crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
         let mut decisions = self.decisions(campaign, &cross_seed, judgements);
-        // Violations were already reported per run, so only report properties that no run tested.
+        // Violations were already reported per run, so only report the expectations that no run tested.
         let named: Vec<_> = expectations
             .iter()
-            .filter(|expectation| !is_cross_seed(expectation) && untested::is_named_property(expectation))
+            .filter(|expectation| !is_cross_seed(expectation) && untested::required_fact(expectation).is_some())
             .cloned()
             .collect();
         let mut named_judgements = evaluate(&named, &MergedFindings(self));
-        // Check reports label such an expectation with its property's name.
         for judgement in &mut named_judgements {
-            let expectation = &named[judgement.expectation as usize];
-            judgement.text = untested::named_property(expectation, judgement.setting).map_or("", Property::name).into();
+            // Check reports label a property's expectation with the name of that property.
+            match untested::named_property(&named[judgement.expectation as usize], judgement.setting) {
+                Some(property) => judgement.text = property.name().into(),
+                None => {
+                    judgement.verdict = if self.has_passed(judgement) { Verdict::Held } else { Verdict::Broken };
+                    judgement.because.clear();
+                }
+            }
         }
         let is_reported =
             |entry: &ExpectationDecision| entry.decision != Decision::Violated && !entry.reason.is_empty();
@@ -258,9 +266,9 @@ impl Seeds {
         expectations: &[Expectation],
         mut judgements: Vec<ExpectationResult>,
     ) -> Vec<ExpectationDecision> {
-        let opportunities = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
-        let opportunity_check = OpportunityCheck { expectations, opportunities: &opportunities };
-        opportunity_check.apply(&campaign.loaded, &mut judgements);
+        let merged_fact = &|setting, fact: &Fact| self.opportunities.get(&setting)?.get(fact).copied();
+        let opportunity_check = OpportunityCheck { loaded: &campaign.loaded, expectations, merged_fact };
+        opportunity_check.apply(&mut judgements);
         judgements
             .into_iter()
             .map(|judgement| ExpectationDecision {
@@ -270,6 +278,21 @@ impl Seeds {
                 reason: judgement.because,
             })
             .collect()
+    }
+
+    /// Returns whether no run has violated a bound that applies to each run, or left it inconclusive.
+    fn has_passed(&self, bound: &ExpectationResult) -> bool {
+        let failures = self.failures.iter().filter(|failure| failure.setting_number == bound.setting);
+        !self.inconclusive.contains_key(&bound.text)
+            && failures.flat_map(|failure| &failure.violations).all(|violation| violation.what != bound.text)
+    }
+
+    /// Returns whether some run could have violated a property.
+    pub(crate) fn has_tested(&self, property: Property) -> bool {
+        self.opportunities.values().any(|facts| match facts.get(&Fact::Opportunities) {
+            Some(FactValue::Opportunities(opportunities)) => opportunities.untested_reason(property).is_none(),
+            _ => true,
+        })
     }
 
     fn bounds_without_runs(&self) -> Vec<ExpectationDecision> {

@@ -9,6 +9,7 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::late_writes::LateWrite;
+use crate::campaign::runs::opportunity::{LimitOpportunity, Need};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Property, PropertyResult};
@@ -114,11 +115,13 @@ wire_via!(Opportunities, u32, |opportunities| opportunities.to_bits(), |bits| So
 wire!(Query { metric, narrow });
 wire!(QueryFilter { window, client, nodes, step });
 wire!(Span { 0 });
-wire!(Fact: Opportunities | LateWrite | Backlog | IsImprecise(query) | ValueForBound(query) | Reads(query));
+wire!(Fact: Opportunities | LateWrite | Backlog | IsImprecise(query) | ValueForBound(query) | Reads(query) | LimitOpportunity(query));
 wire! { FactValue:
     Opportunities(opportunities) | LateWrite(late) | Backlog(backlog) | IsImprecise(is_imprecise)
-    | ValueForBound(value) | Reads(reads) | Absent | NotStored
+    | ValueForBound(value) | Reads(reads) | LimitOpportunity(opportunity) | Absent | NotStored
 }
+wire!(LimitOpportunity: Given | Prevented(need) | Missing(need));
+wire!(Need::ALL);
 wire!(LateWrite: None | Some | WithVectorClocks);
 wire!(Backlog: Grew(requests) | ClosedLoop | Unknown);
 wire!(PropertyResult: Held | Violated { violations, example } | NotJudged(reason));

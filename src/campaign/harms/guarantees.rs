@@ -7,7 +7,7 @@ use crate::scenario::analysis::guarantees::Threats;
 use crate::scenario::spec::Spec;
 
 /// The properties whose violation clients can observe.
-const CLIENT_VISIBLE: [Property; 8] = [
+pub(crate) const CLIENT_VISIBLE: [Property; 8] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
     Property::Linearizable,

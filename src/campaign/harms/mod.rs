@@ -143,13 +143,13 @@ harms! {
         is_permanent: false, needs_settle: false, is_special_case: false,
         sentence: ("operation", "failed"),
     }
-    /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
+    /// Items of sets and updates of counters that a lost write had added, or that a client's merge dropped.
     LostItems {
         key: "lost_items", label: "lost items", noun: ["lost item", "lost items"],
         metric: Metric::LostItems, related: None, denominator: Denominator::StoredData,
         ruled_out_by: Some(Property::MergesKeepItems), risk: "merges can lose items",
         is_permanent: true, needs_settle: false, is_special_case: false,
-        sentence: ("item", "lost in sibling merges"),
+        sentence: ("item", "lost in sibling merges or with lost writes"),
     }
     /// Acknowledged writes that lose to an earlier write's timestamp, excluding those counted as lost writes.
     ShadowedWrites {
@@ -288,7 +288,7 @@ impl CheckHarmKind {
 /// Returns the properties that must all be guaranteed for a bound of zero on `metric` to count as met. Empty if no
 /// guarantee rules out the metric's events.
 pub(crate) fn zero_guarantees(metric: &Metric) -> Vec<Property> {
-    // A user who forbids lost items also means the items of lost writes, which the metric omits.
+    // Items are also lost with the writes that added them.
     let write_guarantee = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };
     ruled_out_by(metric).into_iter().chain(write_guarantee).collect()
 }
@@ -304,24 +304,5 @@ pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
         LinearizableViolations => Some(Property::Linearizable),
         SessionViolations(guarantee) | SessionPerMillion(guarantee) => Property::from_name(guarantee.word()),
         _ => CheckHarmKind::from_metric(metric)?.declaration().ruled_out_by,
-    }
-}
-
-/// Returns a caveat for a bound on `metric` that was met, if the metric omits some losses. `total` counts each harm.
-pub(crate) fn uncounted_losses_note(metric: &Metric, total: &dyn Fn(CheckHarmKind) -> u64) -> Option<String> {
-    let hidden: u64 = CheckHarmKind::HIDDEN_LOSSES.into_iter().map(total).sum();
-    let (omitted, explanation) = match CheckHarmKind::from_metric(metric)? {
-        CheckHarmKind::LostWrites => (hidden, "reflects only the final state, so it omits"),
-        CheckHarmKind::LostItems => {
-            (hidden + total(CheckHarmKind::LostWrites), "counts only losses in merges, so it omits the items of")
-        }
-        _ => return None,
-    };
-    let writes = pluralize(omitted, "lost write");
-    let property = Property::NoLostAcknowledgedWrites.name();
-    if omitted > 0 {
-        Some(format!("`{metric}` {explanation} {writes}; the property `{property}` detects all lost writes"))
-    } else {
-        None
     }
 }

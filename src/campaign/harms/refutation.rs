@@ -13,7 +13,9 @@ const VIOLATED_REASON: &str = "a run violated the property";
 /// Returns pairs of a property and a count metric, where a count above zero proves that the property was violated. Runs
 /// record most of these counts even if the property is not checked.
 pub(crate) fn refuting_metrics() -> impl Iterator<Item = (Property, Metric)> {
-    let harms = CheckHarmKind::ALL.into_iter().map(|kind| kind.declaration().metric.clone());
+    // Lost items refute no single property, because either merges or lost writes can cause them.
+    let kinds = CheckHarmKind::ALL.into_iter().filter(|kind| *kind != CheckHarmKind::LostItems);
+    let harms = kinds.map(|kind| kind.declaration().metric.clone());
     let sessions = SessionGuarantee::ALL.iter().map(|guarantee| Metric::SessionViolations(*guarantee));
     let metrics = harms.chain(sessions).chain([Metric::DivergentKeysEnd, Metric::LinearizableViolations]);
     // A stale read also refutes linearizability, which is only ever guaranteed where it implies that no read is stale.

@@ -10,12 +10,17 @@ use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::aggregate::slice::stored_samples;
 use crate::campaign::aggregate::{Record, Row};
 use crate::campaign::runs::backlog::Backlog;
-use crate::campaign::runs::bound_metrics::{mask_if_most_failed, percentile_with_failures};
+use crate::campaign::runs::bound_metrics::{adjust, percentile_with_failures};
 use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::notices::kind::NoticeKind;
+use crate::campaign::runs::opportunity::{Activity, LimitOpportunity, Need, is_about_faults};
+use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::RunSummary;
+use crate::campaign::runs::unfinished;
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
 use crate::campaign::statistics::reduction::RunContribution;
 use crate::campaign::verdicts::bound_rule::counted_op;
+use crate::campaign::verdicts::untested::removes_items;
 use crate::check::Property;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::metrics::{Distribution, Kind, MetricOp};
@@ -113,6 +118,13 @@ impl<'a> Backfill<'a> {
     fn value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, MissingData> {
         let stored = self.parts.stored_query(query);
         let row = &record.row;
+        let has_forgotten =
+            |course: &RegionTimeline| course.notice_kinds.iter().any(|(_, kind)| kind == NoticeKind::ForgottenSessions);
+        if matches!(query.metric, Metric::SessionViolations(_) | Metric::SessionPerMillion(_))
+            && row.course.as_deref().is_some_and(has_forgotten)
+        {
+            return Err(MissingData::value(query));
+        }
         let value = row.value(&query.metric, &query.narrow).or_else(|| stored_or_implied_value(&stored, row));
         let needs_histogram = value != Some(MetricValue::NothingToMeasure) && row.sample_factor() == 1;
         let percentile = match Percentile::from_query(query) {
@@ -165,15 +177,44 @@ impl<'a> Backfill<'a> {
                 Ok(FactValue::Reads(reads))
             }
             Fact::Reads(query) | Fact::IsImprecise(query) => Err(MissingData::samples(query)),
+            Fact::LimitOpportunity(query) => Ok(FactValue::LimitOpportunity(self.opportunity(query, record))),
             Fact::Opportunities | Fact::LateWrite => Err(MissingData::PropertyFacts),
         }
+    }
+
+    /// A row has fewer details than a finished run, so whole-run numbers stand in for those that it lacks.
+    fn opportunity(&self, query: &Query, Record { summary, row, distributions }: &Record) -> LimitOpportunity {
+        let spec = &self.campaign.loaded.settings[summary.setting as usize].spec;
+        let QueryFilter { window, client, step, .. } = self.parts.stored_query(query).narrow;
+        let has_succeeded = |op| row.number(&Metric::Success(op)) > Some(0.0);
+        let names_faults =
+            is_about_faults(&query.metric) || matches!(window.as_deref(), Some("during" | "after" | "recovery"));
+        let ineffective = row.course.as_ref().map_or(&[][..], |course| &course.ineffective_faults);
+        let has_no_effect = match step.iter().chain(&query.narrow.window).find(|name| ineffective.contains(name)) {
+            Some(_) => true,
+            None => {
+                names_faults
+                    && row.number(&Metric::FaultsHits) == Some(0.0)
+                    && row.number(&Metric::MovementTime).is_none()
+            }
+        };
+        let operations = QueryFilter { window, client, ..QueryFilter::default() };
+        let activity = Activity {
+            in_scope: &|metric| row.value(metric, &operations).map_or(row.number(metric), MetricValue::number),
+            whole_run: &|metric| row.number(metric),
+            has_read_after_write: distributions.freshness.reads() > 0,
+            has_removals: has_succeeded(MetricOp::Delete) || removes_items(spec) && has_succeeded(MetricOp::Update),
+            fault_need: has_no_effect.then_some(Need::EffectiveFault),
+        };
+        activity.opportunity(&query.metric)
     }
 
     fn value_for_bound(&self, query: &Query, record: &mut Record) -> Result<MetricValue, MissingData> {
         let value = self.value(query, record)?;
         let Some(percentile) = Percentile::from_query(query) else {
             let narrow = self.parts.stored_query(query).narrow;
-            return Ok(mask_if_most_failed(&query.metric, value, &|metric| {
+            let unfinished = unfinished::find(&record.row.unfinished_times, query).filter(|time| !time.is_stalled);
+            return Ok(adjust(&query.metric, value, unfinished.map(|time| time.lasted_ms), &|metric| {
                 record.row.value(metric, &narrow)?.number()
             }));
         };

@@ -13,7 +13,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Campaign;
-use crate::campaign::runs::facts::RunRef;
+use crate::campaign::runs::facts::{Fact, RunRef};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::decision::Decision;
 use crate::campaign::verdicts::missing_values::is_excluded;
@@ -30,8 +30,8 @@ impl Campaign {
     pub fn evaluate(&self, summaries: &RunSummaries) -> Vec<ExpectationResult> {
         let mut judgements = self.risks.evaluate(&self.expectations, summaries);
         bound_rule::apply(&self.loaded, &self.expectations, summaries, &mut judgements);
-        let opportunities = &|setting| untested::opportunities(summaries, setting);
-        OpportunityCheck { expectations: &self.expectations, opportunities }.apply(&self.loaded, &mut judgements);
+        let merged_fact = &|setting, fact: &Fact| untested::merged_fact(summaries, setting, fact);
+        OpportunityCheck { loaded: &self.loaded, expectations: &self.expectations, merged_fact }.apply(&mut judgements);
         sampling_caveats::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
         for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
             let runs = summaries.for_setting(judgement.setting);
@@ -137,8 +137,8 @@ impl Campaign {
 
     /// Returns the decision for one judgement of these runs.
     pub(crate) fn decision(&self, judgement: &ExpectationResult, summaries: &RunSummaries) -> Decision {
-        let opportunities = &|setting| untested::opportunities(summaries, setting);
-        OpportunityCheck { expectations: &self.expectations, opportunities }.decision(judgement)
+        let merged_fact = &|setting, fact: &Fact| untested::merged_fact(summaries, setting, fact);
+        OpportunityCheck { loaded: &self.loaded, expectations: &self.expectations, merged_fact }.decision(judgement)
     }
 
     /// Records in `summaries.violating` every run that violates an expectation on its own. A judgement names only the

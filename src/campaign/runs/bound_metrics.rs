@@ -1,6 +1,9 @@
-//! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest.
+//! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest, and making the
+//! adjustments that `verdicts::adjusted_values` describes.
 
 use super::names::scope;
+use super::unfinished;
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::falls_among_failures;
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
 use crate::check::expectation::Query;
@@ -13,7 +16,8 @@ pub(super) fn compute(config: &RunConfig, measured: &RunMetrics, query: &Query) 
     let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
     let Some(percentile) = Percentile::from_query(query) else {
-        return Some(mask_if_most_failed(&query.metric, value, &|metric| measured.value(metric, &scope).number()));
+        let lasted = unfinished::lasted_unless_stalled(config, measured, &query.metric, &scope);
+        return Some(adjust(&query.metric, value, lasted, &|metric| measured.value(metric, &scope).number()));
     };
     let pool = LatencyPool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
     // A sampled run measures no latencies. Its percentile is known only if so many operations failed that it is
@@ -23,8 +27,32 @@ pub(super) fn compute(config: &RunConfig, measured: &RunMetrics, query: &Query) 
         .or(Some(value))
 }
 
-/// Returns `value`, or `Never` for a mean latency if most operations failed. `lookup` gives other metrics of the same
-/// scope.
+/// Returns the value of a metric other than a latency percentile for comparison with a bound. `lasted_ms` is how long
+/// an unfinished time that can still end has lasted. `lookup` gives other metrics of the same scope.
+pub(crate) fn adjust(
+    metric: &Metric,
+    value: MetricValue,
+    lasted_ms: Option<f64>,
+    lookup: &dyn Fn(&Metric) -> Option<f64>,
+) -> MetricValue {
+    let hidden = || CheckHarmKind::HIDDEN_LOSSES.into_iter().filter_map(|kind| kind.total(lookup)).sum::<f64>();
+    match (metric, value, lasted_ms) {
+        (_, MetricValue::Never, Some(lasted_ms)) => MetricValue::AtLeast(lasted_ms),
+        (Metric::LinearizableViolations, MetricValue::Number(keys), _)
+            if lookup(&Metric::LinearizableUndecided) > Some(0.0) =>
+        {
+            MetricValue::AtLeast(keys)
+        }
+        (Metric::LostWrites, MetricValue::Number(lost), _) => MetricValue::Number(lost + hidden()),
+        (Metric::LostFraction, MetricValue::Number(lost), _) => {
+            let writes = CheckHarmKind::LostWrites.events(lookup).map_or(1, |events| events.operations);
+            MetricValue::Number((lost + hidden() / writes as f64).min(1.0))
+        }
+        _ => mask_if_most_failed(metric, value, lookup),
+    }
+}
+
+/// Returns `value`, or `Never` for a mean latency if most operations failed.
 pub(crate) fn mask_if_most_failed(
     metric: &Metric,
     value: MetricValue,

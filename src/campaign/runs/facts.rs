@@ -3,6 +3,7 @@
 use super::backlog::{self, Backlog};
 use super::late_writes::LateWrite;
 use super::names::scope;
+use super::opportunity::{self, LimitOpportunity};
 use super::{bound_metrics, sampling_error};
 use crate::check::Runs;
 use crate::check::checker::Violations;
@@ -20,6 +21,7 @@ pub enum Fact {
     IsImprecise(Query),
     ValueForBound(Query),
     Reads(Query),
+    LimitOpportunity(Query),
 }
 
 /// The recorded value of the [`Fact`] variant with the same name.
@@ -31,6 +33,7 @@ pub enum FactValue {
     IsImprecise(bool),
     ValueForBound(MetricValue),
     Reads(u64),
+    LimitOpportunity(LimitOpportunity),
     /// The run failed, or lacks the window, the clients or the reads that the fact is about.
     Absent,
     /// The run comes from a journal written by a build that did not record the fact.
@@ -63,6 +66,9 @@ impl Fact {
             Fact::Reads(query) => in_scope(query)
                 .and_then(|(measured, scope)| measured.reads_behind(&query.metric, &scope))
                 .map(FactValue::Reads),
+            Fact::LimitOpportunity(query) => in_scope(query).map(|(measured, scope)| {
+                FactValue::LimitOpportunity(opportunity::compute(config, measured, &query.metric, &scope))
+            }),
         };
         value.unwrap_or(FactValue::Absent)
     }

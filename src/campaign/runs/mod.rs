@@ -7,6 +7,7 @@ pub mod facts;
 pub mod late_writes;
 pub mod names;
 pub(crate) mod notices;
+pub(crate) mod opportunity;
 pub mod region_timeline;
 pub(crate) mod result;
 pub mod sampling_error;

@@ -237,6 +237,12 @@ impl<'a> MeasurementPlan<'a> {
             widening: self.scalar_queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
         let mut judge = Checker::new(config, wants);
+        for property in &self.checks.properties {
+            judge.remember_for_property(*property);
+        }
+        for query in self.scalar_queries().chain(self.series_queries()) {
+            judge.remember_for_metric(&query.metric);
+        }
         if self.checks(Property::MergesKeepItems) {
             judge.watch_all_merges();
         }

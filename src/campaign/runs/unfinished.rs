@@ -10,18 +10,9 @@ use crate::campaign::statistics::cell::UnfinishedDuration;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
+use crate::measure::checker_metrics::Converged;
 use crate::measure::sync::SyncState;
-use crate::measure::{Metric, RunMetrics};
-
-const DURATION_METRICS: [Metric; 7] = [
-    Metric::RecoveryTime,
-    Metric::RecoveredAfter,
-    Metric::ConvergenceTime,
-    Metric::MovementTime,
-    Metric::HintsDrainTime,
-    Metric::GossipConvergenceTime,
-    Metric::SyncTime,
-];
+use crate::measure::{Metric, RunMetrics, Scope};
 
 record! {
     /// A duration that was still running when its run ended.
@@ -49,15 +40,9 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &R
         let Some(scope) = scope(config, &QueryFilter { step: step.clone(), ..QueryFilter::default() }) else {
             continue;
         };
-        for metric in DURATION_METRICS {
+        for metric in Metric::RECOVERY_TIMES {
             let Some(elapsed) = measured.lasted(&metric, &scope) else { continue };
-            let is_stalled = match metric {
-                Metric::RecoveryTime => {
-                    !run.end.faults.iter().any(|fault| ended_during_recovery(config, measured, fault))
-                }
-                Metric::SyncTime => measured.sync_status().is_some_and(|status| status.state == SyncState::Stalled),
-                _ => false,
-            };
+            let is_stalled = lacks_copies_for_good(config, measured, &metric);
             times.push(UnfinishedTime {
                 metric: metric.to_string(),
                 step: step.clone(),
@@ -69,8 +54,40 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &R
     times
 }
 
+/// Returns whether no mechanism that could restore the copies that `metric` waits for was still active.
+fn lacks_copies_for_good(config: &RunConfig, measured: &RunMetrics, metric: &Metric) -> bool {
+    match metric {
+        Metric::RecoveryTime => {
+            !measured.end().faults.iter().any(|fault| ended_during_recovery(config, measured, fault))
+        }
+        Metric::SyncTime => measured.sync_status().is_some_and(|status| status.state == SyncState::Stalled),
+        _ => false,
+    }
+}
+
+/// Returns how many milliseconds an unfinished time had lasted, or `None` if no longer run would finish it.
+pub(super) fn lasted_unless_stalled(
+    config: &RunConfig,
+    measured: &RunMetrics,
+    metric: &Metric,
+    scope: &Scope,
+) -> Option<f64> {
+    let lasted = measured.lasted(metric, scope)?;
+    let end = measured.end();
+    let is_stalled = match metric {
+        Metric::MovementTime => !end.failed_changes.is_empty(),
+        Metric::ConvergenceTime => {
+            measured.judged().is_some_and(|judged| judged.converged == Converged::Never && !judged.may_still_converge)
+                || config.measure.converged_share == 1.0 && lacks_copies_for_good(config, measured, &Metric::SyncTime)
+        }
+        Metric::RecoveryTime | Metric::SyncTime | Metric::RecoveredAfter if !end.failed_starts.is_empty() => true,
+        _ => lacks_copies_for_good(config, measured, metric),
+    };
+    (!is_stalled).then(|| lasted.as_ms())
+}
+
 pub(crate) fn find(times: &[UnfinishedTime], query: &Query) -> Option<UnfinishedDuration> {
-    if !DURATION_METRICS.contains(&query.metric) {
+    if !Metric::RECOVERY_TIMES.contains(&query.metric) {
         return None;
     }
     let metric = query.metric.to_string();

@@ -4,10 +4,12 @@
 //!   immediately refuses every request would be the fastest.
 //! - A mean latency meets no upper limit if most operations failed.
 //! - A limit on `fresh_at` is not met if there were too few reads to detect a violation.
+//! - A metric that is known to be too high or too low is [adjusted](super::adjusted_values).
 //! - In a scenario with cases, such as drills, a bound on a client metric must hold for the clients of each region.
 //!
 //! A run's metrics are not enough for these rules, so each run also records some [facts](crate::campaign::runs::facts).
 
+use super::adjusted_values::{self, AdjustedRuns};
 use super::missing_values::{self, RelevantRuns};
 use super::{exemptions, in_flight, sampling_caveats, unsettled, untested};
 use crate::campaign::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
@@ -118,12 +120,12 @@ pub(crate) fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> 
     if expectations.iter().any(exemptions::asserts_all_properties) {
         checks.facts.insert(Fact::LateWrite);
     }
-    if expectations.iter().any(untested::is_named_property) {
-        checks.facts.insert(Fact::Opportunities);
-    }
+
     for expectation in expectations {
         checks.facts.extend(missing_values::required_facts(expectation));
         checks.facts.extend(unsettled::required_fact(expectation));
+        checks.facts.extend(untested::required_fact(expectation));
+        checks.facts.extend(adjusted_values::required_facts(expectation));
         let subsets = client_subsets(loaded, expectation);
         let during = in_flight::query_including_in_flight(loaded, expectation);
         let queries =
@@ -159,10 +161,11 @@ pub(crate) fn apply(
         if let Some(revised) = unsettled::evaluate(loaded, expectation, runs) {
             replace_judgements(judgements, index, revised);
         }
-        let relevant = RelevantRuns::new(loaded, expectation, runs);
+        let adjusted = AdjustedRuns::new(expectation, runs);
+        let relevant = RelevantRuns::new(loaded, expectation, &adjusted);
         let mut revised = match bounded_query(expectation) {
             Some(overall) => evaluate_worst_region(loaded, expectation, overall, &relevant),
-            None if relevant.is_unfiltered() => continue,
+            None if relevant.is_unfiltered() && adjusted.is_unchanged() => continue,
             None => check::evaluate(std::slice::from_ref(expectation), &relevant),
         };
         for judgement in &mut revised {

@@ -1,4 +1,4 @@
-//! The decision on an expectation, which distinguishes a pass from a property that was never tested.
+//! The decision on an expectation, which distinguishes a pass from an expectation that was never tested.
 
 use crate::campaign::runs::status::Status;
 use crate::check::Verdict;
@@ -7,7 +7,7 @@ use crate::encoding::keyed;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
     Passed,
-    /// No run could have violated the property, and the scenario accepts that as a pass.
+    /// No run could have violated the expectation, and the scenario accepts that as a pass.
     NotTested,
     Inconclusive,
     Violated,

@@ -177,6 +177,10 @@ impl Runs for RelevantRuns<'_> {
     fn finding(&self, setting: u32, seed: u32, property: Property) -> PropertyResult {
         self.all_runs.finding(setting, self.included_run(setting, seed).seed, property)
     }
+
+    fn explain(&self, setting: u32, seed: u32, reason: String) -> String {
+        self.all_runs.explain(setting, self.included_run(setting, seed).seed, reason)
+    }
 }
 
 impl RunsWithFacts for RelevantRuns<'_> {

@@ -1,5 +1,6 @@
 //! Evaluates a scenario's expectations, adding the rules that `check::evaluate` cannot apply from metrics alone.
 
+pub(crate) mod adjusted_values;
 pub(crate) mod bound_rule;
 pub(crate) mod checklist;
 pub(crate) mod decision;

@@ -3,7 +3,7 @@
 //! A sampled run can show that a bound is violated. It cannot show that a bound is met if it does not measure the
 //! metric, if the value is imprecise, or if it merely saw none of an event that the configuration allows.
 
-use crate::campaign::harms::ruled_out_by;
+use crate::campaign::harms::zero_guarantees;
 use crate::campaign::runs::facts::RunFacts;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
@@ -110,8 +110,9 @@ impl SampledQuery {
             return None;
         }
         let sample_factor = spec.sample?.into();
-        let is_ruled_out = guaranteeing_property(&query.metric)
-            .is_some_and(|property| spec.is_guaranteed_for(query.narrow.client.as_deref(), property));
+        let needed = guaranteeing_properties(&query.metric);
+        let is_ruled_out = !needed.is_empty()
+            && needed.iter().all(|property| spec.is_guaranteed_for(query.narrow.client.as_deref(), *property));
         // A drill that was scaled down automatically is accompanied by a drill at full load, which would reveal an
         // overload. So only a user's own `sample` can hide one.
         let may_overload =
@@ -136,7 +137,7 @@ impl SampledQuery {
             Metric::Success(op) if is_perfect => no_failure(Metric::Count(op)),
             Metric::MultiGetSuccess if is_perfect => no_failure(Metric::MultiGetCount),
             _ if is_perfect && self.is_ruled_out => SampleBasis::Sufficient,
-            _ if is_perfect && (metric.counts_sampled_events() || guaranteeing_property(metric).is_some()) => {
+            _ if is_perfect && (metric.counts_sampled_events() || !guaranteeing_properties(metric).is_empty()) => {
                 SampleBasis::NoEvent
             }
             _ if run.is_imprecise(&self.query) => SampleBasis::Imprecise,
@@ -161,8 +162,8 @@ pub(crate) fn caveats_affect_verdict(loaded: &Loaded) -> bool {
     !loaded.base.has_cases() || loaded.base.sample.is_some()
 }
 
-fn guaranteeing_property(metric: &Metric) -> Option<Property> {
-    ruled_out_by(if metric.sampling_error() == SamplingError::OfStaleReads { &Metric::StaleReads } else { metric })
+fn guaranteeing_properties(metric: &Metric) -> Vec<Property> {
+    zero_guarantees(if metric.sampling_error() == SamplingError::OfStaleReads { &Metric::StaleReads } else { metric })
 }
 
 fn counts_outcomes(metric: &Metric) -> bool {

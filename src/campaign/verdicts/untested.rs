@@ -1,79 +1,186 @@
-//! Detects named properties that held only because no run could have violated them.
+//! The one rule for properties and limits alike: an expectation passes only if some run could have violated it.
 //!
-//! If the operations that could have violated the property all failed, the verdict is inconclusive. If the workload has
-//! no such operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
+//! If the operations that could have violated it all failed, the verdict is inconclusive. If the workload has no such
+//! operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
 
 use super::decision::Decision;
-use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
-use crate::check::expectation::{Expectation, Subject};
-use crate::check::opportunities::{Opportunities, UntestedReason};
+use crate::campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
+use crate::campaign::runs::opportunity::{LimitOpportunity, Need, can_be_untested};
+use crate::check::expectation::{Bound, BoundKind, Expectation, Query, Subject};
 use crate::check::{ExpectationResult, Property, Verdict};
-use crate::scenario::Loaded;
 use crate::scenario::spec::{Action, Spec, UntestedVerdict};
+use crate::scenario::{Loaded, Setting};
 
 /// A user who asks whether deletes return may mean the items of a set, which `no_resurrected_deletes` does not cover.
-const REMOVED_ITEMS_ADVICE: &str = "to check that removed items do not reappear, expect `resurrected.lasting = 0`";
+const REMOVED_ITEMS_ADVICE: &str = "; to check that removed items do not reappear, expect `resurrected.lasting = 0`";
 
-fn removes_items(spec: &Spec) -> bool {
+pub(crate) fn removes_items(spec: &Spec) -> bool {
     spec.clients.iter().any(|group| group.normalized_mix().remove > 0.0)
         || spec.script.iter().any(|step| matches!(&step.action, Action::Update(update) if update.remove.is_some()))
 }
 
-pub(crate) fn is_named_property(expectation: &Expectation) -> bool {
-    matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. })
-}
-
 /// Returns the property that an expectation names, if it applies to this setting.
 pub(crate) fn named_property(expectation: &Expectation, setting: u32) -> Option<Property> {
-    let Subject::Property { properties, .. } = &expectation.subject else { return None };
-    let index = is_named_property(expectation).then(|| expectation.settings.binary_search(&setting).ok())??;
-    properties[index].first().copied()
+    let Subject::Property { properties, is_all: false, must_break: false } = &expectation.subject else { return None };
+    properties[expectation.settings.binary_search(&setting).ok()?].first().copied()
 }
 
-/// Returns the union of the opportunities that a setting's runs had to violate properties.
-pub(crate) fn opportunities(runs: &dyn RunsWithFacts, setting: u32) -> Opportunities {
-    let per_run = (0..runs.seeds(setting)).map(|seed| RunRef { runs, setting, seed }.opportunities());
-    per_run.fold(Opportunities::default(), Opportunities::union)
+/// Returns the query of an expectation that only limits its metric from the bad side, or demands its best value. Any
+/// other bound needs some harm to be met, so it cannot pass for lack of harm.
+pub(super) fn limited_query(expectation: &Expectation) -> Option<&Query> {
+    let Subject::Metric { query, bounds, .. } = &expectation.subject else { return None };
+    let is_more_better = query.metric.is_more_better();
+    let is_limit = |bound: &Bound| match bound.kind {
+        BoundKind::Below | BoundKind::AtMost => !is_more_better,
+        BoundKind::Above | BoundKind::AtLeast => is_more_better,
+        BoundKind::Equals | BoundKind::CloseTo => {
+            bound.values.iter().flatten().all(|value| *value == f64::from(is_more_better))
+        }
+    };
+    bounds.iter().all(is_limit).then_some(query)
 }
 
-/// Checks judgements against the opportunities that each setting's runs had to violate their properties.
+/// Returns the fact that says whether a run could have violated the expectation, or `None` if any run could.
+pub(crate) fn required_fact(expectation: &Expectation) -> Option<Fact> {
+    if matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. }) {
+        return Some(Fact::Opportunities);
+    }
+    let query = if exceeds_any_fraction(expectation) {
+        let Subject::Metric { query, .. } = &expectation.subject else { return None };
+        query
+    } else {
+        limited_query(expectation).filter(|query| can_be_untested(query))?
+    };
+    Some(Fact::LimitOpportunity(query.clone()))
+}
+
+/// Returns whether the expectation only limits a fraction to more than 1, as a percentage without its `%` does.
+fn exceeds_any_fraction(expectation: &Expectation) -> bool {
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return false };
+    let is_above_one = |bound: &Bound| {
+        matches!(bound.kind, BoundKind::Below | BoundKind::AtMost)
+            && bound.values.iter().flatten().all(|value| *value > 1.0)
+    };
+    query.metric.is_at_most_one() && bounds.iter().all(is_above_one)
+}
+
+/// Combines the values of a [`required_fact`] in two runs. A run from a build that did not record the fact keeps the
+/// verdict that it had.
+pub(crate) fn merge(left: FactValue, right: FactValue) -> FactValue {
+    match (left, right) {
+        (FactValue::Opportunities(left), FactValue::Opportunities(right)) => {
+            FactValue::Opportunities(left.union(right))
+        }
+        (FactValue::LimitOpportunity(left), FactValue::LimitOpportunity(right)) => {
+            FactValue::LimitOpportunity(left.min(right))
+        }
+        (FactValue::Absent, other) | (other, FactValue::Absent) => other,
+        _ => FactValue::NotStored,
+    }
+}
+
+/// Returns the value of a [`required_fact`] for all runs of a setting together.
+pub(crate) fn merged_fact(runs: &dyn RunsWithFacts, setting: u32, fact: &Fact) -> Option<FactValue> {
+    (0..runs.seeds(setting)).filter_map(|seed| runs.fact(setting, seed, fact)).reduce(merge)
+}
+
+/// The verdict on an expectation that no run could have violated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Untested {
+    pub verdict: Verdict,
+    /// The event that never occurred.
+    missing: &'static str,
+    suffix: &'static str,
+}
+
+impl Untested {
+    pub fn reason(self) -> String {
+        format!("not tested: {}{}", self.missing, self.suffix)
+    }
+}
+
+/// The rule for one expectation in one setting.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct OpportunityRule {
+    pub fact: Fact,
+    property: Option<Property>,
+    /// The verdict that the field `untested` selects.
+    verdict: Verdict,
+    advice: &'static str,
+    /// Whether the setting is a point of a sweep, which may turn a fault off on purpose.
+    is_swept: bool,
+    exceeds_any_fraction: bool,
+}
+
+impl OpportunityRule {
+    /// Returns `None` if any run could have violated the expectation.
+    pub fn new(expectation: &Expectation, setting: &Setting) -> Option<OpportunityRule> {
+        let property = named_property(expectation, setting.number);
+        let means_items = property == Some(Property::NoResurrectedDeletes) && removes_items(&setting.spec);
+        Some(OpportunityRule {
+            fact: required_fact(expectation)?,
+            property,
+            verdict: match setting.spec.untested {
+                UntestedVerdict::Inconclusive => Verdict::NotJudged,
+                UntestedVerdict::Passes => Verdict::Held,
+            },
+            advice: if means_items { REMOVED_ITEMS_ADVICE } else { "" },
+            is_swept: !setting.values.is_empty(),
+            exceeds_any_fraction: exceeds_any_fraction(expectation),
+        })
+    }
+
+    /// Returns the verdict on runs with this value of the rule's fact, or `None` if they tested the expectation.
+    pub fn untested(&self, value: FactValue) -> Option<Untested> {
+        let (missing, is_due_to_failures) = match value {
+            _ if self.exceeds_any_fraction => ("the metric is a fraction, so it cannot reach this limit", false),
+            FactValue::Opportunities(opportunities) => {
+                let untested = opportunities.untested_reason(self.property?)?;
+                (untested.reason, untested.is_due_to_failures)
+            }
+            FactValue::LimitOpportunity(LimitOpportunity::Missing(Need::EnabledFault)) if self.is_swept => return None,
+            FactValue::LimitOpportunity(LimitOpportunity::Missing(need)) => (need.missing_reason(), false),
+            FactValue::LimitOpportunity(LimitOpportunity::Prevented(need)) => (need.missing_reason(), true),
+            _ => return None,
+        };
+        Some(if is_due_to_failures {
+            Untested { verdict: Verdict::NotJudged, missing, suffix: ", because the operations failed" }
+        } else {
+            Untested { verdict: self.verdict, missing, suffix: self.advice }
+        })
+    }
+}
+
+/// Applies the rule to the results of expectations.
 pub(crate) struct OpportunityCheck<'a> {
+    pub loaded: &'a Loaded,
     pub expectations: &'a [Expectation],
-    pub opportunities: &'a dyn Fn(u32) -> Opportunities,
+    /// Returns the value of a fact for all runs of a setting together.
+    pub merged_fact: &'a dyn Fn(u32, &Fact) -> Option<FactValue>,
 }
 
 impl OpportunityCheck<'_> {
-    /// Returns why the property of a passing judgement was not tested, or `None` if it was.
-    fn untested_reason(&self, judgement: &ExpectationResult) -> Option<UntestedReason> {
-        let expectation = self.expectations.get(judgement.expectation as usize);
+    fn untested(&self, judgement: &ExpectationResult) -> Option<Untested> {
         if judgement.verdict != Verdict::Held {
             return None;
         }
-        let property = named_property(expectation?, judgement.setting)?;
-        (self.opportunities)(judgement.setting).untested_reason(property)
+        let expectation = self.expectations.get(judgement.expectation as usize)?;
+        let rule = OpportunityRule::new(expectation, self.loaded.settings.get(judgement.setting as usize)?)?;
+        rule.untested((self.merged_fact)(judgement.setting, &rule.fact)?)
     }
 
-    /// Sets the verdict and reason of each judgement whose property was not tested.
-    pub fn apply(&self, loaded: &Loaded, judgements: &mut [ExpectationResult]) {
+    /// Sets the verdict and reason of each pass that was not tested.
+    pub fn apply(&self, judgements: &mut [ExpectationResult]) {
         for judgement in judgements {
-            let Some(untested) = self.untested_reason(judgement) else { continue };
-            let spec = &loaded.settings[judgement.setting as usize].spec;
-            let (verdict, cause) = match spec.untested {
-                _ if untested.is_due_to_failures => (Verdict::NotJudged, ", because the operations failed"),
-                UntestedVerdict::Inconclusive => (Verdict::NotJudged, ""),
-                UntestedVerdict::Passes => (Verdict::Held, ""),
-            };
-            judgement.verdict = verdict;
-            judgement.because = format!("not tested: {}{cause}", untested.reason);
-            let property = named_property(&self.expectations[judgement.expectation as usize], judgement.setting);
-            if property == Some(Property::NoResurrectedDeletes) && removes_items(spec) {
-                judgement.because += &format!("; {REMOVED_ITEMS_ADVICE}");
+            if let Some(untested) = self.untested(judgement) {
+                judgement.verdict = untested.verdict;
+                judgement.because = untested.reason();
             }
         }
     }
 
     /// Returns the decision for a judgement that has been through [`Self::apply`].
     pub fn decision(&self, judgement: &ExpectationResult) -> Decision {
-        self.untested_reason(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
+        self.untested(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
     }
 }

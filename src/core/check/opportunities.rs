@@ -181,7 +181,7 @@ impl OpportunityTracker {
         self.record_if(Opportunity::Gossip, totals.gossip_rounds > 0);
     }
 
-    pub fn finish(&mut self, config: &RunConfig) -> Opportunities {
+    pub fn finish(&mut self, config: &RunConfig, has_initial_values: bool) -> Opportunities {
         let combined @ [started, succeeded] =
             self.groups.iter().fold([0; 2], |masks, group| [masks[0] | group[0], masks[1] | group[1]]);
         let mut failed = 0;
@@ -195,7 +195,8 @@ impl OpportunityTracker {
             }
         }
 
-        let has_empty_replicas = config.steps.iter().any(|step| can_leave_replica_without_data(&step.action));
+        let has_empty_replicas =
+            has_initial_values && config.steps.iter().any(|step| can_leave_replica_without_data(&step.action));
         self.record_if(Opportunity::Operation, started != 0);
         self.record_if(Opportunity::Write, succeeded & WRITES != 0);
         self.record_if(Opportunity::Delete, succeeded & DELETES != 0);

@@ -383,6 +383,8 @@ pub struct RunConfig {
     pub numbers: Vec<String>,
     /// Whether results store the latency breakdown along the critical path.
     pub records_tail: bool,
+    /// The most old events of one kind that the checkers remember, unless a requested check needs more.
+    pub remembered_events: u32,
     /// The sampling factor: each simulated operation represents this number of real ones, and rates are already
     /// divided by it. Keys have [their own weights](KnownKeys::weight).
     pub sample: u32,
@@ -563,6 +565,7 @@ impl RunConfig {
             series: Vec::new(),
             numbers: Vec::new(),
             records_tail: false,
+            remembered_events: crate::staleness::DEFAULT_CAPACITY,
             sample: 1,
             bulk: None,
             settle: Span::ZERO,

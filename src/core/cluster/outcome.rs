@@ -139,7 +139,7 @@ pub struct RunOutcome {
     /// The `leave` steps whose node counted as down.
     pub removals: Vec<u32>,
     /// The crash steps that should have ended, but whose node found no peer when it restarted.
-    pub(crate) failed_starts: Vec<u32>,
+    pub failed_starts: Vec<u32>,
     /// The recoveries from faults and membership changes, in the order in which the recoveries began.
     pub recoveries: Vec<RecoveryResult>,
     /// The final statistics of each node, indexed by node.

@@ -79,7 +79,7 @@ pub struct CheckerMetrics {
     /// Other acknowledged writes that temporarily had no replica, and that a later write ultimately supersedes.
     pub(crate) masked_writes: u64,
     pub(crate) masked_keys: u64,
-    /// Roughly how long the checker retained a session's history of a key; `None` if nothing was evicted.
+    /// Roughly how long the checker retained a session's writes of a key; `None` if it forgot none.
     pub remembers_sessions_for: Option<Span>,
     /// Writes acknowledged to clients.
     pub acked: u64,
@@ -93,8 +93,12 @@ pub struct CheckerMetrics {
     pub unreachable: u64,
     /// Initial values that no node holds at the end and no write replaced; `None` if no key had one.
     pub lost_initial_values: Option<u64>,
-    /// Items dropped by merges; `None` if no client uses sets or counters.
+    /// Items that merges dropped or lost writes had added; `None` if no client uses sets or counters.
     pub lost_items: Option<u64>,
+    /// The part of `lost_items` that lost writes had added.
+    pub items_of_lost_writes: u64,
+    /// Whether a delete, or the removal of a set item, was acknowledged.
+    pub has_removals: bool,
     /// Deleted items that reappeared.
     pub resurrected: u64,
     /// Resurrected items that reappeared cluster-wide, not just on stale replicas.
@@ -117,6 +121,8 @@ pub struct CheckerMetrics {
     pub converged: Converged,
     /// The time of the last write or change, from which convergence is measured.
     pub(crate) quiet_since: SimTime,
+    /// The longest time from the end of a fault until `converged_share` of the keys agreed; `None` if all must agree.
+    pub(crate) share_agreed_after: Option<Span>,
     /// The maximum number of keys whose live replicas differ.
     pub divergent_max: u64,
     /// The time-averaged number of divergent keys in the `all` window.

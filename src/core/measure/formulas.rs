@@ -483,11 +483,7 @@ impl<'a> MetricContext<'a> {
             Metric::SyncKeysBehind => {
                 self.judged(|judged| value_if(!judged.sync_recoveries.is_empty(), count(judged.keys_behind)))
             }
-            Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
-                Converged::Nothing => NO_DATA,
-                Converged::After(span) => number(span.as_ms()),
-                Converged::Never => NEVER,
-            }),
+            Metric::ConvergenceTime => self.judged(|judged| self.convergence_time(judged)),
             Metric::DivergentKeysMax => self.judged(|judged| {
                 count(self.replica_gauges().map_or(judged.divergent_max, |gauges| gauges.divergent_max))
             }),
@@ -602,6 +598,21 @@ impl<'a> MetricContext<'a> {
             metric.quantile().and_then(|q| Some(self.distribution_samples(distribution)?.quantile(distribution, q)));
         let exact = exact.filter(|value| value.is_finite());
         WeightedValue { value: exact.map_or(MetricValue::AtLeast(lower_bound), MetricValue::Number), ..measured }
+    }
+
+    /// Each write restarts the time until replicas agree, so under load that time alone would hide a slow recovery.
+    fn convergence_time(&self, judged: &CheckerMetrics) -> WeightedValue {
+        let after_last_change = match judged.converged {
+            Converged::Nothing => return NO_DATA,
+            Converged::After(span) => MetricValue::Number(span.as_ms()),
+            Converged::Never => return NEVER,
+        };
+        let after_faults = match (self.value(&Metric::SyncTime).value, judged.share_agreed_after) {
+            (MetricValue::Never, Some(span)) => MetricValue::Number(span.as_ms()),
+            (MetricValue::Number(sync), Some(span)) => MetricValue::Number(sync.min(span.as_ms())),
+            (sync, _) => sync,
+        };
+        longer(after_last_change, after_faults).into()
     }
 
     fn longest_recovery(&self, recoveries: &[Recovery]) -> WeightedValue {

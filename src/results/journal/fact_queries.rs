@@ -29,6 +29,13 @@ fn encode_fact(fact: &Fact) -> Query {
         Fact::ValueForBound(query) => (query.clone(), None),
         Fact::IsImprecise(query) => (query.clone(), Some(ROUGH_NODE)),
         Fact::Reads(query) => (query.clone(), Some(READS_NODE)),
+        // No such journal has this fact, so its query must match none.
+        Fact::LimitOpportunity(query) => {
+            return Query {
+                narrow: QueryFilter { step: Some(STEP.into()), window: Some(STEP.into()), ..QueryFilter::default() },
+                ..query.clone()
+            };
+        }
         Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {
             let (_, metric) =
                 FACT_METRICS.into_iter().find(|(candidate, _)| candidate == fact).expect("it has a carrier");

@@ -7,6 +7,7 @@ use serde_json::{Value as Json, json};
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::late_writes::LateWrite;
+use crate::campaign::runs::opportunity::{LimitOpportunity, Need};
 use crate::check::opportunities::Opportunities;
 use crate::measure::MetricValue;
 
@@ -28,6 +29,9 @@ pub(super) fn encode(value: &FactValue) -> Json {
         FactValue::IsImprecise(is_rough) => is_rough.into(),
         FactValue::ValueForBound(value) => pack_value(value),
         FactValue::Reads(reads) => reads.into(),
+        FactValue::LimitOpportunity(LimitOpportunity::Given) => true.into(),
+        FactValue::LimitOpportunity(LimitOpportunity::Prevented(need)) => json!({ "prevented": need.key() }),
+        FactValue::LimitOpportunity(LimitOpportunity::Missing(need)) => json!({ "missing": need.key() }),
         FactValue::LateWrite(_) | FactValue::Backlog(_) | FactValue::Absent | FactValue::NotStored => {
             KEYWORDS.iter().find(|(known, _)| known == value).map(|(_, word)| *word).into()
         }
@@ -51,6 +55,12 @@ pub(super) fn decode(fact: &Fact, json: &Json) -> Option<FactValue> {
         Fact::IsImprecise(_) => FactValue::IsImprecise(json.as_bool()?),
         Fact::ValueForBound(_) => FactValue::ValueForBound(packed()?),
         Fact::Reads(_) => FactValue::Reads(json.as_u64()?),
+        Fact::LimitOpportunity(_) => {
+            let need = |field: &str| Need::ALL.into_iter().find(|need| json[field] == need.key());
+            let lack =
+                need("prevented").map(LimitOpportunity::Prevented).or(need("missing").map(LimitOpportunity::Missing));
+            FactValue::LimitOpportunity(if *json == true { LimitOpportunity::Given } else { lack? })
+        }
         Fact::LateWrite => return None,
     })
 }

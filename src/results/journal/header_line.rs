@@ -132,6 +132,7 @@ pub(super) fn fact_name(fact: &Fact) -> String {
         Fact::IsImprecise(query) => format!("is_rough {}", query_name(query)),
         Fact::ValueForBound(query) => format!("for_bound {}", query_name(query)),
         Fact::Reads(query) => format!("reads {}", query_name(query)),
+        Fact::LimitOpportunity(query) => format!("opportunity {}", query_name(query)),
     }
 }
 

@@ -123,7 +123,7 @@ pub(crate) fn build_summary(
     let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
     let properties = &expect::inspections(loaded, expectations, run);
     let description = RunDescription { scenario: &loaded.name, setting: &values, judgements, properties, notices };
-    let opportunities = OpportunityCheck { expectations, opportunities: &|_| run.opportunities() };
+    let opportunities = OpportunityCheck { loaded, expectations, merged_fact: &|_, fact| run.fact(fact) };
     let base_summary = build_base_summary(&description, config, run);
     let with_subject = |judgement: &ExpectationResult| RunExpectation {
         subject: expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),

@@ -163,6 +163,7 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         series: Vec::new(),
         numbers: Vec::new(),
         records_tail: false,
+        remembered_events: dynamo_sim_core::staleness::DEFAULT_CAPACITY,
         sample: 1,
         context_hash: Default::default(),
         bulk: None,

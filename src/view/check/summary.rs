@@ -10,7 +10,7 @@ use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation,
 };
 use crate::campaign::harms::forbidden::ForbiddenHarm;
-use crate::campaign::harms::uncounted_losses_note;
+use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
 use crate::campaign::nines::refers_to_nines;
 use crate::check::Property;
 use crate::check::expectation::{Expectation, Subject};
@@ -160,22 +160,32 @@ impl Report<'_> {
     /// Returns sentences about what the verdict does not cover.
     pub(in crate::view) fn caveats(&self) -> Vec<String> {
         let omissions = omissions::describe_omissions(self.outcome.omissions());
-        omissions.into_iter().chain(self.scope_caveats()).chain(self.loss_caveat()).collect()
+        let caveats = self.asserted_properties_caveat().into_iter().chain(omissions).chain(self.scope_caveats());
+        caveats.chain(self.untested_durability_caveat()).collect()
     }
 
-    /// Returns a caveat on a passing expectation about lost writes.
-    fn loss_caveat(&self) -> Option<String> {
-        let total =
-            |kind: CheckHarmKind| self.harms.iter().filter(|harm| harm.kind == kind).map(|harm| harm.total).sum();
-        let uncounted = self.expectations.iter().find_map(|expectation| match &expectation.subject {
-            Subject::Metric { query, .. } => uncounted_losses_note(&query.metric, &total),
-            Subject::Property { .. } => None,
-        });
-        if uncounted.is_some() && self.outcome.verdict == Status::Passed {
-            uncounted
-        } else {
-            self.untested_durability_caveat()
+    /// Says which client-visible properties a pass covers if the configuration selected them, since a weak
+    /// configuration guarantees few.
+    fn asserted_properties_caveat(&self) -> Option<String> {
+        let is_all = |expectation: &Expectation| matches!(expectation.subject, Subject::Property { is_all: true, .. });
+        let asserts_all =
+            self.user_expectation_count == 0 || self.expectations.iter().take(self.user_expectation_count).any(is_all);
+        if !asserts_all || self.is_built_in || self.outcome.verdict != Status::Passed {
+            return None;
         }
+        let [mut asserted, mut unasserted, mut untested] = [const { Vec::new() }; 3];
+        for property in CLIENT_VISIBLE {
+            let name = property.name();
+            match self.seeds.rows.get(&property).map_or(0, |row| row.asserted) {
+                0 => unasserted.push(name.to_string()),
+                _ if !self.seeds.has_tested(property) => untested.push(name.into()),
+                runs if runs < self.seeds.runs => asserted.push(format!("{name} (in {})", pluralize(runs, "run"))),
+                _ => asserted.push(name.into()),
+            }
+        }
+        let lists = [("Asserted", asserted), ("Not asserted", unasserted), ("Not tested", untested)];
+        let sentences = lists.into_iter().filter(|(_, names)| !names.is_empty());
+        Some(Vec::from_iter(sentences.map(|(label, names)| format!("{label}: {}.", names.join(", ")))).join(" "))
     }
 
     /// Warns that durability is untested if no disk was lost: in that case even a single replica loses no writes.

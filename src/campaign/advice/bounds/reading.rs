@@ -10,6 +10,7 @@ use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::reduction::RunContribution;
+use crate::campaign::verdicts::adjusted_values::adjusted_value;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::sampled::SampleBasis;
 use crate::campaign::verdicts::unsettled::may_still_converge;
@@ -122,7 +123,7 @@ fn event_counts(
         None => row.number_in_window(query.narrow.window.as_deref(), &metric),
     };
     let (fraction, operations) = match query.metric {
-        Metric::LostFraction => return row.events(HarmKind::LostWrites),
+        Metric::LostFraction => (fraction, row.events(HarmKind::LostWrites)?.operations as f64),
         Metric::StaleFraction => {
             (fraction, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
         }
@@ -177,12 +178,13 @@ impl Requirement {
                 self.computed_nines.get(run.setting as usize).copied().unwrap_or(Reading::Unknown)
             }
             _ if run.failed.is_some() => Reading::Failed,
-            Target::Metric { query, percentile, sampled, .. } => {
+            Target::Metric { query, limit, percentile, sampled, .. } => {
                 let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
                 let basis = sampled.and_then(|query| query.basis(run));
                 let sampled_reading = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
                 let for_bound = |metric: &Metric| run.value_for_bound(metric, &query.narrow);
-                match run.value(query).or_else(|| for_bound(&query.metric)) {
+                let limit = self.over.is_none().then_some(*limit);
+                match adjusted_value(run, query, self.bound.is_upper, limit).or_else(|| for_bound(&query.metric)) {
                     _ if sampled.is_some_and(|sampled| sampled.needs_full_load) => {
                         let unmeasured =
                             self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));

@@ -4,10 +4,13 @@ use super::reading::Reading;
 use super::{Bound, comparison_symbol};
 use crate::campaign::harms::zero_guarantees;
 use crate::campaign::nines::Risks;
+use crate::campaign::runs::facts::RunFacts;
+use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::bound_rule::ClientSubset;
 use crate::campaign::verdicts::sampled::{SampledQuery, SamplingCaveat, caveats_affect_verdict};
+use crate::campaign::verdicts::untested::{OpportunityRule, Untested};
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 use crate::measure::metrics::Unit;
@@ -28,6 +31,8 @@ pub struct Requirement {
     /// For each setting, the clients (all, or one group) who are guaranteed never to suffer the bounded harm, or `None`
     /// if there is no such guarantee. Empty if no guarantee can meet this kind of bound.
     pub(super) guaranteed_clients: Vec<Option<QueryFilter>>,
+    /// By setting: the rule that says whether its runs could have violated the bound.
+    opportunity_rules: Vec<Option<OpportunityRule>>,
     /// The statistic over runs that the expectation names.
     pub(super) over: Option<SeedAggregation>,
     /// Whether a sweep passes only if every single run has enough samples for the metric. False for a bound from
@@ -109,6 +114,10 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
             }
         }
     }
+    for requirement in &mut requirements {
+        let rule = |setting| OpportunityRule::new(&expectations[requirement.bound.expectation], setting);
+        requirement.opportunity_rules = loaded.settings.iter().map(rule).collect();
+    }
     if caveats_affect_verdict(loaded) {
         for requirement in &mut requirements {
             requirement.mark_sampled_settings(loaded);
@@ -126,6 +135,7 @@ impl Requirement {
             computed_nines,
             settings: None,
             guaranteed_clients,
+            opportunity_rules: Vec::new(),
             over: None,
             needs_samples_per_run: false,
             subsets,
@@ -172,6 +182,12 @@ impl Requirement {
             self.over = over;
         }
         self
+    }
+
+    /// Returns the verdict on a run that could not have violated the bound, or `None` if it could.
+    pub(in crate::campaign::advice) fn untested(&self, run: &RunSummary) -> Option<Untested> {
+        let rule = self.opportunity_rules.get(run.setting as usize)?.as_ref()?;
+        rule.untested(run.fact(&rule.fact)?)
     }
 
     pub(super) fn zero_guarantees(&self) -> Vec<Property> {

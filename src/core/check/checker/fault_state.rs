@@ -224,6 +224,7 @@ impl Checker<'_> {
             self.fault_state.last_heal = Some(self.now);
             if had_effect {
                 self.fault_state.last_change = self.now;
+                self.divergence.fault_ended_at.get_or_insert(self.now);
             }
             self.fault_state.stalled_until =
                 self.fault_state.stalled_until.max(Some(stalled_until(self.config, step, self.now)));
@@ -232,8 +233,9 @@ impl Checker<'_> {
         self.fault_state.last_fault = Some(self.now);
     }
 
-    /// Returns whether membership changes may have left too few replicas for an operation that began at `started_at`.
-    pub(super) fn may_lack_replicas(&self, completed: &CompletedOp, kind: OpKind, started_at: SimTime) -> bool {
+    /// Returns whether membership changes may have left too few replicas for an operation. `short_ring` is the size of
+    /// its coordinator's ring, if that has fewer than N members.
+    pub(super) fn may_lack_replicas(&self, completed: &CompletedOp, kind: OpKind, short_ring: Option<usize>) -> bool {
         let RunConfig { node, groups, steps, .. } = self.config;
         let may_lack = |profile: QuorumSettingsId| {
             let settings = &node.profiles[usize::from(profile.0)];
@@ -241,7 +243,7 @@ impl Checker<'_> {
             // owner refuses to serve.
             let needs_extra_replica = settings.n > node.n && self.fault_state.has_ring_changed;
             let quorum = if kind == OpKind::Get { settings.r } else { settings.w };
-            needs_extra_replica || self.fault_state.short_rings.has_lacked_quorum(quorum, started_at)
+            needs_extra_replica || short_ring.is_some_and(|size| size < usize::from(quorum))
         };
         if !completed.op.is_scripted() {
             return may_lack(groups[completed.group.index()].profile);

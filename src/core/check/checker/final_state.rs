@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ground_truth::{AckedDelete, ContentKind, EarlyLoss, WriteRecord, WriteStatus};
+use super::ground_truth::{AckedDelete, ContentKind, EarlyLoss, WriteRecord, WriteStatus, covers};
 use super::widening::WideningTracker;
 use super::{Checker, NameResolver, entry_of};
 use crate::check::linear::KeyVerdict;
@@ -322,10 +322,16 @@ impl Checker<'_> {
         let is_stored = |delete: &AckedDelete| {
             self.replicas.all_versions(key, |_| true).any(|version| truth.includes(version, delete.put))
         };
-        let values = stored.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
+        // Repair replaces a value that loses to another stored version, even if that one has not seen the delete.
+        let is_outdated = |value: &Version| {
+            self.replicas.all_versions(key, |_| true).any(|other| other != value && covers(other, value, self.scheme))
+        };
+        let values = stored.iter().filter(|version| !version.is_tombstone() && !is_outdated(version));
+        let values = values.filter_map(|version| truth.find(version));
         values.filter(|write| truth.is_deleted_with_ack(write.event)).any(|write| {
-            let mut deletes = truth.deletes().iter().filter(|delete| delete.past.contains(write.event));
-            deletes.all(|delete| !delete.resurrected && !is_stored(delete))
+            let mut deletes = truth.deletes().iter().filter(|delete| delete.past.contains(write.event)).peekable();
+            (deletes.peek().is_some() || truth.is_deleted_long_ago(write.event))
+                && deletes.all(|delete| !delete.resurrected && !is_stored(delete))
         })
     }
 
@@ -360,6 +366,7 @@ impl Checker<'_> {
         let mut lost = BTreeMap::new();
         let mut masked = BTreeMap::new();
         let mut listed = Vec::new();
+        let mut lost_items = 0;
         for (key, truth) in self.truth.touched_keys() {
             let present = truth.covered_puts(self.usable_copies(key), self.deletes_are_forgotten, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
@@ -386,6 +393,7 @@ impl Checker<'_> {
                         _ => LossCause::Stranded,
                     };
                     listed.push((write.op, cause));
+                    lost_items += write.acked_items();
                     lost.entry((key, cause, false)).or_insert((0, write.dot, write.op)).0 += write.acked_count;
                 }
             }
@@ -413,6 +421,7 @@ impl Checker<'_> {
                 }
                 let cause = truth.loss_cause(put.put);
                 listed.push((put.op, cause));
+                lost_items += put.acked_items();
                 let is_hidden_by_tombstone = cause == LossCause::Tombstone
                     || cause == LossCause::LastWriteWins
                         && self.replicas.stored_versions(key).all(Version::is_tombstone);
@@ -423,7 +432,11 @@ impl Checker<'_> {
             }
             let masked_before = (self.metrics.masked_writes, masked.len());
             for (put, early_loss) in truth.early_losses() {
-                match (early_loss, must_survive(&put) && !present.contains(put.put) || stranded.contains(&put.put)) {
+                let is_lost_at_end = must_survive(&put) && !present.contains(put.put) || stranded.contains(&put.put);
+                if !is_lost_at_end && early_loss != EarlyLoss::Redundant {
+                    lost_items += put.acked_items();
+                }
+                match (early_loss, is_lost_at_end) {
                     (EarlyLoss::Shadowed, true) => self.metrics.shadowed_and_lost += u64::from(put.acked_count),
                     // These are not in `shadowed.writes`, and their violation is already reported.
                     (EarlyLoss::ShadowedUnmeasured, false) => self.metrics.masked_writes += u64::from(put.acked_count),
@@ -452,6 +465,10 @@ impl Checker<'_> {
                 self.metrics.lost_puts.push(put);
                 self.violations.lost_writes.insert(put, self.fates.loss(record, cause, false));
             }
+        }
+        if let Some(total) = &mut self.metrics.lost_items {
+            *total += lost_items;
+            self.metrics.items_of_lost_writes = lost_items;
         }
         self.report_lost(lost);
         self.report_masked(masked);

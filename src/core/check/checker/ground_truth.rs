@@ -58,6 +58,8 @@ struct Deletes {
     /// The deletes and everything they had seen.
     all: EventSet,
     last: Vec<AckedDelete>,
+    /// Whether a value was read again that only a delete before `last` had seen.
+    has_old_resurrection: bool,
     /// Tombstones that a replica has dropped, and everything they had seen.
     erased: EventSet,
     /// Other puts that those tombstones may have replaced, by their clocks or timestamps.
@@ -164,6 +166,29 @@ impl KeyGroundTruth {
         let deletes = self.deletes();
         self.is_deleted(event)
             && (deletes.len() == MAX_RECENT_DELETES || deletes.iter().any(|delete| delete.past.contains(event)))
+    }
+
+    /// Returns whether a delete that is too old for [`Self::deletes`] had seen `event`, and none has been undone yet.
+    pub fn is_deleted_long_ago(&self, event: EventIndex) -> bool {
+        self.deletes.as_ref().is_some_and(|deletes| {
+            deletes.last.len() == MAX_RECENT_DELETES
+                && !deletes.has_old_resurrection
+                && deletes.all.contains(event)
+                && self.replaced.contains(event)
+                && deletes.last.iter().all(|delete| !delete.past.contains(event))
+        })
+    }
+
+    /// Records that a value was read for which [`Self::is_deleted_long_ago`] holds.
+    pub fn record_old_resurrection(&mut self) {
+        self.deletes.get_or_insert_default().has_old_resurrection = true;
+    }
+
+    /// Records how many set items or counter updates the put of `version` adds.
+    pub fn record_added_items(&mut self, version: &Version, items: u32) {
+        if let Some(put) = self.find(version).map(|write| write.put) {
+            self.log.writes[record_index(put)].extras_mut().added_items = items;
+        }
     }
 
     /// Returns whether a replica has dropped a tombstone covering `put`.
@@ -581,7 +606,9 @@ impl KeyGroundTruth {
         for (kind, versions) in coordinated.session_dependencies.iter().enumerate() {
             for version in *versions {
                 if !self.is_put_in_set(&past, version) || covers(version, coordinated.version, scheme) {
-                    self.log.writes[index].extras_mut().session_dependencies[kind].push(version.copy());
+                    let extras = self.log.writes[index].extras_mut();
+                    extras.session_dependencies[kind].push(version.copy());
+                    extras.session_scope = Some(coordinated.stats_scope);
                 }
             }
         }

@@ -4,8 +4,8 @@
 //! It derives true causality (`ground_truth`), session histories (`session_history`), replica contents
 //! (`replica_state`, `replicas`) and active faults (`fault_state`), and finally checks the end state (`final_state`).
 //!
-//! It cannot affect the run. Its memory does not grow with the number of operations, except for the optional `widening`
-//! and the removed items that `merges` tracks.
+//! It cannot affect the run. Its memory does not grow with the number of operations, except for the optional `widening`,
+//! the removed items that `merges` tracks, and the events that a requested check needs (`memory`).
 
 mod acks;
 mod allowed_losses;
@@ -19,6 +19,7 @@ mod final_state;
 mod ground_truth;
 mod hidden_losses;
 mod linearizability;
+mod memory;
 mod merges;
 mod names;
 mod operations;
@@ -179,7 +180,7 @@ impl<'a> Checker<'a> {
             fates: Fates::new(scheme),
             swept: SweptRecords::default(),
             memo: past::SetOpCache::default(),
-            sessions: Sessions::default(),
+            sessions: Sessions::new(config.remembered_events as usize),
             competing_writes: CompetingWrites::default(),
             opportunities: OpportunityTracker::new(groups),
             merges: (may_drop_items == Some(true)).then(MergeTracker::default),
@@ -227,9 +228,13 @@ impl<'a> Checker<'a> {
         self.metrics.resurrected_by_union = self.sessions.removed_items.resurrected_by_union;
         let generations = self.sessions.history.rotations;
         let load_end = self.sessions.last_active_at;
-        self.metrics.remembers_sessions_for =
-            if generations > 1 { Some(Span(load_end.0 / (generations + 1))) } else { None };
-        self.violations.opportunities = self.opportunities.finish(self.config);
+        self.metrics.remembers_sessions_for = if generations > 1 && !self.sessions.history.keeps_writes {
+            Some(Span(load_end.0 / (generations + 1)))
+        } else {
+            None
+        };
+        self.violations.opportunities =
+            self.opportunities.finish(self.config, self.metrics.lost_initial_values.is_some());
         (self.violations, self.metrics)
     }
 
@@ -336,8 +341,13 @@ impl<'a> Checker<'a> {
             self.flush_backlog();
         }
         match node_event {
-            NodeEvent::Answered { op, attempt, outcome, .. } if is_definite_failure(*outcome) => {
-                self.sessions.record_refusal(*op, *attempt)
+            NodeEvent::Answered { op, attempt, outcome, .. } => {
+                if is_definite_failure(*outcome) {
+                    self.sessions.record_refusal(*op, *attempt);
+                }
+                if let Some(in_flight) = self.sessions.in_flight.get(op.session(), *op) {
+                    self.fault_state.short_rings.on_attempt_failed(node, *op, in_flight.started_at);
+                }
             }
             NodeEvent::Removed { key } => {
                 self.check_removal_was_transferred(node, *key);
@@ -381,7 +391,6 @@ impl<'a> Checker<'a> {
             // refuses was never a copy.
             NodeEvent::HintDropped { expired: false, .. }
             | NodeEvent::Admission { .. }
-            | NodeEvent::Answered { .. }
             | NodeEvent::Applied { .. }
             | NodeEvent::ChangeInPlace { .. }
             | NodeEvent::CommandAnnounced { .. }

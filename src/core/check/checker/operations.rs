@@ -18,11 +18,6 @@ pub(super) fn is_definite_failure(outcome: Outcome) -> bool {
 }
 
 impl Checker<'_> {
-    /// Returns an in-flight operation's windows and client group.
-    pub(super) fn stats_scope(&self, op: OpId) -> Option<(u64, GroupId)> {
-        self.sessions.in_flight.get(op.session(), op).copied().map(|in_flight| in_flight.stats_scope)
-    }
-
     /// Adds a starting operation to its key's history, after the initial value if it is the first.
     #[inline(never)]
     pub(super) fn add_to_histories(&mut self, key: KeyId, op: OpId, kind: OpKind) {
@@ -112,10 +107,11 @@ impl Checker<'_> {
             self.violated(Property::OneReplyPerRequest, &[], || format!("an operation by {name} completed twice"));
         }
         let started_at = started.map_or(self.now, |in_flight| in_flight.started_at);
+        let short_ring = self.fault_state.short_rings.on_operation_ended(completed.op);
         if self.fault_state.requires_fault(completed.outcome)
             && !self.fault_state.has_scripted_delivery(completed.op.session())
             && self.fault_state.was_fault_free_since(started_at)
-            && !self.may_lack_replicas(completed, kind, started_at)
+            && !self.may_lack_replicas(completed, kind, short_ring)
         {
             let name = self.session_name(completed.op.session());
             let key = self.key_name(key);

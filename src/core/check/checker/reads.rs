@@ -3,7 +3,7 @@
 
 use super::Checker;
 use super::backlog::CompletedOp;
-use super::ground_truth::WriteStatus;
+use super::ground_truth::{WriteRecord, WriteStatus};
 use super::session_history::Turn;
 use crate::check::opportunities::Opportunity;
 use crate::check::properties::Property;
@@ -125,7 +125,7 @@ impl Checker<'_> {
     /// Detects reads of a value that an acknowledged delete had seen, once no replica stores the tombstone.
     fn check_resurrected_deletes(&mut self, completed: &CompletedOp, read: &[Version]) {
         let CompletedOp { key, sent_at, .. } = *completed;
-        let Some(truth) = self.truth.key(key) else { return };
+        let Some(truth) = self.truth.key(key).filter(|truth| !truth.deletes().is_empty()) else { return };
         let values = || read.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
         let resurrected_delete = truth.deletes().iter().position(|delete| {
             !delete.resurrected
@@ -134,10 +134,20 @@ impl Checker<'_> {
                 // Under last-write-wins, a put that overlapped the delete in time may have replaced the tombstone.
                 && !truth.covered_puts(self.replicas.all_versions(key, |_| true), false, &self.memo).contains(delete.put)
         });
-        if let Some(index) = resurrected_delete {
-            let old = values().find(|write| truth.deletes()[index].past.contains(write.event));
-            let write = self.write_name(old.expect("the delete had seen a value").op);
-            self.truth.key_mut(key).deletes_mut()[index].resurrected = true;
+        let is_superseded = |write: &WriteRecord| {
+            let mut stored = self.replicas.all_versions(key, |_| true).filter_map(|version| truth.find(version));
+            stored.any(|other| other.past.contains(write.event))
+        };
+        let old = match resurrected_delete {
+            Some(index) => values().find(|write| truth.deletes()[index].past.contains(write.event)),
+            None => values().find(|write| truth.is_deleted_long_ago(write.event) && !is_superseded(write)),
+        };
+        if let Some(old) = old {
+            let write = self.write_name(old.op);
+            match resurrected_delete {
+                Some(index) => self.truth.key_mut(key).deletes_mut()[index].resurrected = true,
+                None => self.truth.key_mut(key).record_old_resurrection(),
+            }
             self.metrics.resurrected += 1;
             self.metrics.resurrected_lasting += 1;
             let name = self.session_name(completed.op.session());

@@ -11,7 +11,7 @@ use crate::kernel::time::SimTime;
 use crate::version::value::union_contains;
 use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
 
-/// Removals per generation; two generations are kept.
+/// The most removals per generation by default; two generations are kept.
 const GENERATION_CAPACITY: usize = 1 << 15;
 
 /// Writes stop extending [`LastRead::values`] at this length.
@@ -26,6 +26,8 @@ pub(super) struct RemovedItems {
     dropped: Map<OpId, BTreeSet<u32>>,
     /// Two generations, the current one first.
     removed: [RemovalGeneration; 2],
+    /// The removals per generation.
+    pub capacity: usize,
     /// Only for keys with removals.
     last_reads: Map<KeyId, LastRead>,
     /// Number of items resurrected cluster-wide, rather than only on stale replicas.
@@ -88,11 +90,15 @@ impl RemovalGeneration {
 }
 
 impl RemovedItems {
+    pub fn new(capacity: usize) -> RemovedItems {
+        RemovedItems { capacity: capacity.min(GENERATION_CAPACITY), ..RemovedItems::default() }
+    }
+
     /// Compares a new version with its context. Added items are no longer removed; omitted items become removed on
-    /// acknowledgement. If `op` is `None`, the write is never acknowledged.
-    pub fn on_version_created(&mut self, key: KeyId, op: Option<OpId>, version: &Version, context: &Siblings) {
+    /// acknowledgement. If `op` is `None`, the write is never acknowledged. Returns the number of added items.
+    pub fn on_version_created(&mut self, key: KeyId, op: Option<OpId>, version: &Version, context: &Siblings) -> u32 {
         if !matches!(version.value(), Value::Set(_)) {
-            return;
+            return 0;
         }
         let mut changed = SmallVec::<u32, 16>::new();
         // A single sibling, such as that of a blind write, may differ in every item.
@@ -101,10 +107,14 @@ impl RemovedItems {
         changed.sort_unstable();
         changed.dedup();
         let mut removals = Vec::new();
+        let mut added = 0;
         for item in changed {
             match (seen.has_item(item), version.value().has_item(item)) {
                 (true, false) => removals.push(item),
-                (false, true) => self.removed.iter_mut().for_each(|removed| removed.forget(key, item)),
+                (false, true) => {
+                    added += 1;
+                    self.removed.iter_mut().for_each(|removed| removed.forget(key, item));
+                }
                 _ => {}
             }
         }
@@ -120,6 +130,7 @@ impl RemovedItems {
         {
             self.pending.insert(op, removals);
         }
+        added
     }
 
     /// Records an item dropped by the merge preceding `write`. No client meant to remove the item, so its return is not
@@ -142,7 +153,7 @@ impl RemovedItems {
     /// Records acknowledged removals.
     pub fn on_removals_acked(&mut self, now: SimTime, key: KeyId, removals: Vec<u32>) {
         for item in removals {
-            if self.removed[0].count == GENERATION_CAPACITY {
+            if self.removed[0].count == self.capacity {
                 self.removed.swap(0, 1);
                 self.removed[0] = RemovalGeneration::default();
                 self.last_reads.clear();
@@ -258,7 +269,7 @@ mod tests {
     #[test]
     fn stale_read_is_permanent_only_if_cluster_regains_item() {
         let (full, reduced) = (Siblings::one(set(1, &[1, 2, 3])), set(2, &[]));
-        let mut items = RemovedItems::default();
+        let mut items = RemovedItems::new(GENERATION_CAPACITY);
         items.on_version_created(KEY, Some(FIRST_OP), &reduced, &full);
         let removals = items.take_pending_removals(FIRST_OP);
         items.on_removals_acked(SimTime(50), KEY, removals);
@@ -286,7 +297,7 @@ mod tests {
     #[test]
     fn resurrection_counts_once_and_only_after_removal_is_acked() {
         let (full, reduced) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]));
-        let mut items = RemovedItems::default();
+        let mut items = RemovedItems::new(GENERATION_CAPACITY);
         items.on_version_created(KEY, Some(FIRST_OP), &reduced, &full);
         assert_eq!(items.read_converged(KEY, SimTime(90), &full), 0, "nobody has acknowledged the removal");
         let removals = items.take_pending_removals(FIRST_OP);
@@ -307,7 +318,7 @@ mod tests {
         };
         let (full, two, last) = (Siblings::one(set(1, &[1, 2, 3])), set(2, &[2, 3]), set(3, &[3]));
         let two_items = Siblings::one(two.clone());
-        let mut items = RemovedItems::default();
+        let mut items = RemovedItems::new(GENERATION_CAPACITY);
         remove(&mut items, 50, &full, &two);
         assert_eq!(items.read_converged(KEY, SimTime(60), &two_items), 0);
         remove(&mut items, 70, &two_items, &last);
@@ -334,7 +345,7 @@ mod tests {
         let rule = MergeRule::SetOrSet;
         let full = Value::Set(SetValue::from_items(&[1], 0, rule).into());
         let (extended, reduced) = (version(2, full.with_item(2, 9, rule)), version(3, full.without_item(1, rule)));
-        let mut items = RemovedItems::default();
+        let mut items = RemovedItems::new(GENERATION_CAPACITY);
         items.on_version_created(KEY, Some(FIRST_OP), &reduced, &Siblings::one(version(1, full)));
         let removals = items.take_pending_removals(FIRST_OP);
         items.on_removals_acked(SimTime(50), KEY, removals);
@@ -350,7 +361,7 @@ mod tests {
     #[test]
     fn readded_item_is_not_resurrected() {
         let (full, reduced) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]));
-        let mut items = RemovedItems::default();
+        let mut items = RemovedItems::new(GENERATION_CAPACITY);
         items.on_version_created(KEY, Some(FIRST_OP), &reduced, &full);
         let removals = items.take_pending_removals(FIRST_OP);
         items.on_removals_acked(SimTime(50), KEY, removals);
@@ -361,7 +372,7 @@ mod tests {
     #[test]
     fn write_from_stale_context_resurrects_item() {
         let (full, reduced, stale) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]), set(3, &[1, 2, 3]));
-        let mut items = RemovedItems::default();
+        let mut items = RemovedItems::new(GENERATION_CAPACITY);
         items.on_version_created(KEY, Some(FIRST_OP), &reduced, &full);
         let removals = items.take_pending_removals(FIRST_OP);
         items.on_removals_acked(SimTime(50), KEY, removals);

@@ -34,6 +34,10 @@ pub(super) struct Divergence {
     is_beyond_tolerance: bool,
     /// When divergence last fell within the tolerance.
     converged_at: SimTime,
+    /// The end of the first fault since which divergence has not been within the tolerance.
+    pub fault_ended_at: Option<SimTime>,
+    /// The longest time from the end of a fault until divergence was within the tolerance.
+    longest_after_fault: Span,
     /// Time and integral at the opening and closing of the `all` window.
     measurement_window: [(SimTime, u128); 2],
 }
@@ -42,6 +46,16 @@ impl Divergence {
     /// Returns the integral up to `now`, in key-nanoseconds.
     fn integral(&self, now: SimTime) -> u128 {
         self.integral + u128::from(self.divergent_keys) * u128::from(now.since(self.since).0)
+    }
+
+    /// Ends the time since a fault if divergence is within the tolerance. A node that restarts is compared only after
+    /// its fault has ended, so that instant does not count.
+    #[inline(always)]
+    fn end_time_since_fault(&mut self, now: SimTime) {
+        if let Some(ended_at) = self.fault_ended_at.take_if(|ended_at| *ended_at < now && !self.is_beyond_tolerance) {
+            let elapsed = Span(self.converged_at.0.saturating_sub(ended_at.0));
+            self.longest_after_fault = self.longest_after_fault.max(elapsed);
+        }
     }
 
     pub fn track_measurement_window(&mut self, now: SimTime, observation: &Observation<'_>) {
@@ -131,6 +145,7 @@ impl Checker<'_> {
     #[inline(always)]
     fn record_difference(&mut self, key: KeyId, [differed, differs]: [bool; 2], key_count: u32) {
         let divergence = &mut self.divergence;
+        divergence.end_time_since_fault(self.now);
         if differs != differed {
             divergence.integral = divergence.integral(self.now);
             divergence.since = self.now;
@@ -591,6 +606,9 @@ impl Checker<'_> {
         self.metrics.divergent_end = self.divergence.divergent_keys;
         self.metrics.divergent_by_bucket.push(self.metrics.divergent_end);
         self.metrics.quiet_since = quiet_since;
+        self.divergence.end_time_since_fault(self.now);
+        self.metrics.share_agreed_after =
+            (self.config.measure.converged_share < 1.0).then_some(self.divergence.longest_after_fault);
         self.metrics.converged = if self.metrics.acked == 0 {
             Converged::Nothing
         } else if self.divergence.is_beyond_tolerance {

@@ -2,11 +2,12 @@
 
 use super::entry_of;
 use crate::kernel::ids::{KeyId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
 use crate::version::{Siblings, Version};
 
-/// Entries per generation. At least this many recently used entries are retained, and at most twice as many.
+/// The most entries per generation. At least this many recently used entries are retained, and at most twice as many.
 const GENERATION_CAPACITY: usize = 7 << 12;
 
 /// A logical clock: the number of operations started so far. Unlike simulated time, it also orders simultaneous events.
@@ -68,7 +69,7 @@ fn tag(hash: u64) -> u32 {
     (hash >> 32) as u32 & !INDEX_MASK
 }
 
-/// A bounded map from `(session, key)` to [`KeyHistory`] with approximate LRU eviction. Generation 0 is current.
+/// A map from `(session, key)` to [`KeyHistory`] with approximate LRU eviction. Generation 0 is current.
 #[derive(Default)]
 pub(super) struct HistoryCache {
     /// Stored in order of first use, so that entries of in-flight operations share cache lines.
@@ -79,15 +80,25 @@ pub(super) struct HistoryCache {
     last_used: Vec<u32>,
     /// Number of times the current generation has filled up. Every rotation but the first evicts a generation.
     pub rotations: u64,
+    capacity: usize,
+    /// Whether an evicted entry that has a write moves to `archive`.
+    pub keeps_writes: bool,
+    /// Whether an evicted entry that has read a version moves to `archive`.
+    pub keeps_reads: bool,
+    archive: Map<(SessionId, KeyId), KeyHistory>,
 }
 
 impl HistoryCache {
+    pub fn new(capacity: usize) -> HistoryCache {
+        HistoryCache { capacity: capacity.min(GENERATION_CAPACITY), ..HistoryCache::default() }
+    }
+
     #[inline(always)]
     pub fn get_or_default(&mut self, session: SessionId, key: KeyId) -> &mut KeyHistory {
         let last_used = self.last_used.get(session.index()).map_or(0, |&index| index as usize);
         let current = &self.entries[0];
         let is_last_used =
-            current.len() < GENERATION_CAPACITY && current.get(last_used).is_some_and(|(id, _)| *id == (session, key));
+            current.len() < self.capacity && current.get(last_used).is_some_and(|(id, _)| *id == (session, key));
         let index = if is_last_used { last_used } else { self.find_or_insert((session, key)) };
         &mut self.entries[0][index].1
     }
@@ -114,14 +125,18 @@ impl HistoryCache {
     /// Returns the entry's index in the current generation, promoting or creating it if needed.
     #[inline(never)]
     fn find_or_insert(&mut self, id: (SessionId, KeyId)) -> usize {
-        if self.entries[0].len() >= GENERATION_CAPACITY {
+        if self.entries[0].len() >= self.capacity {
             self.rotations += 1;
             self.rotate();
         } else if 2 * self.entries[0].len() >= self.slots.len() {
             self.grow();
         }
         let index = self.probe(0, id).unwrap_or_else(|(slot, tag)| {
-            let history = self.probe(1, id).map(|index| std::mem::take(&mut self.entries[1][index].1));
+            let history = match self.probe(1, id) {
+                Ok(index) => Some(std::mem::take(&mut self.entries[1][index].1)),
+                Err(_) if self.archive.is_empty() => None,
+                Err(_) => self.archive.remove(&id),
+            };
             let current = &mut self.entries[0];
             current.push((id, history.unwrap_or_default()));
             prefetch_entry(current, current.len() + 1);
@@ -161,7 +176,12 @@ impl HistoryCache {
     fn rotate(&mut self) {
         self.entries.swap(0, 1);
         let mut evicted = self.entries[0].drain(..);
-        while evicted.next().is_some() {
+        while let Some((id, history)) = evicted.next() {
+            if self.keeps_writes && (history.last_write.is_some() || history.last_acked.is_some())
+                || self.keeps_reads && (!history.last_read.is_empty() || history.missed.is_some())
+            {
+                self.archive.insert(id, history);
+            }
             if let Some((_, upcoming)) = evicted.as_slice().get(8) {
                 upcoming.last_write.iter().chain(upcoming.last_read.first()).for_each(Version::prefetch);
             }
@@ -179,7 +199,7 @@ mod tests {
 
     #[test]
     fn keeps_active_entries_and_evicts_idle_ones() {
-        let mut cache = HistoryCache::default();
+        let mut cache = HistoryCache::new(GENERATION_CAPACITY);
         let (busy, idle, other) = (SessionId(0), SessionId(1), SessionId(2));
         cache.get_or_default(idle, KeyId(0)).read_at = Turn(1);
         cache.get_or_default(busy, KeyId(0)).read_at = Turn(2);

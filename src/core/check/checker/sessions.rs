@@ -10,10 +10,7 @@ use crate::kernel::map::Map;
 use crate::kernel::session_map::SessionMap;
 use crate::kernel::time::SimTime;
 
-/// Abandoned writes per generation; two generations are kept.
-const ABANDONED_PER_GENERATION: usize = 1 << 16;
-
-/// Number of refused attempts remembered, in case they take effect anyway.
+/// The most refused attempts that are remembered by default, in case they take effect anyway.
 const MAX_REFUSALS: usize = 1 << 12;
 
 #[derive(Clone, Copy)]
@@ -41,16 +38,29 @@ pub(super) struct Sessions {
     pub updates_in_flight: i64,
     /// Recent writes whose clients gave up. A coordinator may still receive them.
     pub abandoned: [Map<OpId, InFlightOp>; 2],
+    pub abandoned_per_generation: usize,
     /// Abandoned writes already counted as having taken effect. Each attempt may have its own version.
     phantoms: [Map<OpId, ()>; 2],
     /// Attempts that a coordinator has refused.
     pub refused: BTreeSet<(OpId, u16)>,
     refusal_queue: VecDeque<(OpId, u16)>,
+    pub max_refusals: usize,
     pub irregular_keys: BTreeSet<KeyId>,
     pub removed_items: RemovedItems,
 }
 
 impl Sessions {
+    /// Creates the state of sessions that remembers at most `capacity` events of each kind per generation.
+    pub fn new(capacity: usize) -> Sessions {
+        Sessions {
+            history: HistoryCache::new(capacity),
+            abandoned_per_generation: capacity,
+            max_refusals: capacity.min(MAX_REFUSALS),
+            removed_items: RemovedItems::new(capacity),
+            ..Sessions::default()
+        }
+    }
+
     /// Counts in-flight operations, including both updates and their parts.
     pub fn in_flight_count(&self) -> i64 {
         self.in_flight.count() as i64 + self.updates_in_flight
@@ -71,7 +81,7 @@ impl Sessions {
     }
 
     pub fn record_abandoned(&mut self, op: OpId, operation: InFlightOp) {
-        if self.abandoned[0].len() >= ABANDONED_PER_GENERATION {
+        if self.abandoned[0].len() >= self.abandoned_per_generation {
             self.abandoned.swap(0, 1);
             self.abandoned[0].clear();
             self.phantoms.swap(0, 1);
@@ -84,7 +94,7 @@ impl Sessions {
     pub fn record_refusal(&mut self, op: OpId, attempt: u16) {
         if self.refused.insert((op, attempt)) {
             self.refusal_queue.push_back((op, attempt));
-            if self.refusal_queue.len() > MAX_REFUSALS
+            if self.refusal_queue.len() > self.max_refusals
                 && let Some(oldest) = self.refusal_queue.pop_front()
             {
                 self.refused.remove(&oldest);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::ring::Ring;
 
@@ -12,14 +12,16 @@ pub(super) struct ShortRings {
     /// For each node that uses a short ring, the number of members that hold data in it.
     sizes: BTreeMap<NodeId, usize>,
     /// When a node last gave up a short ring of each size.
-    replaced_at: BTreeMap<usize, SimTime>,
+    replaced_at: BTreeMap<(NodeId, usize), SimTime>,
+    /// For each operation in flight that a coordinator with a short ring has failed, the size of the shortest ring.
+    failed: BTreeMap<OpId, usize>,
 }
 
 impl ShortRings {
     /// Records the ring that a node, or the coordinator inside a client, has adopted.
     pub fn on_ring_adopted(&mut self, now: SimTime, node: NodeId, ring: &Ring) {
         if let Some(size) = self.sizes.remove(&node) {
-            self.replaced_at.insert(size, now);
+            self.replaced_at.insert((node, size), now);
         }
         let size = ring.holders().len();
         // With vnodes, one node holds several replicas.
@@ -28,22 +30,18 @@ impl ShortRings {
         }
     }
 
-    /// Returns whether some node has used a ring that is too short for `quorum` responses at any time from `since` on.
-    pub fn has_lacked_quorum(&self, quorum: u8, since: SimTime) -> bool {
-        let quorum = usize::from(quorum);
-        self.sizes.values().any(|&size| size < quorum) || self.replaced_at.range(..quorum).any(|(_, &at)| at >= since)
+    /// Records that `coordinator` has failed an attempt of an operation that began at `started_at`.
+    pub fn on_attempt_failed(&mut self, coordinator: NodeId, op: OpId, started_at: SimTime) {
+        let replaced = self.replaced_at.range((coordinator, 0)..=(coordinator, usize::MAX));
+        let earlier = replaced.filter(|(_, at)| **at >= started_at).map(|((_, size), _)| size);
+        if let Some(&size) = earlier.chain(self.sizes.get(&coordinator)).chain(self.failed.get(&op)).min() {
+            self.failed.insert(op, size);
+        }
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn short_ring_explains_only_larger_quorums_while_it_was_in_use() {
-        let rings = ShortRings { replaced_at: BTreeMap::from([(2, SimTime(5))]), ..ShortRings::default() };
-        assert!(rings.has_lacked_quorum(3, SimTime(5)));
-        assert!(!rings.has_lacked_quorum(2, SimTime(5)));
-        assert!(!rings.has_lacked_quorum(3, SimTime(6)));
+    /// Returns the size of the shortest short ring with which a coordinator has failed an operation that has now ended.
+    #[inline(always)]
+    pub fn on_operation_ended(&mut self, op: OpId) -> Option<usize> {
+        if self.failed.is_empty() { None } else { self.failed.remove(&op) }
     }
 }

@@ -34,9 +34,10 @@ impl Checker<'_> {
         let is_missing =
             |earlier: &Version| !is_covered(stored, earlier, scheme, deletes_are_forgotten) && !is_deleted(earlier);
         let op = write.op;
+        let scope = write.extras.as_ref().and_then(|extras| extras.session_scope);
         for kind in write.violated_dependencies(is_missing) {
             let (property, _, earlier) = GUARANTEES[kind];
-            self.record_session_violation(key, version, kind, self.stats_scope(op));
+            self.record_session_violation(key, version, kind, scope);
             let (node, key, session) = (self.node_name(node), self.key_name(key), self.session_name(op.session()));
             self.violated(property, &[node, key, self.write_name(op)], || {
                 format!("{node} stores a write by {session} to {key}, but is missing {earlier}")

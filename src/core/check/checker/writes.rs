@@ -11,7 +11,7 @@ use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::SessionGuarantee;
 use crate::protocol::operation::{Outcome, attempt_of};
-use crate::version::{Scheme, Siblings, Version};
+use crate::version::{Scheme, Siblings, Value, Version};
 use crate::workload::OpKind;
 
 impl Checker<'_> {
@@ -89,7 +89,13 @@ impl Checker<'_> {
         let anomalies =
             truth.on_version_created(&coordinated, stored, self.scheme, self.fates.at(self.now), &self.memo);
         history.last_write = Some(truth.lightweight_handle(version, self.scheme));
-        self.sessions.removed_items.on_version_created(key, in_flight.map(|_| op), version, context);
+        let added_items = match version.value() {
+            Value::Counter(_) => 1,
+            _ => self.sessions.removed_items.on_version_created(key, in_flight.map(|_| op), version, context),
+        };
+        if added_items > 0 {
+            truth.record_added_items(version, added_items);
+        }
         if anomalies.reused_dot && self.scheme != Scheme::LastWriteWins {
             let node = self.node_name(coordinator);
             let key = self.key_name(key);
@@ -187,6 +193,7 @@ impl Checker<'_> {
             self.truth.key_mut(key).close_overwrite_bound(version);
             self.check_whether_hidden(key, version);
         }
+        self.metrics.has_removals |= version.is_tombstone() || !removed.is_empty();
         self.sessions.removed_items.on_removals_acked(self.now, key, removed);
         let history = self.sessions.history.get_or_default(completed.op.session(), key);
         history.last_acked = Some(self.truth.key_mut(key).lightweight_handle(version, self.scheme));

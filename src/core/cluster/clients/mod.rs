@@ -96,7 +96,7 @@ impl Clients {
     pub fn new(config: &RunConfig, initial_values: Rc<InitialValues>, is_observed: bool) -> Clients {
         let session_cache = SessionCache::new(Some(initial_values), config.texts.len() as u32);
         let staleness = if is_observed || !config.scripted.is_empty() {
-            let mut staleness = Staleness::of(&config.node.versioning);
+            let mut staleness = Staleness::of(&config.node.versioning, config.remembered_events);
             staleness.deletes = SentDeletes::with_tombstone_lifetime(config.min_tombstone_lifetime());
             Some(staleness)
         } else {

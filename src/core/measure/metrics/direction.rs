@@ -1,6 +1,6 @@
 //! Defines which direction of change is a regression. The metric table has no default, so every new metric must choose.
 
-use super::{FilterDimension, Metric, MetricOp, Preference};
+use super::{FilterDimension, Metric, MetricOp, Preference, Unit};
 
 /// The effect of a change in a metric on clients and their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +15,29 @@ pub enum Direction {
 }
 
 impl Metric {
+    /// The times that a cluster takes to settle, which may be unfinished when a run ends.
+    pub const RECOVERY_TIMES: [Metric; 7] = [
+        Metric::RecoveryTime,
+        Metric::RecoveredAfter,
+        Metric::ConvergenceTime,
+        Metric::MovementTime,
+        Metric::HintsDrainTime,
+        Metric::GossipConvergenceTime,
+        Metric::SyncTime,
+    ];
+
+    /// Returns whether the metric is a fraction of a whole. Two other fractions can exceed 1: data can move several
+    /// times, and a link can be offered more than its capacity.
+    pub fn is_at_most_one(&self) -> bool {
+        self.unit() == Unit::Fraction && !matches!(self, Metric::MovementShare | Metric::NetworkUtilization)
+    }
+
+    /// Returns whether the metric measures a harm to clients or their data, rather than a cost or the run itself.
+    pub fn measures_harm(&self) -> bool {
+        matches!(self.preference(), Preference::HigherIsWorse | Preference::LowerIsWorse)
+            || matches!(self, Metric::DivergentKeysMax | Metric::DivergentKeysMean)
+    }
+
     /// Returns which direction is worse. A maximum is descriptive, because a single operation determines it.
     pub fn direction(&self) -> Direction {
         match self.preference() {

@@ -322,6 +322,10 @@ impl Metric {
         match self.row() {
             Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(HISTORY_TRUNCATED_REASON),
             Metric::Visibility(_) => Some("too few reads started late enough to see a write become visible"),
+            Metric::LinearizableViolations => {
+                Some("the linearizability check exceeded `measure.check_budget` for at least one key")
+            }
+            _ if Metric::RECOVERY_TIMES.contains(self) => Some("still in progress when the run ended; raise `settle`"),
             _ => None,
         }
     }

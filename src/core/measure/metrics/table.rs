@@ -158,7 +158,7 @@ metrics! {
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), moved by VoidFault | LateFault;
     /// Time until all live replicas agree, from the last acknowledged write, membership view change or end of a fault
-    /// that had an effect.
+    /// that had an effect. It is at least the time that they took to catch up after any fault.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(SamplingErrorGroup::Repair), moved by LateFault;
@@ -549,8 +549,9 @@ metrics! {
     MultiGetUnfinished = "multi_get.unfinished" as "unfinished multi-gets",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, With(MultiGets), Recorder,
         Operations, OfOperations;
-    /// Set items and counter updates that a client's merge dropped, although no write had removed them.
-    LostItems = "lost.items" as "items lost in merges",
+    /// Set items and counter updates that a lost write had added, or that a client's merge dropped although no write had
+    /// removed them.
+    LostItems = "lost.items" as "lost items",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys, compared as Items.rank(2);
     /// Keys whose replicas differ at the end. Has no value if the run ended too early to tell whether they converge.

@@ -1,8 +1,9 @@
 //! Formats expectations as rows: what was measured and where, the value, and the target.
 
 use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
 use crate::campaign::verdicts::decision::Decision;
-use crate::check::Verdict;
+use crate::check::{Property, Verdict};
 use crate::measure::humanize::{occurrences, pluralize, with_unit};
 use crate::measure::metrics::Unit;
 use crate::results::summary::expectation_kind::ExpectationKind;
@@ -78,10 +79,16 @@ pub(super) fn run_row(expectation: &RunExpectation, run: &SingleRunSummary) -> (
         },
         (Verdict::Broken, ExpectationKind::Breaks(name)) => format!("{name}: expected a violation"),
         (Verdict::Held, ExpectationKind::ALL_HOLD) => {
-            format!(
-                "all properties guaranteed by the configuration hold ({})",
-                properties.iter().filter(|property| property.asserted).count()
-            )
+            let asserted = Vec::from_iter(
+                properties.iter().filter(|property| property.asserted).map(|property| &property.name[..]),
+            );
+            let mut others = Vec::from(CLIENT_VISIBLE.map(Property::name));
+            others.retain(|name| !asserted.contains(name));
+            let subject = format!("all properties guaranteed by the configuration hold ({})", asserted.len());
+            return (
+                row(subject),
+                if others.is_empty() { reason } else { format!("not asserted: {}", others.join(", ")) },
+            );
         }
         (Verdict::Held, ExpectationKind::Holds(name)) => name.into(),
         (Verdict::Held, ExpectationKind::Breaks(name)) => format!("{name}: violated, as expected"),

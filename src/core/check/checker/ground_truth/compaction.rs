@@ -136,7 +136,7 @@ impl KeyGroundTruth {
                 is_referenced[record_index(write.put)] = true;
             } else {
                 write.timing = None;
-                write.extras = None;
+                write.release_extras();
             }
         }
         for delete in self.deletes() {
@@ -234,7 +234,11 @@ impl WriteLog {
             } else if acked == 0 {
                 None
             } else {
-                Some(*merged.entry((fingerprints[index], write.content, write.early_loss)).or_insert(kept))
+                Some(
+                    *merged
+                        .entry((fingerprints[index], write.content, write.early_loss, write.added_items()))
+                        .or_insert(kept),
+                )
             };
             match target {
                 Some(target) if target < kept => {

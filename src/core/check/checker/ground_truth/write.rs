@@ -106,6 +106,10 @@ pub struct WriteExtras {
     pub session_dependencies: [Vec<Version>; 2],
     /// Whether each kind of session dependency was violated.
     pub out_of_order: [bool; 2],
+    /// The windows and the client group in which a violated session dependency counts.
+    pub session_scope: Option<(u64, GroupId)>,
+    /// The set items or counter updates that each put of the record adds.
+    pub(super) added_items: u32,
     /// Nodes that have ever held the version durably as stand-ins.
     pub hint_holders: SmallVec<NodeId, 4>,
     stored_by: SmallVec<NodeId, 4>,
@@ -132,6 +136,24 @@ pub(super) struct LwwTiming {
 }
 
 impl WriteRecord {
+    /// Returns the set items and counter updates that the acknowledged puts of this record added.
+    pub fn acked_items(&self) -> u64 {
+        u64::from(self.acked_count) * u64::from(self.added_items())
+    }
+
+    /// Drops the rarely needed fields, except for the items that would be lost with the put.
+    pub(super) fn release_extras(&mut self) {
+        let added_items = self.added_items();
+        match &mut self.extras {
+            Some(extras) if added_items > 0 => **extras = WriteExtras { added_items, ..WriteExtras::default() },
+            extras => *extras = None,
+        }
+    }
+
+    pub(super) fn added_items(&self) -> u32 {
+        self.extras.as_ref().map_or(0, |extras| extras.added_items)
+    }
+
     /// Returns the kinds of session dependency that were intact so far, and for which some version `is_violated`.
     pub fn violated_dependencies(&self, is_violated: impl Fn(&Version) -> bool) -> SmallVec<usize, 2> {
         let Some(extras) = &self.extras else { return SmallVec::new() };

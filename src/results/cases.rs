@@ -15,7 +15,6 @@ use crate::campaign::advice::cases::group_by_candidate;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::NoticeKind;
 use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::cluster::notice::HasNotices;
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, truncated_list};

@@ -3,9 +3,9 @@
 
 use super::summary::expectation_text::ExpectationText;
 use super::summary::{SingleRunSummary, SweepSummary};
+use crate::campaign::runs::notices::kind::{NoticeKind, NoticeKinds, NoticeSubject};
 use crate::campaign::verdicts::decision::Decision;
 use crate::check::Verdict;
-use crate::cluster::notice::{NoticeKind, NoticeKinds, NoticeSubject};
 
 /// Returns the possible values of `--by`, most likely first, given the `order` text of a recommendation from before
 /// format 13. For `lowest X`, this yields `lowest X` (right if X is a metric) and then `X` (right if X is an axis).

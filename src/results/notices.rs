@@ -8,7 +8,7 @@ use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::ineffective_faults;
 use crate::campaign::runs::notices::kind::{
-    HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, dedup_key, saturated_windows,
+    Notice, NoticeKind, NoticeSeverity, NoticeSubject, dedup_key, saturated_windows,
 };
 use crate::campaign::runs::notices::load::format_windows;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
@@ -96,7 +96,7 @@ impl SettingNotices {
             group_indices: BTreeMap::new(),
         };
         for setting in 0..settings {
-            let scenario_notices = &campaign.loaded.typed(&campaign.loaded.settings[setting].notices);
+            let scenario_notices = &campaign.loaded.settings[setting].notices;
             for (key, notice) in group_keys(scenario_notices).into_iter().zip(scenario_notices) {
                 collected.add(Source { setting, seed: None }, key, notice);
             }
@@ -174,7 +174,7 @@ impl SettingNotices {
     /// qualified with those settings' `names`. `runs` is the run count of each setting.
     pub fn add_to(&self, summary: &mut SweepSummary, general: Vec<Notice>, names: &[String], runs: &[usize]) {
         for (setting, setting_notices) in self.by_setting.iter().enumerate() {
-            summary.settings[setting].notices = summary.texts_for_part(setting_notices.clone());
+            summary.settings[setting].notices = summary.notice_kinds.record_all(setting_notices.clone());
         }
         let ungrouped =
             general.into_iter().filter(|notice| !self.group_indices.contains_key(&(notice.text.clone(), 0)));

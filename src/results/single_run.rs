@@ -7,6 +7,7 @@ use crate::campaign::{Campaign, RunSummaries};
 use crate::check::ExpectationResult;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
+use crate::cluster::notice::Notice;
 use crate::encoding::Encoded;
 use crate::measure::metrics::Unit;
 use crate::measure::{MetricValue, Scope};
@@ -20,7 +21,7 @@ pub(crate) struct SingleRun<'a> {
     /// The scenario.
     pub campaign: &'a Campaign,
     /// Caveats about the scenario.
-    pub notices: &'a [String],
+    pub notices: &'a [Notice],
     /// What was simulated.
     pub config: &'a RunConfig,
     /// The result of the run, with all its measurements.
@@ -35,7 +36,7 @@ impl<'a> SingleRun<'a> {
     /// Evaluates the campaign's expectations against the run.
     pub fn new(
         campaign: &'a Campaign,
-        notices: &'a [String],
+        notices: &'a [Notice],
         config: &'a RunConfig,
         run: &'a RunResult,
     ) -> SingleRun<'a> {

@@ -27,7 +27,7 @@ use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, ClientLevels, Replication, Results};
 use crate::check::{ExpectationResult, Property};
-use crate::cluster::notice::HasNotices;
+use crate::cluster::notice::Notice;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
@@ -66,7 +66,7 @@ pub struct Sweep<'a> {
     /// The runs in which the simulator failed, as (setting number, seed, error message, command to repeat the run).
     pub failed: &'a [(u32, u64, String, String)],
     /// Caveats about the scenario.
-    pub notices: &'a [String],
+    pub notices: &'a [Notice],
 }
 
 fn labels_by_axis(values: &[AxisValue]) -> Named<String> {
@@ -258,8 +258,8 @@ impl Sweep<'_> {
             has_step_expectations: has_step_expectations(loaded),
             violated_steps: summaries.as_slice().iter().filter_map(|run| violated_step(run)).collect(),
         };
-        setting_notices.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
-        summary.add_notices(self.results.typed_notices());
+        setting_notices.add_to(&mut summary, self.notices.to_vec(), &short_names(&advice.contenders), &runs);
+        summary.add_notices(self.results.notices.clone());
         summary.add_notices(ineffective_axes::ineffective_axis_notices(loaded, aggregate, &summary.settings)?);
         summary.set_frontier(frontier.clone());
         summary.withdraw_guarantees(&self.violated_properties()?);

@@ -13,7 +13,7 @@ pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
 use super::syntax::json::{Node, Origin, nearest_place};
 use super::text::{escape_control_chars, lone_cr_to_lf};
-use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
+use crate::cluster::notice::{Notice, NoticeKind};
 use crate::measure::humanize::pluralize;
 
 /// The maximum lengths of a path and a message, in characters. A name or value in a file can be megabytes long.
@@ -107,10 +107,8 @@ struct ErrorDetails {
     decode_errors: Vec<DecodeError>,
     bases: Option<Arc<SourceMap>>,
     /// The distinct notices, in the order in which they were recorded.
-    notices: Vec<String>,
+    notices: Vec<Notice>,
     seen_notices: BTreeSet<String>,
-    /// The kind of each of `notices`.
-    kinds: NoticeKinds,
 }
 
 impl Errors {
@@ -190,7 +188,7 @@ impl Errors {
     }
 
     /// Returns the warnings, which do not make the scenario invalid.
-    pub fn notices(&self) -> &[String] {
+    pub fn notices(&self) -> &[Notice] {
         &self.details.notices
     }
 
@@ -259,12 +257,8 @@ impl Errors {
     pub(super) fn add_notice(&mut self, mut notice: Notice) {
         notice.text = escape_control_chars(&notice.text).into_owned();
         if self.details.seen_notices.insert(notice.text.clone()) {
-            self.details.notices.push(self.details.kinds.record(notice));
+            self.details.notices.push(notice);
         }
-    }
-
-    pub(super) fn typed_notices(&self) -> Vec<Notice> {
-        self.details.notices.iter().map(|text| self.details.kinds.notice(text)).collect()
     }
 
     /// Runs `inner` with `segment` appended to the current path.

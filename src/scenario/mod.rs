@@ -56,7 +56,7 @@ use syntax::hashing::{CompactText, Overrides};
 use syntax::json::{Node, Origin};
 
 use crate::check::Property;
-use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
+use crate::cluster::notice::{Notice, NoticeKind};
 
 /// A parsed and validated scenario.
 #[derive(Clone, Debug)]
@@ -75,7 +75,7 @@ pub struct Loaded {
     /// The parsed data files that the scenario references.
     pub files: Files,
     /// Warnings that do not make the scenario invalid.
-    pub notices: Vec<String>,
+    pub notices: Vec<Notice>,
     /// Combinations that were skipped because they violate a rule.
     pub skipped: Vec<Skipped>,
     /// The axis points in the file that overrides have removed, formatted like `r=1`.
@@ -89,8 +89,6 @@ pub struct Loaded {
     pub(crate) has_chaos_flag: bool,
     pub(crate) show_config: show::ShowConfig,
     overrides: Overrides,
-    /// The kinds of the notices of the scenario and of all its settings.
-    pub(crate) notice_kinds: crate::cluster::notice::NoticeKinds,
 }
 
 impl Loaded {
@@ -154,7 +152,7 @@ pub struct Setting {
     /// The scenario with these axis values applied.
     pub spec: Spec,
     /// Warnings that apply only to this setting.
-    pub notices: Vec<String>,
+    pub notices: Vec<Notice>,
     /// The estimated memory of the setting's runs.
     pub needs: Needs,
 }
@@ -432,11 +430,10 @@ impl<'a> Draft<'a> {
             has_chaos_flag: false,
             show_config: shown,
             overrides,
-            notice_kinds: Default::default(),
         };
-        loaded.add_notices(cx.typed_notices());
+        loaded.notices = cx.notices().to_vec();
         for (index, setting_notices) in notices.into_iter().enumerate() {
-            loaded.settings[index].notices = loaded.texts_for_part(setting_notices);
+            loaded.settings[index].notices = setting_notices;
         }
         Some(loaded)
     }
@@ -564,7 +561,7 @@ fn expand_sweep(
             for gap in store.iter().flat_map(|store| store.scenario_gap_notices(&spec)) {
                 rules.notice_of_kind(NoticeKind::Gap, &gap);
             }
-            notices.push(rules.typed_notices());
+            notices.push(rules.notices().to_vec());
             let number = settings.len() as u32;
             settings.push(Setting { needs: memory, number, values: combination.values, spec, notices: Vec::new() });
             continue;
@@ -672,5 +669,3 @@ pub fn schema() -> Json {
     schema["$defs"] = defs;
     schema
 }
-
-dynamo_sim_core::has_notices!(Loaded);

@@ -5,7 +5,7 @@ use super::{ONE_WORKER_NOTICE, assumed_delays_notice};
 use crate::campaign::harms::total::few_seeds_warning;
 
 use crate::campaign::runs::notices::kind::{
-    HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, busy_resource, saturated_windows,
+    Notice, NoticeKind, NoticeSeverity, NoticeSubject, busy_resource, saturated_windows,
 };
 
 use crate::results::summary::{SingleRunSummary, SweepSummary};
@@ -69,7 +69,7 @@ impl Caveats {
                 is_irrelevant_to_case_table(sweep, notice) || is_implied_by_harm_count(notice, has_queries)
             });
         let has_other_overload = sweep.settings.iter().any(|setting| {
-            let notices = sweep.typed(&setting.notices);
+            let notices = sweep.notice_kinds.notices(&setting.notices);
             notices.iter().any(is_about_busy_disks) && !notices.iter().any(is_about_offered_load)
         });
         let mut caveats = Caveats::from_notices(others.into_iter(), has_other_overload);

@@ -8,7 +8,7 @@ use dynamo_sim::check::Property;
 use dynamo_sim::check::assumptions::ViolatedPrecondition;
 use dynamo_sim::check::expectation::{Query, QueryFilter};
 use dynamo_sim::check::properties::PropertyResult;
-use dynamo_sim::cluster::notice::{HasNotices, NoticeKind};
+use dynamo_sim::cluster::notice::NoticeKind;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{load, metrics};
@@ -482,8 +482,8 @@ fn expecting_unguaranteed_property_warns_and_impossible_property_fails() {
         let expect = format!(r#"[ {{ "property": "{property}"{must} }} ]"#);
         let set = [("expect".to_string(), expect), ("cluster.replication.r".to_string(), r.to_string())];
         let loaded = load(&Memory::new("x.json", &scenario), &set).map_err(|errors| errors.to_string())?;
-        let unguaranteed = loaded.typed_notices().into_iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
-        Ok::<Vec<String>, String>(unguaranteed.map(|notice| notice.text).collect())
+        let unguaranteed = loaded.notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
+        Ok::<Vec<String>, String>(unguaranteed.map(|notice| notice.text.clone()).collect())
     };
     let notices = read("regular", 2, "").expect("it may hold");
     assert_one_with_terms(notices, &["regular", ViolatedPrecondition::SloppyQuorums.reason()]);

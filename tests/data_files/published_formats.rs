@@ -1,5 +1,6 @@
 //! Tests that traces, round-trip times and percentiles are read in the formats in which they are published.
 
+use dynamo_sim::cluster::notice::texts;
 use dynamo_sim::{Scenario, Status};
 
 use crate::common::data_files::{QUANTILES, ROUND_TRIPS, TRACE, config_debug_string, load_with_data};
@@ -31,7 +32,11 @@ fn whole_second_timestamps_are_spread_by_default() {
     assert_eq!(config_debug_string(TRACE, trace([0; 4])), even);
     assert_eq!(config_debug_string(&with_spread_trace(true), trace([0, 0, 0, 1])), even);
     assert_ne!(config_debug_string(&with_spread_trace(false), trace([0; 4])), even);
-    assert!(load_with_data(TRACE, trace([0; 4])).unwrap().notices.iter().any(|notice| notice.contains("spread_trace")));
+    assert!(
+        texts(&load_with_data(TRACE, trace([0; 4])).unwrap().notices)
+            .iter()
+            .any(|notice| notice.contains("spread_trace"))
+    );
     for times in [[0, 0, 0, 1], [0, 0, 1_000, 2_000]] {
         assert_eq!(
             config_debug_string(TRACE, trace(times)),
@@ -64,7 +69,8 @@ fn small_timestamps_are_seconds_and_operations_may_be_letters() {
         config_debug_string(&longer, text),
         config_debug_string(&longer, "at,op,key\n0s,put,a\n2s,get,a\n3500ms,get,b\n")
     );
-    let is_guessed = |text| load_with_data(&longer, text).unwrap().notices.concat().contains("assuming seconds");
+    let is_guessed =
+        |text| texts(&load_with_data(&longer, text).unwrap().notices).concat().contains("assuming seconds");
     assert!(is_guessed(text) && !is_guessed("timestamp,op,key\n0,W,a\n2ms,R,a\n"));
 }
 

@@ -1,12 +1,13 @@
 //! Tests the parsing of round-trip tables, samples, histogram logs and traces from other tools.
 
+use dynamo_sim::cluster::notice::texts;
 use dynamo_sim::scenario::source::Source;
 
 use crate::common::data_files::{ROUND_TRIPS, SAMPLES, TRACE, config_debug_string, fixture_file, load_with_data};
 use crate::common::{assert_terms, build_run_config, folder};
 
 fn notices(scenario: &str, data: impl Into<Vec<u8>>) -> String {
-    let all_notices = load_with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices;
+    let all_notices = texts(&load_with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices);
     all_notices
         .into_iter()
         .filter(|notice| notice.contains(": data: ") || notice.contains(".trace: "))

@@ -1,6 +1,7 @@
 //! Tests the errors for invalid scenarios: their locations, and the values and suggestions that they contain.
 
 use dynamo_sim::check::assumptions::ViolatedPrecondition;
+use dynamo_sim::cluster::notice::texts;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory};
 
@@ -23,7 +24,7 @@ fn errors(text: &str) -> String {
 }
 
 fn notices(text: &str) -> Vec<String> {
-    load(&Memory::new("x.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}")).notices
+    texts(&load(&Memory::new("x.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}")).notices)
 }
 
 /// Returns the errors of a scenario with five nodes and the given script.

@@ -189,7 +189,7 @@ fn every_random_value_takes_effect_or_gets_notice() {
                 let named = axis.as_ref().unwrap_or(path);
                 let files = [0, 1, 2].map(|file| folder.read(&format!("{file}.json")));
                 assert!(
-                    loaded.notices.iter().any(|notice| notice.contains(named)),
+                    loaded.notices.iter().any(|notice| notice.text.contains(named)),
                     "{path} of {file}: {files:#?} {:?}",
                     loaded.notices
                 );

@@ -1,5 +1,6 @@
 //! Tests that overrides, axes and the fixes suggested by errors preserve the user's intent.
 
+use dynamo_sim::cluster::notice::texts;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use serde_json::{Value as Json, json};
@@ -64,7 +65,7 @@ fn released_results_that_override_keys_can_be_replayed() {
 
 #[test]
 fn single_value_resembling_list_gets_notice() {
-    let notices = |set| load_text(&with_keys(&json!(9)), &[set]).notices.join("\n");
+    let notices = |set| texts(&load_text(&with_keys(&json!(9)), &[set]).notices).join("\n");
     for (set, reading) in [
         (("r", "[1,2,3]"), "all of these replica counts"),
         (("script.down.for", "1s,100ms"), "single value 1.1s"),
@@ -145,7 +146,8 @@ fn advice_never_inverts_a_switch() {
 
 #[test]
 fn single_fractional_mix_weight_gets_notice() {
-    let notices = |mix| load_text(&scenario(&json!({}), &json!({ "mix": mix })).to_string(), &[]).notices.join("\n");
+    let notices =
+        |mix| texts(&load_text(&scenario(&json!({}), &json!({ "mix": mix })).to_string(), &[]).notices).join("\n");
     assert!(notices(json!({ "put": 0.1 })).contains("100% of operations"));
     assert!(!notices(json!({ "put": 1 })).contains("100% of operations"));
     assert!(!notices(json!({ "put": 0.1, "get": 0.1 })).contains("100% of operations"));
@@ -174,7 +176,7 @@ fn statistic_synonyms_get_matching_suggestion() {
     let mut write_metric = expecting("max");
     write_metric["expect"][0]["metric"] = "write.latency.median".into();
     assert!(errors(&write_metric).contains("`put.latency.p50`"));
-    let notices = |statistic| load_text(&expecting(statistic).to_string(), &[]).notices.join("\n");
+    let notices = |statistic| texts(&load_text(&expecting(statistic).to_string(), &[]).notices).join("\n");
     assert!(notices("p0.99").contains(&format!("{DID_YOU_MEAN} `get.latency.p99`")));
     assert!(!notices("p1").contains(DID_YOU_MEAN));
 }
@@ -293,7 +295,9 @@ fn short_and_long_forms_combine_in_bases_overrides_and_axes() {
     }
     let sweep = load_text(TWO_REGIONS, &[("sweep.axes", r#"{"chaos.faults":["cut","pause"]}"#)]);
     assert!(sweep.settings[1].spec.chaos == load_text(TWO_REGIONS, &[("chaos", r#"["pause"]"#)]).base.chaos);
-    assert!(load_text(TWO_REGIONS, &[("n", r#"{"dc2":2}"#)]).notices.join("").contains("\"dc1\" is not listed"));
+    assert!(
+        texts(&load_text(TWO_REGIONS, &[("n", r#"{"dc2":2}"#)]).notices).join("").contains("\"dc1\" is not listed")
+    );
 }
 
 #[test]

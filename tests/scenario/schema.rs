@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use dynamo_sim::cluster::notice::{HasNotices, NoticeKind};
+use dynamo_sim::cluster::notice::NoticeKind;
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::source::{Disk, Memory};
 use dynamo_sim::scenario::spec::Spec;
@@ -31,9 +31,9 @@ fn minimal_scenario_uses_dynamo_paper_defaults() {
     let spec = &loaded.settings[0].spec;
     assert_eq!((spec.cluster.replication.n, spec.cluster.replication.r, spec.cluster.replication.w), (3, 2, 2));
     assert_eq!(loaded.name, "small");
-    let kinds: Vec<NoticeKind> = loaded.typed_notices().iter().map(|notice| notice.kind).collect();
+    let kinds: Vec<NoticeKind> = loaded.notices.iter().map(|notice| notice.kind).collect();
     assert_eq!(kinds, [NoticeKind::Assumption]);
-    assert_terms(&loaded.notices[0], &["disk"]);
+    assert_terms(&loaded.notices[0].text, &["disk"]);
 }
 
 #[test]
@@ -65,7 +65,9 @@ fn sweep_is_product_of_axes_with_last_varying_fastest() {
     let setting = &loaded.settings[8];
     let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
     assert_eq!((setting.number, labels), (8, vec!["3".into(), "2".into(), "2".into()]));
-    assert!(loaded.notices.iter().any(|notice| notice.starts_with("skipped n=2, r=1, w=3: cluster.replication.w: ")));
+    assert!(
+        loaded.notices.iter().any(|notice| notice.text.starts_with("skipped n=2, r=1, w=3: cluster.replication.w: "))
+    );
 }
 
 #[test]

@@ -93,7 +93,7 @@ impl Results {
                 Err(LoadError::Unreadable(error)) => return Err(error.into()),
                 Err(LoadError::Missing(missing)) => return Err(self.choose_error(&describe_missing(&missing), options)),
             };
-        plan.notices.extend(notices);
+        plan.add_notices(notices);
         let mut sweep = plan.finalize_in_memory(aggregate, &provenance, false)?;
         sweep.results.present_as_choice();
         Ok(sweep)

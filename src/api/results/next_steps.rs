@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::api::{Nines, Policies, Results, Scenario};
-use crate::cluster::notice::{HasNotices, NoticeSubject};
+use crate::cluster::notice::NoticeSubject;
 use crate::measure::Metric;
 use crate::results::command::{assignments, quoted, replay_command};
 use crate::results::outcomes::{CLASSES, OPERATIONS_MIN, Outcome, PERCENTILES};

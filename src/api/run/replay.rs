@@ -7,7 +7,7 @@ use crate::campaign::RunSummaries;
 use crate::campaign::runs::result::RunResult;
 use crate::check::ExpectationResult;
 #[cfg(feature = "cli")]
-use crate::cluster::notice::{HasNotices, NoticeKind};
+use crate::cluster::notice::NoticeKind;
 #[cfg(feature = "cli")]
 use crate::kernel::digest::ContextHash;
 use crate::measure::humanize::truncated_list;
@@ -149,8 +149,7 @@ impl Replay {
         let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Summary };
         let Selection { campaign, notices, config, .. } = &self.selection;
         // Combinations that a sweep skipped are irrelevant to this run.
-        let relevant = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
-        let notices: Vec<_> = relevant.map(|notice| notice.text).collect();
+        let notices: Vec<_> = notices.iter().filter(|notice| notice.kind != NoticeKind::Skipped).cloned().collect();
         let run = build_summary(campaign, &notices, config, &self.run, &self.judgements);
 
         let mut caveats = self.caveats().to_vec();

@@ -20,7 +20,7 @@ pub(in crate::api) struct Selection {
     /// The configuration of the first selected setting's run, which `notices` refers to.
     pub config: RunConfig,
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text for a terminal has them"))]
-    pub notices: Vec<String>,
+    pub notices: Vec<crate::cluster::notice::Notice>,
 }
 
 impl Selection {

@@ -199,11 +199,11 @@ impl Scenario {
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path.ends_with(FIT_AXIS)) {
             let notice = "`choose` uses only the best fit from `dynamo-sim fit`; to test the alternative fits, run `sweep \
                  --require` with the chosen setting";
-            campaign.loaded.notices.push(format!("sweep.axes.{FIT_AXIS}: {notice}"));
+            campaign.loaded.notices.push(format!("sweep.axes.{FIT_AXIS}: {notice}").into());
         }
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path == AXES) {
             let notices = fixed_quorum_notices(&campaign.loaded);
-            campaign.loaded.notices.extend(notices);
+            campaign.loaded.notices.extend(notices.into_iter().map(Into::into));
         }
         if campaign.requirements.is_empty() {
             return Err(self.input_error(NO_BOUNDS_ERROR.into()));

@@ -266,7 +266,7 @@ impl Plan {
         let mut plan = plan.also_recording(&extras.recorded);
         let merged = merge_journals(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
-        plan.notices.extend(notices);
+        plan.add_notices(notices);
         for run in aggregate.summaries() {
             plan.report_panic(run);
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::api::{Error, Host, OutputError, Scenario};
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::{Campaign, Replication};
-use crate::cluster::notice::HasNotices;
+use crate::cluster::notice::{Notice, texts};
 use crate::protocol::plugin;
 use crate::results::files::is_provisional;
 #[cfg(feature = "cli")]
@@ -38,7 +38,9 @@ use crate::scenario::sweep::describe;
 pub struct Plan {
     pub(in crate::api) scenario: Scenario,
     pub(in crate::api) campaign: Arc<Campaign>,
-    pub(in crate::api) notices: Vec<String>,
+    pub(in crate::api) notices: Vec<Notice>,
+    /// The messages of `notices`, which the public API returns by reference.
+    notice_texts: Vec<String>,
     /// N, R and W by setting.
     pub(in crate::api) replication: Vec<Replication>,
 }
@@ -57,13 +59,18 @@ impl Scenario {
         self.plan(self.sweep_campaign()?)
     }
 
-    pub(in crate::api) fn plan(&self, mut campaign: Campaign) -> Result<Plan, Error> {
-        let (replication, notices) = campaign.configure_first_runs().map_err(|reason| self.input_error(reason))?;
-        let mut notices = campaign.loaded.texts_for_part(notices);
+    pub(in crate::api) fn plan(&self, campaign: Campaign) -> Result<Plan, Error> {
+        let (replication, mut notices) = campaign.first_runs().map_err(|reason| self.input_error(reason))?;
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
             notices.push("a history is written only for a single run; select one with --seed".into());
         }
-        Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
+        Ok(Plan {
+            scenario: self.clone(),
+            campaign: Arc::new(campaign),
+            notice_texts: texts(&notices),
+            notices,
+            replication,
+        })
     }
 
     /// Returns the scenario as JSON, with its overrides applied and the defaults of its `store` written out. The result
@@ -85,7 +92,12 @@ impl Plan {
 
     /// Returns caveats about the scenario that affect how far its results can be trusted.
     pub fn notices(&self) -> &[String] {
-        &self.notices
+        &self.notice_texts
+    }
+
+    pub(in crate::api) fn add_notices(&mut self, texts: Vec<String>) {
+        self.notices.extend(texts.iter().cloned().map(Notice::from));
+        self.notice_texts.extend(texts);
     }
 
     /// Predicts which percentiles will have too few samples. These are not notices, because results have the true counts.

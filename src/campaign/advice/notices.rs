@@ -8,7 +8,7 @@ use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::axes::{CANDIDATES_AXIS, QUORUM_PATHS};
 use crate::campaign::advice::cases::group_by_candidate;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeSubject};
+use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use crate::campaign::runs::notices::load::{
     HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, describe_saturation, format_whole_percent, format_windows,
     utilization_subject,

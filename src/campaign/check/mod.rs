@@ -18,7 +18,7 @@ mod survey;
 mod totals;
 pub(crate) mod wire;
 
-use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
+use crate::cluster::notice::{Notice, NoticeKind};
 use std::sync::Arc;
 
 pub use super::harms::CheckHarmKind;
@@ -114,7 +114,7 @@ impl<'a> Check<'a> {
     pub(crate) fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The built-in profile's notices would describe only the random setting of the first seed.
-        let scenario_notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.typed_notices() };
+        let scenario_notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
         // The report already lists these among the omissions.
         let is_omission = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
         let mut notices: Vec<_> =

@@ -24,7 +24,7 @@ use super::advice::sequential_test::SequentialTest;
 use super::aggregate::Aggregate;
 use super::nines::Risks;
 use super::runs::facts::Fact;
-use super::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSubject};
+use super::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use super::runs::notices::load::predict_overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
@@ -101,16 +101,14 @@ pub struct Results {
     /// The harms of each setting, and which settings meet the bounds.
     pub advice: Advice,
     /// Caveats about the runs, such as overloaded disks and links.
-    pub notices: Vec<String>,
-    /// The kinds of `notices`.
-    pub notice_kinds: NoticeKinds,
+    pub notices: Vec<Notice>,
     pub(crate) checklist: Checklist,
 }
 
 /// Returns the notices from building a run, plus a prediction of overload.
-fn notices_before_run(config: &RunConfig, built: Vec<String>) -> Vec<Notice> {
+fn notices_before_run(config: &RunConfig, built: Vec<Notice>) -> Vec<Notice> {
     let overload = predict_overload(config).map(|text| Notice::from(text).with_subject(NoticeSubject::OfferedLoad));
-    built.into_iter().map(build::typed_notice).chain(overload).collect()
+    built.into_iter().chain(overload).collect()
 }
 
 impl Campaign {
@@ -210,15 +208,15 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if the setting passes validation but cannot be turned into a run.
-    pub fn config(&self, setting: usize, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
+    pub fn config(&self, setting: usize, seed: u64) -> Result<(RunConfig, Vec<Notice>), String> {
         self.config_for_spec(&self.loaded.settings[setting].spec, seed)
     }
 
     /// Like [`Campaign::config`], but takes the spec, such as one with a check's random values.
-    pub(super) fn config_for_spec(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
+    pub(super) fn config_for_spec(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<Notice>), String> {
         let built = build::run_config(spec, seed, &self.loaded.files);
         let mut built = built.map_err(|errors| errors.join("\n"))?;
-        built.notices.extend(mutant::planted().map(mutant::notice));
+        built.notices.extend(mutant::planted().map(mutant::notice).map(Notice::from));
         built.config.context_hash = self.context_hash;
         built.config.precomputed = Arc::clone(&self.precomputed);
         let config = &mut built.config;
@@ -237,14 +235,9 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if a setting passes validation but cannot be turned into a run.
-    pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<String>), String> {
-        let (replication, notices) = self.configure_first_runs()?;
-        Ok((replication, notices.into_iter().map(|notice| notice.text).collect()))
-    }
-
-    /// Like [`Campaign::first_runs`], but with typed notices.
-    pub(crate) fn configure_first_runs(&self) -> Result<(Vec<Replication>, Vec<Notice>), String> {
-        let mut notices = self.loaded.typed(&[self.loaded.notices.clone(), self.risks.notices()].concat());
+    pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<Notice>), String> {
+        let mut notices = self.loaded.notices.clone();
+        notices.extend(self.risks.notices().into_iter().map(Notice::from));
         let mut seen: BTreeSet<String> = notices.iter().map(|notice| notice.text.clone()).collect();
         let mut replication = Vec::new();
         for setting in 0..self.loaded.settings.len() {
@@ -290,18 +283,15 @@ impl Campaign {
         );
         notices.extend(in_flight::notices(&self.loaded, &self.expectations, &summaries, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
-        let mut results = Results {
+        Ok(Results {
             checklist: self.checklist(&judgements),
             folded: aggregate,
             kept: summaries,
             judgements,
             frontier,
             advice,
-            notices: Vec::new(),
-            notice_kinds: Default::default(),
-        };
-        results.add_notices(notices);
-        Ok(results)
+            notices,
+        })
     }
 
     /// Extracts the per-run measurements on which the advice is based.
@@ -344,5 +334,3 @@ impl Results {
         self.verdict().key()
     }
 }
-
-dynamo_sim_core::has_notices!(Results);

@@ -5,9 +5,9 @@
 
 use super::names::region_group_id;
 use super::notices::ineffective_faults;
+use super::notices::kind::{Notice, NoticeKinds};
 use super::result::RunResult;
 use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::cluster::notice::NoticeKinds;
 use crate::encoding::record;
 use crate::kernel::time::SimTime;
 use crate::measure::RunMetrics;
@@ -88,8 +88,8 @@ impl RegionTimeline {
     /// Builds the timeline of a run. Returns `None` if the run has no notices and does not measure regions.
     pub(crate) fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
         let measured = run.measured.as_ref()?;
-        let notices = run.end.notices.clone();
-        let notice_kinds = run.end.notice_kinds.clone();
+        let mut notice_kinds = NoticeKinds::default();
+        let notices = notice_kinds.record_all(run.end.notices.clone());
         let ineffective_faults = ineffective_faults::step_names(config, &run.end);
         if !config.by_region {
             return (!notices.is_empty()).then(|| RegionTimeline {
@@ -215,7 +215,11 @@ impl RegionSeries {
     }
 }
 
-dynamo_sim_core::has_notices!(RegionTimeline);
+impl RegionTimeline {
+    pub(crate) fn typed_notices(&self) -> Vec<Notice> {
+        self.notice_kinds.notices(&self.notices)
+    }
+}
 
 #[cfg(test)]
 mod tests {

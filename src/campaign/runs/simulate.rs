@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::facts::Fact;
 use super::names::{scope, step_name};
-use super::notices::kind::{HasNotices, Notice, NoticeKind};
+use super::notices::kind::{Notice, NoticeKind};
 use super::notices::{load, recovery, throttles};
 use super::result::{Checks, RunResult};
 use super::sampling_error;
@@ -69,12 +69,8 @@ pub(crate) fn simulate_while(
         simulation.finish()
     };
     let Observers { recorder, judge, auditor, marker, tail } = built_in;
-    // At this point, all notices are about steps that did not have their intended effect.
-    let step_notices = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
-    let mut notices = Vec::from_iter(step_notices);
-    notices.extend(super::notices::ineffective_faults::late_faults_notice(config, &end));
-    notices.extend(super::notices::ineffective_faults::notice(config, &end));
-    end.add_notices(notices);
+    end.notices.extend(super::notices::ineffective_faults::late_faults_notice(config, &end));
+    end.notices.extend(super::notices::ineffective_faults::notice(config, &end));
     let (mut violations, judged) = judge.map(Checker::finish).unzip();
     let coverage = marker.map(|marker| marker.finish(&end));
     let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(coverage.clone()));
@@ -86,13 +82,13 @@ pub(crate) fn simulate_while(
         && !checks.omits_notices
         && (keep_measurements || !checks.queries.is_empty())
     {
-        end.add_notices(load::post_run_notices(config, measured));
-        end.add_notices(sampling_error::notice(config, measured));
-        end.add_notices(super::notices::checker_memory::undercount_notice(measured));
-        end.add_notices(super::notices::partition_noise::notice(config, measured));
-        end.notices.extend(throttles::oversized_batch_notices(config, measured));
+        end.notices.extend(load::post_run_notices(config, measured));
+        end.notices.extend(sampling_error::notice(config, measured));
+        end.notices.extend(super::notices::checker_memory::undercount_notice(measured));
+        end.notices.extend(super::notices::partition_noise::notice(config, measured));
+        end.notices.extend(throttles::oversized_batch_notices(config, measured).into_iter().map(Notice::from));
         let unrecovered = recovery::fault_outlasting_load(config, measured);
-        end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
+        end.notices.extend(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
     let evaluate = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
     let fact = |fact: &Fact| (fact.clone(), fact.compute(config, measured.as_ref(), violations.as_ref()));

@@ -1,8 +1,6 @@
 //! Notices: warnings and remarks about a scenario or its runs. Sweeps group notices by kind, and the output uses the
 //! kind to decide which to show.
 
-use std::collections::BTreeMap;
-
 /// A warning or remark for the user about a scenario or its runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -65,17 +63,15 @@ impl From<String> for Notice {
     }
 }
 
-/// Typed access to the notices of a value whose `notices` field stores only their messages.
-pub trait HasNotices {
-    /// Returns this value's notices, with their kinds and subjects.
-    fn typed_notices(&self) -> Vec<Notice>;
-    /// Looks up the notices for messages that came from this value or one of its parts.
-    fn typed(&self, texts: &[String]) -> Vec<Notice>;
-    /// Appends notices to this value.
-    fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>);
-    /// Records notices for a part of this value, such as a setting, and returns their messages. [`HasNotices::typed`]
-    /// converts them back.
-    fn texts_for_part(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String>;
+impl From<&str> for Notice {
+    fn from(text: &str) -> Notice {
+        text.to_string().into()
+    }
+}
+
+/// Returns the messages of these notices.
+pub fn texts(notices: &[Notice]) -> Vec<String> {
+    notices.iter().map(|notice| notice.text.clone()).collect()
 }
 
 /// The category of a notice.
@@ -145,78 +141,4 @@ impl NoticeKind {
             | Unguaranteed | Assumption | Unnoticed => NoticeSeverity::Info,
         }
     }
-}
-
-/// The kinds and subjects of notices, keyed by message. Result files and the API list notices as plain strings, so this
-/// table is stored alongside those lists.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub struct NoticeKinds {
-    kinds: BTreeMap<String, NoticeKind>,
-    subjects: BTreeMap<String, NoticeSubject>,
-}
-
-impl NoticeKinds {
-    /// Records the kind of a notice, and returns its text.
-    pub fn record_kind(&mut self, kind: NoticeKind, notice: String) -> String {
-        if kind != NoticeKind::Other {
-            self.kinds.insert(notice.clone(), kind);
-        }
-        notice
-    }
-
-    /// Records the kind and the subject of a notice, and returns its text.
-    pub fn record(&mut self, notice: Notice) -> String {
-        if let Some(subject) = notice.subject {
-            self.subjects.insert(notice.text.clone(), subject);
-        }
-        self.record_kind(notice.kind, notice.text)
-    }
-
-    /// Returns the notice with this text, with its recorded kind and subject.
-    pub fn notice(&self, text: &str) -> Notice {
-        Notice { kind: self.kind_of(text), text: text.into(), subject: self.subjects.get(text).cloned() }
-    }
-
-    /// Iterates over the notices that have a subject.
-    pub fn subjects(&self) -> impl Iterator<Item = (&str, &NoticeSubject)> {
-        self.subjects.iter().map(|(notice, subject)| (notice.as_str(), subject))
-    }
-
-    /// Returns the recorded kind of a notice, or [`NoticeKind::Other`] if there is none.
-    pub fn kind_of(&self, notice: &str) -> NoticeKind {
-        self.kinds.get(notice).copied().unwrap_or(NoticeKind::Other)
-    }
-
-    /// Iterates over the notices whose kind is not [`NoticeKind::Other`].
-    pub fn iter(&self) -> impl Iterator<Item = (&str, NoticeKind)> {
-        self.kinds.iter().map(|(notice, kind)| (notice.as_str(), *kind))
-    }
-}
-
-/// Implements `HasNotices` for types with the fields `notices` and `notice_kinds`.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! has_notices {
-    ($type:ty) => {
-        const _: () = {
-            use $crate::cluster::notice::{HasNotices, Notice};
-
-            impl HasNotices for $type {
-                fn typed_notices(&self) -> Vec<Notice> {
-                    self.typed(&self.notices)
-                }
-                fn typed(&self, texts: &[String]) -> Vec<Notice> {
-                    texts.iter().map(|text| self.notice_kinds.notice(text)).collect()
-                }
-                fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
-                    let texts = self.texts_for_part(notices);
-                    self.notices.extend(texts);
-                }
-                fn texts_for_part(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String> {
-                    notices.into_iter().map(|notice| self.notice_kinds.record(notice)).collect()
-                }
-            }
-        };
-    };
 }

@@ -161,9 +161,7 @@ pub struct RunOutcome {
     /// The number of gossip rounds and the time from the last membership change until all running members knew all
     /// changes; `None` if there was no change or some still do not.
     pub gossip_convergence: Option<(u64, Span)>,
-    pub notices: Vec<String>,
-    /// The kinds of `notices`.
-    pub notice_kinds: super::notice::NoticeKinds,
+    pub notices: Vec<super::notice::Notice>,
     /// The first violation of each property, keyed by property name. Filled in afterwards, if the checker observed the
     /// run.
     pub violations: BTreeMap<&'static str, ViolationSite>,
@@ -175,5 +173,3 @@ pub struct RunOutcome {
     /// The final replication factor N and the factor of each region, if a step has changed them.
     pub copies: Option<(u8, Vec<u32>)>,
 }
-
-crate::has_notices!(RunOutcome);

@@ -7,7 +7,7 @@ use super::run::StoredRun;
 use crate::campaign::aggregate::Row;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees};
 use crate::campaign::harms::refutation::withdraw;
-use crate::campaign::runs::notices::kind::{HasNotices, Notice};
+use crate::campaign::runs::notices::kind::Notice;
 use crate::measure::metrics::OpClass;
 use crate::measure::{Metric, MetricValue};
 use crate::results::command;
@@ -134,7 +134,7 @@ impl<'a> ComparisonSide<'a> {
                 for stored in sweep.settings.iter().filter(|stored| self.rows.contains_key(&stored.setting)) {
                     // A sweep with a single setting stores its notices at the top level.
                     let notices = if sweep.settings.len() == 1 { &sweep.notices } else { &stored.notices };
-                    let notices = sweep.typed(notices);
+                    let notices = sweep.notice_kinds.notices(notices);
                     settings.push(StoredSetting::new(
                         stored.setting,
                         &stored.values.0,

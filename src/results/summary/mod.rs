@@ -39,7 +39,7 @@ use crate::campaign::runs::series::FaultSpan;
 use crate::campaign::runs::unfinished::UnfinishedTime;
 use crate::campaign::verdicts::decision::Decision;
 use crate::check::{Property, Verdict};
-use crate::cluster::notice::HasNotices;
+use crate::cluster::notice::Notice;
 use crate::encoding::{Encoded, Named, SchemaMismatch, keyed, record};
 use crate::measure::Metric;
 use crate::measure::humanize::truncated_list;
@@ -794,5 +794,22 @@ const fn quorum_key(quorum: Quorum) -> &'static str {
     }
 }
 
-dynamo_sim_core::has_notices!(SingleRunSummary);
-dynamo_sim_core::has_notices!(SweepSummary);
+impl SingleRunSummary {
+    pub(crate) fn typed_notices(&self) -> Vec<Notice> {
+        self.notice_kinds.notices(&self.notices)
+    }
+
+    pub(crate) fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
+        self.notices.extend(self.notice_kinds.record_all(notices));
+    }
+}
+
+impl SweepSummary {
+    pub(crate) fn typed_notices(&self) -> Vec<Notice> {
+        self.notice_kinds.notices(&self.notices)
+    }
+
+    pub(crate) fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
+        self.notices.extend(self.notice_kinds.record_all(notices));
+    }
+}

@@ -24,7 +24,7 @@ use crate::campaign::{Campaign, Status};
 use crate::check::expectation::Subject;
 use crate::check::{ExpectationResult, PropertyResult, Verdict};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
-use crate::cluster::notice::HasNotices;
+use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
@@ -50,8 +50,6 @@ pub struct RunDescription<'a> {
     pub judgements: &'a [ExpectationResult],
     /// The properties that the run was checked for.
     pub properties: &'a [Inspection],
-    /// Caveats about the scenario.
-    pub notices: &'a [String],
 }
 
 /// Encodes a number for result files: an integer for counts and bytes, and a decimal otherwise.
@@ -113,7 +111,7 @@ fn is_node_metric(metric: &Metric) -> bool {
 /// Panics if the run did not keep its measurements.
 pub(crate) fn build_summary(
     campaign: &Campaign,
-    notices: &[String],
+    notices: &[Notice],
     config: &RunConfig,
     run: &RunResult,
     judgements: &[ExpectationResult],
@@ -122,7 +120,7 @@ pub(crate) fn build_summary(
     let setting = &loaded.settings[run.setting as usize];
     let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
     let properties = &expect::inspections(loaded, expectations, run);
-    let description = RunDescription { scenario: &loaded.name, setting: &values, judgements, properties, notices };
+    let description = RunDescription { scenario: &loaded.name, setting: &values, judgements, properties };
     let opportunities = OpportunityCheck { loaded, expectations, merged_fact: &|_, fact| run.fact(fact) };
     let base_summary = build_base_summary(&description, config, run);
     let with_subject = |judgement: &ExpectationResult| RunExpectation {
@@ -161,7 +159,7 @@ pub(crate) fn build_summary(
     }
     let summaries = RunSummaries::from_runs(&campaign.checks, [run.summary()]);
     let bound_notices = in_flight::notices(loaded, expectations, &summaries, judgements);
-    summary.add_notices([loaded.typed(notices), run.end.typed_notices(), bound_notices].concat());
+    summary.add_notices([notices, &run.end.notices, &bound_notices].concat());
     summary.withdraw_violated_guarantees();
     summary
 }
@@ -232,8 +230,8 @@ pub(crate) fn build_base_summary(
         expect: judgements().map(summarize_expectation).collect(),
         left_out: Vec::new(),
         properties: description.properties.iter().map(summarize_property).collect(),
-        notices: [description.notices, &run.end.notices].concat(),
-        notice_kinds: run.end.notice_kinds.clone(),
+        notices: Vec::new(),
+        notice_kinds: Default::default(),
         guarantees: Vec::new(),
         write_spreads: Vec::new(),
         about: String::new(),

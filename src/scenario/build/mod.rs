@@ -47,18 +47,6 @@ use crate::scenario::input_error::InputError;
 const NO_FAILURES_WITHOUT_DURATION: &str = "failures: no failures are simulated because `duration` is not set; `dynamo-sim nines` computes their risks \
      without a duration";
 
-/// Converts an entry of [`BuiltRun::notices`] to a `Notice`, restoring its subject from the text. That field is released
-/// API and holds only strings, so it cannot store the subject.
-pub(crate) fn typed_notice(text: String) -> Notice {
-    if text == NO_FAILURES_WITHOUT_DURATION {
-        Notice::from(text).with_subject(NoticeSubject::FailuresWithoutDuration)
-    } else if text == sample::TOO_FEW_WRITES {
-        Notice::from(text).with_subject(NoticeSubject::SampleSize)
-    } else {
-        text.into()
-    }
-}
-
 /// A run of one setting with one seed, ready to be simulated.
 #[derive(Clone, Debug)]
 pub struct BuiltRun {
@@ -70,7 +58,7 @@ pub struct BuiltRun {
     /// them in [`RunConfig::steps`].
     pub script_steps: u32,
     /// Warnings that do not stop the run.
-    pub notices: Vec<String>,
+    pub notices: Vec<Notice>,
 }
 
 /// Builds the run of a setting with `seed`, ignoring the file's seed. Reads no files.
@@ -184,7 +172,12 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         measure: spec.measure.clone(),
         precomputed: template.map_or_else(Default::default, |template| template.precomputed.clone()),
     };
-    Ok(BuiltRun { config, world: builder.name_table, script_steps, notices: builder.notices })
+    Ok(BuiltRun {
+        config,
+        world: builder.name_table,
+        script_steps,
+        notices: builder.notices.into_iter().map(Notice::from).collect(),
+    })
 }
 
 /// Builds only the run configuration. All errors are joined into one, with a line for each.
@@ -209,7 +202,9 @@ fn build_with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<BuiltRun
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
     }
     if spec.duration.is_none() {
-        built.notices.push(NO_FAILURES_WITHOUT_DURATION.into());
+        built
+            .notices
+            .push(Notice::from(NO_FAILURES_WITHOUT_DURATION).with_subject(NoticeSubject::FailuresWithoutDuration));
     }
     Ok(built)
 }

@@ -250,7 +250,7 @@ mod tests {
             let mean_ns = (entry(from, to) + entry(to, from)) as u64 * 50_000;
             assert!((one_way_ns(from, to) + one_way_ns(to, from)).abs_diff(mean_ns) < 1_000, "{from} to {to}");
         }
-        assert!(built.notices[0].contains("would be faster via a third region"), "{:?}", built.notices);
+        assert!(built.notices[0].text.contains("would be faster via a third region"), "{:?}", built.notices);
     }
 
     #[test]
@@ -263,7 +263,8 @@ mod tests {
             "x.json:2:51: network.round_trips.file: rtt.csv:2: the round-trip time between \"a\" and \"b\" is missing\n"
         );
         assert!(error_for("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
-        let notices = build_with_round_trips(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table").notices;
+        let built = build_with_round_trips(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table");
+        let notices = crate::cluster::notice::texts(&built.notices);
         assert_eq!(
             notices,
             [

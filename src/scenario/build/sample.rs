@@ -15,6 +15,7 @@ use super::distributions::build_checked_dist;
 use super::{BuiltRun, build_without_sampling};
 use crate::cluster::config::{Action, RunConfig, StreamingConfig};
 use crate::cluster::known_keys::InitialValue;
+use crate::cluster::notice::{Notice, NoticeSubject};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, Fanout, Hedge};
@@ -109,8 +110,10 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     if sample > 1 {
         apply_key_weights(spec, config, KeySample::from_spec(spec, files, sample));
         use_fixed_hedge_delays(config);
-        built.notices.extend(has_keys_with_too_few_writes(config).then(|| TOO_FEW_WRITES.into()));
-        built.notices.extend(too_few_detector_requests_notice(config));
+        if has_keys_with_too_few_writes(config) {
+            built.notices.push(Notice::from(TOO_FEW_WRITES).with_subject(NoticeSubject::SampleSize));
+        }
+        built.notices.extend(too_few_detector_requests_notice(config).map(Notice::from));
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
         scale_streaming_rate(spec, config, &mut built.notices)?;
@@ -170,7 +173,7 @@ fn too_few_detector_requests_notice(config: &RunConfig) -> Option<String> {
 /// Throttles streaming so that the simulated keys take as long to transfer as the real data. Simulated keys differ in
 /// how many real keys they represent (their weight), but each weight is spread evenly over the ring, so one mean weight
 /// is enough.
-fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<String>) -> Result<(), Vec<String>> {
+fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<Notice>) -> Result<(), Vec<String>> {
     let sizes: Vec<f64> = config.groups.iter().map(|group| group.value_size.mean()).collect();
     let size = |key| match config.keys.first_value(KeyId(key))? {
         InitialValue::OfGroup(group) => Some(sizes[group.index()] + KEY_OVERHEAD_BYTES),

@@ -3,7 +3,6 @@
 use super::run_harms::{self, headline_harm, is_lower_bound};
 use super::worst_step;
 use crate::campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
-use crate::campaign::runs::notices::kind::HasNotices;
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
@@ -105,7 +104,7 @@ pub(super) fn setting_findings(sweep: &SweepSummary, setting: &SettingSummary, h
             1 => kind.sentence_with_keys(events, totals.sum),
             _ => per_run_sentence(setting, kind, events),
         };
-        harms.push(count_sentence(&sentence, is_lower_bound(kind, &sweep.typed(&setting.notices))));
+        harms.push(count_sentence(&sentence, is_lower_bound(kind, &sweep.notice_kinds.notices(&setting.notices))));
     }
     harms.extend(worst_step::describe_for_sweep(sweep, Some(setting.setting)));
     harms.extend(totals.describe_failures(if setting.runs > 1 { " per run" } else { "" }));

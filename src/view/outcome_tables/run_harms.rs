@@ -4,7 +4,7 @@ use super::SheetColumn;
 use super::labels::RowKey;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, Denominator};
-use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind};
+use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::humanize::{capitalize, pluralize, precise_percent};
 use crate::results::lookup::{Cell, Statistic};
@@ -53,7 +53,7 @@ impl<'a> HarmTotal<'a> {
             Some(harm) => (harm.total, AffectedRuns::new(harm.runs_with, setting.runs)),
             None => (setting.other_harms.get(kind.key()).copied().unwrap_or(0), AffectedRuns::from_harm(setting, kind)),
         };
-        let is_lower_bound = is_lower_bound(kind, &sweep.typed(&setting.notices));
+        let is_lower_bound = is_lower_bound(kind, &sweep.notice_kinds.notices(&setting.notices));
         match setting.keys_in_repair {
             Some(keys @ 1..) if kind == CheckHarmKind::Divergence => {
                 HarmTotal { setting, events: events + keys, affected_runs: None, is_lower_bound, is_in_repair: true }

@@ -2,7 +2,7 @@
 
 use super::grid::Grids;
 use super::{RESET, Verbosity, YELLOW, write_notices, write_paragraph};
-use crate::campaign::runs::notices::kind::{HasNotices, NoticeKind};
+use crate::campaign::runs::notices::kind::NoticeKind;
 use crate::results::summary::SweepSummary;
 use crate::view::caveats::Caveats;
 use crate::view::omissions::describe_omissions;

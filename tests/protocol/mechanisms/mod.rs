@@ -397,7 +397,7 @@ fn script_step_options_take_effect() {
     assert_eq!(inspections.values(1)[..3], ["A has v1", "B has v0", "C has v1"]);
     assert_eq!(inspections.values(2), ["members [A, B, C, D]", "suspects []"]);
     assert_eq!(inspections.end.notices.len(), 1, "{:?}", inspections.end.notices);
-    assert_terms(&inspections.end.notices[0], &["step p", "forward", "D"]);
+    assert_terms(&inspections.end.notices[0].text, &["step p", "forward", "D"]);
     // Runs one round of a background task, and returns whether B has the write afterwards.
     let task = |task: &str, switch: (&str, &str)| {
         let steps = scripted_scenario(&format!(

@@ -1,6 +1,7 @@
 //! Tests the store presets in operational scenarios: known mismatches, ports of the stores' own test suites, and the
 //! remaining modelling gaps.
 
+use dynamo_sim::cluster::notice::texts;
 use dynamo_sim::scenario::spec::Store;
 
 use super::*;
@@ -168,7 +169,8 @@ fn in_flight_requests_follow_lowered_replication_factor() {
 fn scylladb_preset_warns_about_tablets_and_tombstone_expiry() {
     let text = r#"{ "version": 2, "store": "scylladb-6", "duration": "2s", "cluster": { "nodes": 3 },
         "clients": [{ "rate": "9/s", "mix": { "delete": 1 } }] }"#;
-    let notices = |keep| crate::common::load_text(text, &[("cluster.deletes.tombstone.keep", keep)]).notices.join("");
+    let notices =
+        |keep| texts(&crate::common::load_text(text, &[("cluster.deletes.tombstone.keep", keep)]).notices).join("");
     assert!(notices("10d").contains("tablets") && !notices("10d").contains("until a repair"));
     assert!(notices("1s").contains("until a repair"));
 }

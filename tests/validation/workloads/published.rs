@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::common::load_text;
+use dynamo_sim::cluster::notice::texts;
 
 fn assert_reproduces(name: &str) {
     let sweep = load_scenario(&format!("scenarios/published/{name}.json")).sweep().unwrap();
@@ -31,7 +32,7 @@ fn sessions_sharing_coordinator_state_get_notice() {
             ("cluster.reads.ask", "needed"),
             ("cluster.reads.order", order),
         ];
-        let notices = load_text(IDEAL, &set).notices;
+        let notices = texts(&load_text(IDEAL, &set).notices);
         assert_eq!(notices.iter().any(|notice| notice.contains("clients.u.routing")), is_noticed, "{notices:?}");
     }
 }

@@ -14,6 +14,7 @@ use crate::campaign::nines::{
     Episode, EpisodeOptions, EpisodeRunner, MAX_EPISODES, RepairTimeCache, RiskAnalysis, SettingRisks,
 };
 use crate::campaign::runs::abort::Abort;
+use crate::cluster::notice::texts;
 use crate::measure::metrics::RiskKind;
 use crate::plot::Drawing;
 use crate::results::files::pretty;
@@ -198,7 +199,7 @@ impl Nines {
     /// Returns all estimates as one JSON object.
     pub fn json(&self) -> String {
         let Nines { loaded, goal, rows, .. } = self;
-        pretty(&view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, &loaded.notices))
+        pretty(&view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, &texts(&loaded.notices)))
     }
 
     /// Returns the estimates as CSV, with one number in each row.
@@ -210,7 +211,7 @@ impl Nines {
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         view::terminal::render_nines(
-            &crate::api::run::replay::title(&self.loaded, &self.loaded.notices, width),
+            &crate::api::run::replay::title(&self.loaded, &texts(&self.loaded.notices), width),
             &self.goal,
             &self.rows,
         )

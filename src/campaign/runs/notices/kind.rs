@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSeverity, NoticeSubject};
+pub(crate) use crate::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
 use crate::encoding::{Encoded, Json, Named, SchemaMismatch};
 
 /// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
@@ -90,6 +90,65 @@ const KEYS: [(NoticeKind, &str); 17] = [
     (NoticeKind::Unnoticed, "unnoticed"),
     (NoticeKind::ForgottenSessions, "forgotten_sessions"),
 ];
+
+/// The kinds and subjects of notices, keyed by message. Result files list notices as plain strings, and store this
+/// table beside those lists.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct NoticeKinds {
+    kinds: BTreeMap<String, NoticeKind>,
+    subjects: BTreeMap<String, NoticeSubject>,
+}
+
+impl NoticeKinds {
+    /// Records the kind of a notice, and returns its text.
+    pub fn record_kind(&mut self, kind: NoticeKind, notice: String) -> String {
+        if kind != NoticeKind::Other {
+            self.kinds.insert(notice.clone(), kind);
+        }
+        notice
+    }
+
+    /// Records the kind and the subject of a notice, and returns its text.
+    pub fn record(&mut self, notice: Notice) -> String {
+        if let Some(subject) = notice.subject {
+            self.subjects.insert(notice.text.clone(), subject);
+        }
+        self.record_kind(notice.kind, notice.text)
+    }
+
+    /// Returns the notice with this text, with its recorded kind and subject.
+    pub fn notice(&self, text: &str) -> Notice {
+        let mut notice = Notice::new(self.kind_of(text), text.into());
+        notice.subject = self.subjects.get(text).cloned();
+        notice
+    }
+
+    /// Records the kinds and subjects of notices, and returns their texts.
+    pub fn record_all(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String> {
+        notices.into_iter().map(|notice| self.record(notice)).collect()
+    }
+
+    /// Returns the notices that have these texts.
+    pub fn notices(&self, texts: &[String]) -> Vec<Notice> {
+        texts.iter().map(|text| self.notice(text)).collect()
+    }
+
+    /// Iterates over the notices that have a subject.
+    pub fn subjects(&self) -> impl Iterator<Item = (&str, &NoticeSubject)> {
+        self.subjects.iter().map(|(notice, subject)| (notice.as_str(), subject))
+    }
+
+    /// Returns the recorded kind of a notice, or [`NoticeKind::Other`] if there is none.
+    pub fn kind_of(&self, notice: &str) -> NoticeKind {
+        self.kinds.get(notice).copied().unwrap_or(NoticeKind::Other)
+    }
+
+    /// Iterates over the notices whose kind is not [`NoticeKind::Other`].
+    pub fn iter(&self) -> impl Iterator<Item = (&str, NoticeKind)> {
+        self.kinds.iter().map(|(notice, kind)| (notice.as_str(), *kind))
+    }
+}
 
 /// Encodes the notices by kind and by subject. A kind from a later version is decoded as [`NoticeKind::Other`].
 impl Encoded for NoticeKinds {

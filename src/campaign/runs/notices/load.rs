@@ -497,7 +497,7 @@ mod tests {
             let run = simulate(&config, 0, &Default::default(), true);
             let (_, busy) =
                 run.measured.as_ref().and_then(|measured| measured.busiest_storage(&Scope::default())).expect("disks");
-            (busy, run.end.notices.iter().any(|notice| notice.contains("was in use")))
+            (busy, run.end.notices.iter().any(|notice| notice.text.contains("was in use")))
         };
         let (busy, has_notice) = run(400);
         assert!((0.3..0.5).contains(&busy) && !has_notice, "30% in the mean of the nodes: {busy}");

@@ -10,7 +10,6 @@ use super::header::{sole_run_property, sole_sweep_property};
 use super::{DIM, RESET, Verbosity, display_width, verdict_symbol, write_paragraph};
 use crate::campaign::Status;
 use crate::campaign::advice::answer::{Answer, Fit};
-use crate::campaign::runs::notices::kind::HasNotices;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::verdicts::decision::Decision;
 use crate::check::Verdict;

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The archives in `tests/released` that contain results.
-const RELEASES: [&str; 28] = [
+const RELEASES: [&str; 29] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -42,6 +42,7 @@ const RELEASES: [&str; 28] = [
     "format-16",
     "0565096",
     "format-17",
+    "8be3a20",
 ];
 const OLDEST_AND_NEWEST: [&str; 2] = [RELEASES[0], RELEASES[RELEASES.len() - 1]];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
@@ -198,7 +199,7 @@ fn released_sweep_keeps_its_figures() {
 
 #[test]
 fn released_suite_compares_identical_to_itself() {
-    for release in ["e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096"] {
+    for release in ["e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096", "8be3a20"] {
         Folder::from_release(release).assert_exit("compare suite suite", 0, &["first", "second", "Identical"]);
     }
 }
@@ -208,7 +209,7 @@ fn released_suite_compares_identical_to_itself() {
 fn old_choose_and_drill_results_are_reported() {
     for release in [
         "46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451", "2f8d470",
-        "0565096",
+        "0565096", "8be3a20",
     ] {
         let folder = Folder::from_release(release);
         folder.assert_exit("report choose --text", 0, &["R=1"]);

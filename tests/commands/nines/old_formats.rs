@@ -53,6 +53,7 @@ fn output_keeps_all_keys_and_rows_of_old_formats() {
         "7936451/nines",
         "2f8d470/nines",
         "0565096/nines",
+        "8be3a20/nines",
     ] {
         let earlier = output_names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");

@@ -3,6 +3,7 @@
 mod large_contexts;
 mod messages;
 mod old_scenarios;
+mod root_names;
 mod stored;
 mod summaries;
 mod upgrades;

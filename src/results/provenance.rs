@@ -61,6 +61,7 @@ impl Build {
         match self.version()[..] {
             [0, ..15] => Generator::IndependentFaults,
             [0, 15] => Generator::FirstEpisodes,
+            [0, 16] => Generator::UnlimitedWipes,
             _ => Generator::Current,
         }
     }

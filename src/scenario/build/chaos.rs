@@ -1,8 +1,9 @@
 //! Generates random faults from the `chaos` section and the seed. Their steps follow those of the script.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Builder;
+use super::selectors::SelectedEndpoint;
 use crate::cluster::chaos::FaultStream;
 use crate::cluster::chaos::{self as to, Candidates, Class, Domains, Occurrence};
 use crate::cluster::config::{Action, Fault, Step};
@@ -190,14 +191,27 @@ impl Builder<'_> {
                 occurs: self.build_occurrence("skew", &skew.every, Some(&skew.for_), &skew.among),
                 by: self.build_dist("chaos.skew.by", &skew.by),
             }),
-            wipe: chaos.wipe.as_on().map(|wipe| to::Wipe {
-                occurs: self.build_occurrence("wipe", &wipe.every, None, &wipe.among),
-                fraction: wipe.fraction.0,
+            wipe: chaos.wipe.as_on().map(|wipe| {
+                let mut occurs = self.build_occurrence("wipe", &wipe.every, None, &wipe.among);
+                if self.spec.fault_search.as_ref().is_some_and(|search| search.wipes_one_node) {
+                    occurs.among = Some(self.choose_wiped_member());
+                }
+                to::Wipe { occurs, fraction: wipe.fraction.0 }
             }),
             join: chaos.join.as_on().map(|join| self.build_occurrence("join", &join.every, None, &join.among)),
             leave: chaos.leave.as_on().map(|leave| self.build_occurrence("leave", &leave.every, None, &leave.among)),
         };
         (self.errors.len() == errors_before).then_some(config)
+    }
+
+    /// Selects the only member that a search wipes. Faults are drawn before the run, when nobody knows how long a
+    /// repair will take, so wiping a second node could destroy a key's last copy in any configuration.
+    fn choose_wiped_member(&mut self) -> Vec<NodeId> {
+        let nodes = (0..self.name_table.nodes.len() as u32).map(NodeId);
+        let spares: BTreeSet<SelectedEndpoint> =
+            nodes.filter(|node| !self.name_table.nodes[node.index()].member).map(SelectedEndpoint::Node).collect();
+        let any_node = Selector(vec![Select::Some(1, Box::new(Select::All))]);
+        self.resolve_endpoints_excluding("chaos.wipe.among", &any_node, &spares).nodes
     }
 
     fn build_occurrence(

@@ -288,6 +288,8 @@ object! {
         fixed: Vec<String> = [],
         /// Whether some partitions separate a region's nodes from the other nodes and from all client groups.
         cuts_off_clients: bool = false,
+        /// Whether all wipes of a run hit one member, which the seed chooses, instead of those in `chaos.wipe.among`.
+        wipes_one_node: bool = false,
     }
     check check_fixed_fields;
 }

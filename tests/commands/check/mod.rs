@@ -20,6 +20,7 @@ mod story_reads;
 mod story_relations;
 mod summary;
 mod weaknesses;
+mod wipes;
 
 use std::process::Output;
 use std::sync::Arc;

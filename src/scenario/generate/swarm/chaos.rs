@@ -6,7 +6,7 @@ use super::sampler::FieldSampler;
 use crate::kernel::time::Span;
 use crate::scenario::Draft;
 use crate::scenario::decode::Decode;
-use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, FaultSearch, Fraction, Mechanism, ShapeWeights};
+use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, FaultSearch, Fraction, Mechanism, ShapeWeights, Spec};
 use crate::scenario::syntax::json::Node;
 
 /// Disk weights that make half of the crashes power failures, which lose unflushed writes. A mere process crash loses
@@ -42,6 +42,16 @@ pub(super) fn fixed_fields(draft: &Draft<'_>, is_built_in: bool, sweeps_chaos: b
     // The built-in profile chooses the classes of each run itself.
     fields.retain(|(field, is_fixed)| *is_fixed || is_built_in && field == FaultSearch::PRESENT);
     fields.into_iter().map(|(field, _)| field).collect()
+}
+
+pub(super) fn has_wipes(spec: &Spec) -> bool {
+    spec.chaos.as_ref().is_some_and(|chaos| chaos.wipe.as_on().is_some())
+}
+
+/// Returns whether the user has set the rate or the targets of wipes in any setting.
+pub(super) fn specifies_wipes(draft: &Draft<'_>, sweeps_chaos: bool) -> bool {
+    let is_given = |draft: &Draft<'_>| draft.says("chaos.wipe.every") || draft.says("chaos.wipe.among");
+    is_given(draft) || sweeps_chaos && draft.combinations().any(|(_, setting)| is_given(&setting))
 }
 
 impl Swarm<'_> {

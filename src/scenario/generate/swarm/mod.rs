@@ -61,6 +61,8 @@ pub(crate) enum Generator {
     IndependentFaults,
     /// In 0.15, a file with its own faults gets no cool-down, and no client is cut off.
     FirstEpisodes,
+    /// In 0.16, the wipes of a run may hit every node.
+    UnlimitedWipes,
     Current,
 }
 
@@ -141,7 +143,7 @@ impl<'a> Swarm<'a> {
             draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
         }
         let needs_cool_down = match generator {
-            Generator::Current => !base.clients.is_empty(),
+            Generator::UnlimitedWipes | Generator::Current => !base.clients.is_empty(),
             Generator::IndependentFaults | Generator::FirstEpisodes => {
                 chaos_added || is_fault_free && !Draft::read(source, &[])?.says("chaos")
             }
@@ -160,7 +162,12 @@ impl<'a> Swarm<'a> {
         let is_built_in = source.name() == BUILT_IN;
         let search = (generator != Generator::IndependentFaults).then(|| FaultSearch {
             fixed: chaos::fixed_fields(&draft, is_built_in, sweeps_chaos),
-            cuts_off_clients: generator == Generator::Current && (is_built_in || has_regions),
+            cuts_off_clients: generator >= Generator::UnlimitedWipes && (is_built_in || has_regions),
+            // The built-in profile asserts only what holds however much data is lost.
+            wipes_one_node: generator == Generator::Current
+                && !is_built_in
+                && settings.iter().any(|setting| chaos::has_wipes(&setting.spec))
+                && !chaos::specifies_wipes(&draft, sweeps_chaos),
         });
         Ok(Swarm {
             draft,

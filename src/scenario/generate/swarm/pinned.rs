@@ -6,6 +6,7 @@ use super::chaos::ChaosValue;
 use super::sampler::FieldSampler;
 use super::{Additions, FaultKind, Swarm};
 use crate::scenario::spec::Chaos;
+use crate::scenario::values::names::Select;
 
 /// A field that `check` does not vary, because the scenario sets it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +37,9 @@ impl Swarm<'_> {
             if let Some(untried) = untried_without(&value, chaos) {
                 fields.push(PinnedField { path: value.path(), untried });
             }
+        }
+        if chaos.wipe.as_on().is_some_and(|wipe| wipe.among.0 == [Select::All]) {
+            fields.push(PinnedField { path: "chaos.wipe.among".into(), untried: "wipes of a single node" });
         }
         fields.retain(|field| self.draft.says(&field.path));
         fields

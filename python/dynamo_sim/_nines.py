@@ -39,7 +39,7 @@ class Nines:
 
     @property
     def status(self) -> str:
-        """`held`, or `inconclusive` if some estimate cannot be trusted."""
+        """`held`, `broken` if a risk violates a limit, or `inconclusive` if an estimate or a limit is in doubt."""
         return str(self.summary["status"])
 
     @property

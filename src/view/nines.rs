@@ -2,7 +2,9 @@
 
 use serde_json::{Value as Json, json};
 
+use crate::campaign::Status;
 use crate::campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
+use crate::check::ExpectationResult;
 use crate::encoding::round_for_storage;
 use crate::measure::metrics::RiskKind;
 use crate::results::tables::{self, to_strings};
@@ -13,11 +15,12 @@ pub fn loss_scenario_file_name(row: &SettingRisks) -> String {
 }
 
 /// Returns the metrics of a setting that have no confidence interval.
-fn point_metrics(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
+fn point_metrics(row: &SettingRisks) -> [(&'static str, Option<f64>); 4] {
     [
         ("loss.per_year", row.losses_per_year),
         ("loss.size", row.loss_size),
         ("repair.time_ms", row.repair_time.map(|time| time.as_ms())),
+        ("repair.bytes_per_second", row.refill_rate),
     ]
 }
 
@@ -54,11 +57,26 @@ fn cross_check_json(check: &CrossCheck) -> Json {
     CrossCheck::KINDS.iter().enumerate().map(entry).collect()
 }
 
+fn limit_json(limit: &ExpectationResult) -> Json {
+    json!({
+        "expectation": limit.expectation, "setting": limit.setting, "text": limit.text,
+        "value": limit.value.map(round_for_storage), "verdict": Status::from_verdict(limit.verdict).key(),
+        "because": limit.because,
+    })
+}
+
 /// Returns all results as JSON. `hash` identifies the scenario.
-pub fn json(name: &str, hash: &str, goal: &EpisodeOptions, rows: &[SettingRisks], notices: &[String]) -> Json {
+pub fn json(
+    name: &str,
+    hash: &str,
+    goal: &EpisodeOptions,
+    rows: &[SettingRisks],
+    limits: &[ExpectationResult],
+    notices: &[String],
+) -> Json {
     let setting = |row: &SettingRisks| {
         let values: Json = row.values.iter().cloned().collect();
-        let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status().key() });
+        let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status(limits).key() });
         for &kind in RiskKind::ALL {
             setting[kind.word()] = row.risk(kind).map_or(Json::Null, |risk| {
                 let mut json = risk_json(kind, risk);
@@ -90,7 +108,8 @@ pub fn json(name: &str, hash: &str, goal: &EpisodeOptions, rows: &[SettingRisks]
     json!({
         "format": 3, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
-        "status": SettingRisks::worst_status(rows).key(),
+        "status": SettingRisks::worst_status(rows, limits).key(),
+        "expect": limits.iter().map(limit_json).collect::<Vec<_>>(),
         "settings": rows.iter().map(setting).collect::<Vec<_>>(), "notices": notices,
     })
 }

@@ -40,6 +40,31 @@ pub fn refers_to_nines(expectation: &Expectation) -> bool {
     !referenced_risks(expectation).is_empty()
 }
 
+/// Evaluates the expectations that refer to nines against `rows`, and skips the others, which need runs.
+pub fn evaluate_limits(expectations: &[Expectation], rows: &[SettingRisks]) -> Vec<ExpectationResult> {
+    let risks = Risks(rows.iter().map(|row| (row.setting, row.clone())).collect());
+    let mut judgements = risks.evaluate(expectations, &NoRuns);
+    judgements.retain(|judgement| refers_to_nines(&expectations[judgement.expectation as usize]));
+    judgements
+}
+
+/// Stands for the runs where nothing is simulated. Each setting has one seed, that of its ring.
+struct NoRuns;
+
+impl Runs for NoRuns {
+    fn seeds(&self, _setting: u32) -> u32 {
+        1
+    }
+
+    fn value(&self, _setting: u32, _seed: u32, _query: &Query) -> MetricValue {
+        MetricValue::NothingToMeasure
+    }
+
+    fn finding(&self, _setting: u32, _seed: u32, _property: Property) -> check::PropertyResult {
+        check::PropertyResult::NotJudged("nothing was simulated")
+    }
+}
+
 impl Risks {
     /// Computes the risks that the expectations need. Like `nines`, uses the ring of the scenario's own seed.
     ///

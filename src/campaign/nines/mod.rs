@@ -40,7 +40,7 @@ use crate::scenario::spec::{FailureDomain, Failures, Storage};
 use analytic::{AnalyticEstimate, FaultTree};
 pub use cross_check::CrossCheck;
 pub use episode::Episode;
-pub use expectations::{Risks, refers_to_nines};
+pub use expectations::{Risks, evaluate_limits, refers_to_nines};
 use lost_writes::WriteLossModel;
 use model::RepairModel;
 use quorums::QuorumRequirement;
@@ -237,12 +237,14 @@ impl<'a> RiskAnalysis<'a> {
     fn empty_result(&self) -> SettingRisks {
         let values = self.setting.values.iter().map(|value| (value.axis.clone(), value.value.label()));
         let data = model::data_bytes(&self.setting.spec);
+        let loses_disks = self.classes.iter().any(|class| class.loses_disks);
         let setting = self.setting.number;
         let values = values.collect();
         SettingRisks {
             setting,
             values,
             data_bytes: data,
+            refill_rate: (loses_disks && data > 0.0).then(|| model::refill_rate(&self.setting.spec)),
             time_scale: 1.0,
             notes: self.notes(),
             ..SettingRisks::default()
@@ -263,14 +265,14 @@ impl<'a> RiskAnalysis<'a> {
             || (&storage.read, &storage.write) != (&default_storage.read, &default_storage.write);
         let mechanism = if self.model.replaces_nodes() { "transfer" } else { "anti_entropy" };
         let unthrottled = format!(
-            "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying data is assumed to be \
-             instantaneous"
+            "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, each node is assumed to send data at \
+             Cassandra's default of 24 MiB/s (25.2 MB/s)"
         );
         let has_stand_ins =
             ranges.has_stand_ins && self.queries.iter().any(|query| query.case.quorum == Quorum::Sloppy);
         let notes = [
             (loses_disks && !has_data, "without `cluster.data`, copying data is assumed to be instantaneous"),
-            (loses_disks && has_data && model::refill_rate(spec).is_none(), unthrottled.as_str()),
+            (loses_disks && has_data && model::configured_refill_rate(spec).is_none(), unthrottled.as_str()),
             (
                 loses_disks && has_data && has_limits,
                 "repair speed is limited only by the throttle and `failures.receiver_limit` in this estimate; \

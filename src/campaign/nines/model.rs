@@ -40,6 +40,8 @@ const MIN_PERIOD: Span = Span::from_secs(1);
 const MAX_RANGES: u32 = 1 << 18;
 /// The number of events between checks for the end of the episode.
 const EVENTS_PER_POLL: u64 = 256;
+/// The rate of a refill that the scenario does not limit, in bytes per second: Cassandra's default streaming throttle.
+const DEFAULT_REFILL_RATE: f64 = 24.0 * 1024.0 * 1024.0;
 
 /// A setting stripped of its clients and faults, in which repairs are simulated.
 pub struct RepairModel<'a> {
@@ -102,7 +104,7 @@ impl<'a> RepairModel<'a> {
         if self.replaces_nodes() {
             waits += (cluster.membership.replacement_wait + cluster.transfer.wait).0 as f64;
         }
-        refill_rate(&self.spec).map_or(0.0, |throttle| node_bytes / throttle * 1e9) + waits
+        node_bytes / refill_rate(&self.spec) * 1e9 + waits
     }
 
     fn repair_period(&self) -> f64 {
@@ -128,10 +130,7 @@ impl<'a> RepairModel<'a> {
     pub fn scale_time(&self, factor: f64, slowdown: f64) -> TimeScaledSetting {
         let mut spec = self.spec.clone();
         let data = data_bytes(&spec);
-        let rate = match refill_rate(&spec) {
-            Some(rate) if data > 0.0 => Some(rate / slowdown * factor * self.ranges.total_bytes() / data),
-            _ => None,
-        };
+        let rate = (data > 0.0).then(|| refill_rate(&spec) / slowdown * factor * self.ranges.total_bytes() / data);
         let wait = |wait: Span| Span((wait.0 as f64 / factor) as u64);
         let period = |period: Span| wait(period).max(period.min(MIN_PERIOD));
         let cluster = &mut spec.cluster;
@@ -211,9 +210,14 @@ pub fn data_bytes(spec: &Spec) -> f64 {
     spec.cluster.data.or(spec.failures.as_ref().and_then(|failures| failures.data)).map_or(0.0, |size| size.0 as f64)
 }
 
-/// Returns the rate at which one source refills a node, in bytes per second: the lower of its throttle and the
-/// receiver's limit.
-pub fn refill_rate(spec: &Spec) -> Option<f64> {
+/// Returns the rate at which one source refills a node, in bytes per second. No real cluster copies data in no time, so
+/// a default applies if the scenario has no limit.
+pub fn refill_rate(spec: &Spec) -> f64 {
+    configured_refill_rate(spec).unwrap_or(DEFAULT_REFILL_RATE)
+}
+
+/// Returns the lower of a source's throttle and the receiver's limit, in bytes per second.
+pub fn configured_refill_rate(spec: &Spec) -> Option<f64> {
     let failures = spec.failures.as_ref()?;
     let throttle = if failures.replaces_nodes() {
         spec.cluster.transfer.throttle

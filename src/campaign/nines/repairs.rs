@@ -119,13 +119,12 @@ impl RepairTimes {
         runner: &dyn EpisodeRunner,
     ) -> Result<RepairResult, Abort> {
         let replaces = model.replaces_nodes();
-        let is_throttled = model::refill_rate(&model.spec).is_some();
         let mut repairs = RepairTimes {
             copy_times: vec![None; model.ranges.owned.len()],
             replaces_nodes: replaces,
             // Replacements are sequential because ring changes take effect one at a time. Refills by throttled
             // anti-entropy are just as slow if the nodes copy from the same sources.
-            is_serial: replaces || is_throttled && model::data_bytes(&model.spec) > 0.0,
+            is_serial: replaces || model::data_bytes(&model.spec) > 0.0,
             mean_queue_wait: 0.0,
             mean_repair: None,
             mean_copy: 0.0,

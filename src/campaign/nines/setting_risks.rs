@@ -3,6 +3,7 @@
 use super::analytic::AnalyticEstimate;
 use super::cross_check::CrossCheck;
 use crate::campaign::runs::status::Status;
+use crate::check::ExpectationResult;
 use crate::kernel::math;
 use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
@@ -113,6 +114,8 @@ pub struct SettingRisks {
     pub loss_size: Option<f64>,
     /// The size of one copy of all data in bytes; 0 if the scenario does not specify it.
     pub data_bytes: f64,
+    /// The rate at which one source refills a node, in bytes per second; `None` if no data is ever copied.
+    pub refill_rate: Option<f64>,
     /// The mean time from the failure of a disk until all copies are restored.
     pub repair_time: Option<Span>,
     /// The risks of any loss, of reads and of writes after adding typical correlated failures. Set only if all failures
@@ -130,13 +133,15 @@ pub struct SettingRisks {
 }
 
 impl SettingRisks {
-    /// Returns `Inconclusive` if any estimate cannot be trusted, and `Passed` otherwise.
-    pub fn status(&self) -> Status {
-        if self.inconclusive_reasons.is_empty() { Status::Passed } else { Status::Inconclusive }
+    /// Returns the worst verdict on those `limits` that apply to this setting. It is at best `Inconclusive` if any
+    /// estimate cannot be trusted.
+    pub fn status(&self, limits: &[ExpectationResult]) -> Status {
+        let estimates = if self.inconclusive_reasons.is_empty() { Status::Passed } else { Status::Inconclusive };
+        estimates.max(Status::from_judgements(limits.iter().filter(|limit| limit.setting == self.setting), false))
     }
 
-    pub fn worst_status(rows: &[SettingRisks]) -> Status {
-        rows.iter().map(SettingRisks::status).fold(Status::Passed, Status::max)
+    pub fn worst_status(rows: &[SettingRisks], limits: &[ExpectationResult]) -> Status {
+        rows.iter().map(|row| row.status(limits)).fold(Status::Passed, Status::max)
     }
 
     /// Returns the estimate of a risk, if there is a trustworthy one.

@@ -8,6 +8,7 @@ mod advice;
 mod asymmetric_clusters;
 mod bounds;
 mod exact_values;
+mod limits;
 mod markov_chain;
 mod old_formats;
 mod repair_times;

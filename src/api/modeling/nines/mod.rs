@@ -11,10 +11,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::api::{Error, Figure, Host, Progress, Scenario, Status};
 pub use crate::campaign::nines::{Bias, Cause, Risk};
 use crate::campaign::nines::{
-    Episode, EpisodeOptions, EpisodeRunner, MAX_EPISODES, RepairTimeCache, RiskAnalysis, SettingRisks,
+    Episode, EpisodeOptions, EpisodeRunner, MAX_EPISODES, RepairTimeCache, RiskAnalysis, SettingRisks, evaluate_limits,
+    refers_to_nines,
 };
 use crate::campaign::runs::abort::Abort;
+use crate::campaign::verdicts::expect;
+use crate::check::ExpectationResult;
 use crate::cluster::notice::texts;
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::RiskKind;
 use crate::plot::Drawing;
 use crate::results::files::pretty;
@@ -56,6 +60,10 @@ pub struct Nines {
     rows: Vec<SettingRisks>,
     /// The notices of each setting.
     notes: Vec<Vec<String>>,
+    /// The verdicts on the expectations that limit these risks.
+    limits: Vec<ExpectationResult>,
+    /// The notices about the whole scenario.
+    notices: Vec<String>,
 }
 
 /// The durability and availability of one setting. A risk is `None` if its estimate is inconclusive. A risk of data
@@ -125,6 +133,7 @@ impl Scenario {
         // (the sets of failures that lose data or a quorum), which might not fit into memory for all settings at once.
         let mut first = Some(experiment(&loaded.settings[0])?);
         loaded.settings[1..].iter().try_for_each(|setting| experiment(setting).map(drop))?;
+        let expectations = expect::expectations(&loaded).map_err(|error| self.input_error(error))?;
         prepare(&loaded, &goal)?;
         let mut rows = Vec::new();
         let mut known_repairs = RepairTimeCache::default();
@@ -140,7 +149,16 @@ impl Scenario {
             )?);
         }
         drop(first);
-        Ok(Nines { loaded, goal, notes: rows.iter().map(SettingRisks::all_notes).collect(), rows })
+        let limits = evaluate_limits(&expectations, &rows);
+        let mut notices = texts(&loaded.notices);
+        let skipped = expectations.iter().filter(|expectation| !refers_to_nines(expectation)).count();
+        if skipped > 0 {
+            notices.push(format!(
+                "{} not evaluated, because `nines` evaluates only limits on its own metrics; use `run` or `sweep`",
+                pluralize(skipped, "expectation")
+            ));
+        }
+        Ok(Nines { loaded, goal, notes: rows.iter().map(SettingRisks::all_notes).collect(), rows, limits, notices })
     }
 }
 
@@ -177,9 +195,10 @@ impl Nines {
         &self.loaded.name
     }
 
-    /// Returns `Inconclusive` if any estimate cannot be trusted, and `Passed` otherwise.
+    /// Returns `Violated` if a risk violates a limit in the scenario's `expect`, `Inconclusive` if a limit cannot be
+    /// decided or any estimate cannot be trusted, and `Passed` otherwise.
     pub fn status(&self) -> Status {
-        SettingRisks::worst_status(&self.rows)
+        SettingRisks::worst_status(&self.rows, &self.limits)
     }
 
     /// Returns the nines of each setting.
@@ -198,8 +217,8 @@ impl Nines {
 
     /// Returns all estimates as one JSON object.
     pub fn json(&self) -> String {
-        let Nines { loaded, goal, rows, .. } = self;
-        pretty(&view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, &texts(&loaded.notices)))
+        let Nines { loaded, goal, rows, limits, notices, .. } = self;
+        pretty(&view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, limits, notices))
     }
 
     /// Returns the estimates as CSV, with one number in each row.
@@ -211,9 +230,10 @@ impl Nines {
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         view::terminal::render_nines(
-            &crate::api::run::replay::title(&self.loaded, &texts(&self.loaded.notices), width),
+            &crate::api::run::replay::title(&self.loaded, &self.notices, width),
             &self.goal,
             &self.rows,
+            &self.limits,
         )
     }
 }

@@ -137,7 +137,8 @@ mod tests {
     fn exit_status_reflects_verdict() {
         assert_eq!(exit_status(LOG, 100), EXIT_OK);
         assert_eq!(exit_status(&LOG.replace("read, :value 1", "read, :value 2"), 100), EXIT_VIOLATED);
-        assert_eq!(exit_status(LOG, 1), EXIT_INCONCLUSIVE);
+        assert_eq!(exit_status(LOG, 1), EXIT_OK);
+        assert_eq!(exit_status(&LOG.repeat(2), 1), EXIT_INCONCLUSIVE);
         assert_eq!(exit_status("", 100), EXIT_INCONCLUSIVE);
         assert_eq!(exit_status("what is this?", 100), EXIT_BAD_INPUT);
         assert_eq!(

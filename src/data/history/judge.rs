@@ -95,7 +95,7 @@ fn check_key(history: &History, key: String, indices: Vec<usize>, initial: Optio
     let operations = indices.iter().map(|&index| &history.operations[index].operation);
     let calls: Vec<Operation<&Call>> = operations.map(|operation| with_input(operation, &operation.input)).collect();
     let verdict = match history.object {
-        Object::Register => check(&Register { initial }, &convert_calls(&calls, register), budget),
+        Object::Register => check_register(initial, &convert_calls(&calls, register), budget),
         Object::Text => check(&Text, &convert_calls(&calls, text), budget),
         Object::Siblings => check(&MultiValueRegister::default(), &convert_calls(&calls, siblings), budget),
     };
@@ -117,6 +117,38 @@ fn check_key(history: &History, key: String, indices: Vec<usize>, initial: Optio
     let regular = if is_register { is_regular(initial, &convert_calls(&calls, register)) } else { None };
     let widening_ns = if is_register { widening(history, &indices, initial) } else { None };
     KeyReport { key, operations: count, verdict, begins_with, regular, widening_ns }
+}
+
+/// Checks a register. If the search exceeds its budget but each value identifies its write, the register is decided
+/// without a search: it is linearizable if and only if its reads need no widening.
+fn check_register(initial: Option<i64>, calls: &[Operation<RegisterCall>], budget: u64) -> HistoryVerdict {
+    let verdict = check(&Register { initial }, calls, budget);
+    if !matches!(verdict, HistoryVerdict::Undecided { .. }) {
+        return verdict;
+    }
+    match least_widening(initial, calls) {
+        Widening::CannotTell => verdict,
+        Widening::Enough(0) => HistoryVerdict::Legal,
+        Widening::Enough(_) | Widening::Never => blame_first_illegal_read(initial, calls),
+    }
+}
+
+/// Returns the verdict on a register that is not linearizable, and whose values identify its writes. The writes alone
+/// are linearizable and a further read only adds constraints, so bisection finds the first read that is not.
+fn blame_first_illegal_read(initial: Option<i64>, calls: &[Operation<RegisterCall>]) -> HistoryVerdict {
+    let is_read = |index: &usize| matches!(calls[*index].input, RegisterCall::Read(_));
+    let (mut reads, writes): (Vec<usize>, Vec<usize>) = (0..calls.len()).partition(is_read);
+    let return_order = |index: usize| (calls[index].returned, index);
+    reads.sort_by_key(|&read| return_order(read));
+    let legal_count = reads.partition_point(|&last| {
+        let so_far = reads.iter().take_while(|&&read| return_order(read) <= return_order(last));
+        let part: Vec<_> = writes.iter().chain(so_far).map(|&index| calls[index].clone()).collect();
+        least_widening(initial, &part) == Widening::Enough(0)
+    });
+    let witness = reads[legal_count];
+    let earlier_writes = writes.iter().copied().filter(|&write| calls[write].is_before(&calls[witness]));
+    let last_write = earlier_writes.max_by_key(|&write| calls[write].invoked);
+    HistoryVerdict::Illegal { witness, involved: last_write.into_iter().collect() }
 }
 
 /// Drops writes of unknown outcome that cannot explain any response: their value is never read, and they replace no
@@ -152,7 +184,7 @@ fn infer_initial_value(history: &History, key: &str, calls: &[Operation<Register
     let observed_value = calls.iter().filter_map(|call| Some((call.returned?, observed_value(call.input)?)));
     let (returned_at, value) = observed_value.filter(|(_, value)| !written.contains(value)).min()?;
     let is_initial = last_failed_write(history, key, value, returned_at).is_none();
-    if is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal() { Some(value) } else { None }
+    if is_initial && check_register(Some(value), calls, budget).is_legal() { Some(value) } else { None }
 }
 
 /// Returns the value that a call wrote to its register, or may have.

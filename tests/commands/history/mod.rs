@@ -1,6 +1,7 @@
 //! Tests for `history`, which checks histories recorded by `run` or by other tools.
 
 mod encodings;
+mod exhausted_budget;
 mod failed_operations;
 mod foreign_formats;
 

@@ -18,6 +18,7 @@ mod quorums;
 mod schedules;
 mod scope;
 mod script;
+mod scripted_faults;
 mod search;
 mod state;
 mod successors;

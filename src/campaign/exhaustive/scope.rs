@@ -8,6 +8,7 @@ use super::clients::Clients;
 use super::faults::{AllowedFaults, FaultKindSet};
 use super::goals::Goal;
 use super::schedules::{Operation, Session};
+use super::scripted_faults::enable_scripted_faults;
 use super::timing::{MAX_EXPIRY_WAIT, Timing};
 use crate::campaign::plan::Campaign;
 use crate::campaign::verdicts::checklist::Handling;
@@ -275,9 +276,14 @@ fn inherited_workload(source: &dyn Source) -> &[(String, String)] {
 }
 
 /// Prepares the user's setting for the search: removes its script and `failures`, adds clients and `chaos` if it has
-/// none, and gives it enough time to settle. The result determines which guarantees the executions must keep.
-fn with_random_faults(spec: &Spec, draft: &Draft<'_>, base_workload: &[(String, String)]) -> Result<Spec, InputError> {
-    let mut spec = Spec { script: Vec::new(), failures: None, sample: None, ..spec.clone() };
+/// none, moves the kinds of the removed faults to `chaos`, and gives it enough time to settle. The result determines
+/// which guarantees the executions must keep.
+fn with_random_faults(
+    original: &Spec,
+    draft: &Draft<'_>,
+    base_workload: &[(String, String)],
+) -> Result<Spec, InputError> {
+    let mut spec = Spec { script: Vec::new(), failures: None, sample: None, ..original.clone() };
     spec.duration.get_or_insert(spec.warmup + Span::from_secs(10));
     let mut sets_disk = draft.says("chaos.crash.disk");
     if spec.clients.is_empty() {
@@ -291,9 +297,11 @@ fn with_random_faults(spec: &Spec, draft: &Draft<'_>, base_workload: &[(String, 
         spec.clients = clients;
         spec.chaos = spec.chaos.or(chaos);
     }
-    if let (Mechanism::On(crash), false) = (&mut spec.chaos.get_or_insert_with(defaults).crash, sets_disk) {
+    let chaos = spec.chaos.get_or_insert_with(defaults);
+    if let (Mechanism::On(crash), false) = (&mut chaos.crash, sets_disk) {
         crash.disk = CRASH_DISK_WEIGHTS;
     }
+    enable_scripted_faults(chaos, original);
     spec.settle = spec.min_settle_for_repair();
     Ok(spec)
 }

@@ -5,6 +5,7 @@ mod digests;
 pub(super) mod generator;
 mod hard_cases;
 mod oracle;
+mod scripted_faults;
 mod soundness;
 
 use std::process::Command;

@@ -121,6 +121,11 @@ pub(super) fn simulate_with_folder_kind(
              `merge` instead",
         );
     }
+    if !common.results.quiet {
+        for warning in plan.idle_axis_warnings() {
+            print_message(&format!("note: {warning}"));
+        }
+    }
     let host = host(common);
     let plan = plan.host(host.clone());
     let kind = match options.shard.map(Shard::pair) {

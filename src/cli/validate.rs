@@ -11,7 +11,9 @@ pub(super) fn validate(file: &str, overrides: &[(String, String)], expand: bool)
     if expand {
         print_data(scenario.expanded()?.as_bytes())?;
     }
-    for notice in plan.notices().iter().chain(&plan.sample_warnings()) {
+    let mut idle_axes = plan.idle_axis_warnings();
+    idle_axes.retain(|notice| !plan.notices().contains(notice));
+    for notice in plan.notices().iter().chain(&idle_axes).chain(&plan.sample_warnings()) {
         print_message(&format!("{file}: note: {notice}"));
     }
     print_message(&format!(

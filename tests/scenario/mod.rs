@@ -1,6 +1,7 @@
 //! Tests scenario files: their format, overrides, limits and error messages.
 
 mod axis_values;
+mod dependent_fields;
 mod equivalent_forms;
 mod error_hints;
 mod error_messages;

@@ -106,6 +106,12 @@ impl Plan {
         self.campaign.sample_warnings()
     }
 
+    /// Returns the notices about swept fields that have no effect.
+    #[cfg(feature = "cli")]
+    pub(crate) fn idle_axis_warnings(&self) -> Vec<String> {
+        self.campaign.idle_axis_warnings()
+    }
+
     /// Returns the number of settings.
     pub fn setting_count(&self) -> usize {
         self.campaign.loaded.settings.len()

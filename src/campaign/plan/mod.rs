@@ -2,6 +2,8 @@
 
 pub(crate) mod backfill;
 mod evaluation;
+#[cfg(feature = "cli")]
+mod idle_axes;
 pub(crate) mod rounds;
 #[cfg(feature = "cli")]
 mod sample_counts;

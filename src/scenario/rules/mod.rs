@@ -3,6 +3,7 @@
 //! Each error names the fields or steps that conflict. Findings that are only informational become notices.
 
 mod cluster;
+mod dependent_fields;
 mod failures;
 mod levels;
 mod limits;
@@ -46,6 +47,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     placement::check(&mut rules);
     references::check(&mut rules);
     operations::check(&mut rules);
+    dependent_fields::check(&mut rules);
     levels::check(&mut rules);
     timeline::check(&mut rules);
     failures::check(&mut rules);

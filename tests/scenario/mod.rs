@@ -18,4 +18,5 @@ mod short_forms;
 mod short_paths;
 mod step_advice;
 mod switches;
+mod undetected_outages;
 mod version_2;

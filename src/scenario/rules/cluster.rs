@@ -5,7 +5,7 @@ use crate::kernel::time::Span;
 use crate::measure::humanize::{self, pluralize};
 use crate::network::Leg;
 use crate::protocol::config::HintsInFlight;
-use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
+use crate::protocol::config::{Counting, CrashVisibility, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
 use crate::scenario::analysis::guarantees::{has_writes, weakest_quorum};
 use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
@@ -392,6 +392,7 @@ fn check_detector(rules: &mut RuleChecker<'_>) {
             let form = if matches!(cluster.detector, Detector::Local { .. }) { "local" } else { "gossiped" };
             rules.require_positive(format!("cluster.detector.{form}.failures"), *failures);
             rules.require_nonzero(format!("cluster.detector.{form}.retry_every"), *retry_every);
+            warn_undetected_outage(rules, form);
         }
         Detector::Phi { window, heartbeat_every, .. } => {
             rules.require_positive("cluster.detector.phi.window", *window);
@@ -406,6 +407,28 @@ fn check_detector(rules: &mut RuleChecker<'_>) {
             rules.require_positive("cluster.detector.ping.failures", *failures);
         }
         Detector::Perfect | Detector::Policy { .. } => {}
+    }
+}
+
+/// Warns if the script has an outage that only unanswered requests could reveal to the detector `form`, but no client
+/// sends any.
+fn warn_undetected_outage(rules: &mut RuleChecker<'_>, form: &str) {
+    let spec = rules.spec;
+    let hides_crashes = spec.cluster.coordination.crashed_peers == CrashVisibility::Silent;
+    let has_silent_outage = spec.script.iter().any(|step| match &step.action {
+        Action::Crash(crash) => crash.silent || hides_crashes && !crash.announced,
+        action => action.is_outage(),
+    });
+    let has_operations = !spec.clients.is_empty() || spec.script.iter().any(|step| step.action.operation().is_some());
+    if has_silent_outage && !has_operations {
+        rules.notice(
+            "cluster.detector",
+            format!(
+                "an outage may go undetected, because `{form}` suspects a node only when requests to it go \
+                 unanswered, and the scenario has no operations; add `clients`, or set the detector to \"phi\" or \
+                 \"ping\", which send their own messages"
+            ),
+        );
     }
 }
 

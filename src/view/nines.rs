@@ -106,7 +106,7 @@ pub fn json(
         setting
     };
     json!({
-        "format": 3, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
+        "format": 4, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
         "status": SettingRisks::worst_status(rows, limits).key(),
         "expect": limits.iter().map(limit_json).collect::<Vec<_>>(),

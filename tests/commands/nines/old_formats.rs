@@ -54,6 +54,7 @@ fn output_keeps_all_keys_and_rows_of_old_formats() {
         "2f8d470/nines",
         "0565096/nines",
         "8be3a20/nines",
+        "nines-4",
     ] {
         let earlier = output_names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
@@ -62,6 +63,6 @@ fn output_keeps_all_keys_and_rows_of_old_formats() {
         copy(&released.join(sample), &directory.join("earlier"));
         let sample_scenario = Some(released.join(sample).with_file_name("failing.json")).filter(|path| path.exists());
         directory.run_ok(&format!("nines {} -o earlier", sample_scenario.as_ref().unwrap_or(&scenario).display()));
-        assert_eq!(directory.json("earlier/nines.json")["format"], 3);
+        assert_eq!(directory.json("earlier/nines.json")["format"], 4);
     }
 }

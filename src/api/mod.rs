@@ -87,6 +87,8 @@ pub use crate::results::lookup::series::SeriesPoint;
 pub use crate::results::merge::Coverage;
 pub use crate::results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent};
 pub use crate::scenario::policies::{Parameters, Policies};
+#[doc(hidden)]
+pub use crate::scenario::source::Dialect;
 pub use crate::scenario::source::Source;
 pub use crate::scenario::values::numbers::Seeds;
 pub use crate::trace::Kind as EventKind;

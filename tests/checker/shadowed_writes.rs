@@ -57,11 +57,10 @@ fn stored_failed_write_shadows_later_writes() {
 }
 
 #[test]
-fn masked_writes_report_key_count_and_qualify_loss_bound() {
+fn masked_writes_report_key_count_and_violate_loss_bound() {
     let (folder, bound) = (copy_fixtures(&["verdicts"]), r#"masked-history.json --set expect=["lost.writes=0"]"#);
     folder.assert_exit("run masked-history.json -o plain", 0, &["901 masked writes (1 key)"]);
     for command in ["run", "sweep --seeds 1", "check --seeds 1"] {
-        let output = crate::common::one_line(&folder.run_ok(&format!("{command} {bound}")));
-        assert!(output.contains("omits 901 lost writes") && output.contains("no_lost_acknowledged_writes"), "{output}");
+        folder.assert_exit(&format!("{command} {bound}"), 1, &["901"]);
     }
 }

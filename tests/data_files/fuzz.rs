@@ -88,7 +88,9 @@ fn fixture_files(is_wanted: impl Fn(&str) -> bool) -> Vec<Vec<u8>> {
 }
 
 fn parse_spec(scenario: &str) -> Spec {
-    decoded(&serde_json::from_str(scenario).expect("it is JSON")).expect("it is a scenario")
+    let mut file: serde_json::Value = serde_json::from_str(scenario).expect("it is JSON");
+    file["version"] = 2.into();
+    decoded(&file).expect("it is a scenario")
 }
 
 fn is_readable(spec: &Spec, data: &[u8]) -> bool {

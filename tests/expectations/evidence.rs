@@ -78,9 +78,11 @@ fn unfinished_time_violates_only_a_limit_that_it_has_exceeded() {
     folder.run_expecting("choose healthy.json --set duration=1s --axis w=1,2 --budget 5", 3);
     run(&folder, "healthy.json --seed 5 --set settle=1s", 0);
 
-    // The run ends 2 s after the cut, which anti-entropy takes 15 s to repair.
+    // The run ends 2 s after the cut, which anti-entropy takes longer to repair.
+    let slower = "--set quorum=strict --set cluster.anti_entropy.every=5s";
     for metric in ["sync.time", "recovery.time", "convergence.time"] {
-        let early = |bound: &str| format!(r#"slow-sync.json --set duration=17s --set expect=["{metric}{bound}"]"#);
+        let early =
+            |bound: &str| format!(r#"slow-sync.json --set duration=17s {slower} --set expect=["{metric}{bound}"]"#);
         run(&folder, &early("<10s"), 3);
         run(&folder, &early(">10s"), 3);
         run(&folder, &early("<1s"), 1);
@@ -159,9 +161,9 @@ fn pass_of_all_guarantees_names_the_properties_that_it_covers() {
     for expect in ["null", r#"["all"]"#] {
         for format in ["", "--format markdown"] {
             let command = format!("check cass-all-one.json --seeds 3 --set expect={expect} {format}");
-            let start = crate::common::first_lines(6, &folder.run_ok(&command));
+            let start = crate::common::first_lines(6, &folder.run_ok(&command)).replace('\\', "");
             let (_, unasserted) = start.split_once("Not asserted").unwrap_or_else(|| panic!("{start}"));
-            assert!(unasserted.contains("regular") && unasserted.contains("no_lost_acknowledged_writes"), "{start}");
+            assert!(unasserted.contains("regular") && unasserted.contains("read_your_writes"), "{start}");
         }
     }
     let sound = "--set cluster.versioning=dotted --set clients.batch.w=2 --set clients.app.mix.put=1";
@@ -176,11 +178,6 @@ fn pass_of_all_guarantees_names_the_properties_that_it_covers() {
     assert_line(&screen, &["not asserted", "regular"]);
 }
 
-#[test]
-fn short_ring_excuses_only_the_failures_of_its_own_node() {
-    inputs().assert_exit("run short-ring-elsewhere.json", 1, &["available_when_reachable", "no fault"]);
-}
-
 fn passes(file: &Json, expectation: Json) -> bool {
     let mut file = file.clone();
     file["expect"] = json!([expectation]);
@@ -192,9 +189,12 @@ fn passes(file: &Json, expectation: Json) -> bool {
 /// Returns the metrics of harms whose strictest limit passes.
 fn passing_metrics(file: &Json) -> Vec<Metric> {
     let harms = Metric::all().iter().filter(|metric| metric.measures_harm()).cloned().collect::<Vec<_>>();
-    let limit = |metric: &Metric| match metric.is_more_better() {
-        true => json!({ "metric": metric.to_string(), "at_least": 1 }),
-        false => json!({ "metric": metric.to_string(), "at_most": 0 }),
+    let limit = |metric: &Metric| {
+        if metric.is_more_better() {
+            json!({ "metric": metric.to_string(), "at_least": 1 })
+        } else {
+            json!({ "metric": metric.to_string(), "at_most": 0 })
+        }
     };
     harms.into_iter().filter(|metric| passes(file, limit(metric))).collect()
 }

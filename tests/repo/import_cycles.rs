@@ -20,7 +20,7 @@ const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
         18,
         "the methods of the environment are spread over files, one for each kind of event",
     ),
-    ("core/measure", "measured", 9, "the methods of the measurements are spread over files, by family of metrics"),
+    ("core/measure", "run_metrics", 9, "the methods of the measurements are spread over files, by family of metrics"),
     ("core/node", "context", 12, "the state machines of a node share one context, and one enum has all their messages"),
     ("results", "reader", 6, "the reader upgrades old results with the code that writes today's"),
     ("scenario", "spec", 5, "methods of a scenario resolve its names, levels and store"),

@@ -64,7 +64,7 @@ fn simulate_briefly(loaded: &Loaded) {
         let checks = Checks { properties: Property::ALL.iter().copied().collect::<BTreeSet<_>>(), ..Checks::default() };
         // Stop after a few thousand events.
         let mut polls = 0;
-        simulate_prefix(&built.config, &checks.into(), |_| {
+        simulate_prefix(&built.config, &checks, |_| {
             polls += 1;
             polls == 4
         });

@@ -121,10 +121,10 @@ fn scenarios_generated_from_version_1_are_version_2() {
     let folder = crate::common::folder(&[("a.json", base)]);
     folder.run_ok("shrink a.json --budget 30 -o small.json");
     folder.run_expecting("check a.json --exhaustive --faults 0 -o found", 1);
-    for file in ["small.json", "found/a-no_lost_acknowledged_writes.json"] {
+    for (file, status) in [("small.json", 0), ("found/a-no_lost_acknowledged_writes.json", 1)] {
         let scenario = folder.json(file);
         assert_eq!(json!([scenario["version"], scenario["cluster"]["versioning"]]), json!([2, "vector_clock"]));
-        folder.run_ok(&format!("run {file}"));
+        folder.run_expecting(&format!("run {file}"), status);
     }
 
     folder.run_ok("shrink a.json --budget 30 --test -o test.json");

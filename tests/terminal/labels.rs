@@ -58,7 +58,7 @@ fn censored_time_shows_elapsed_lower_bound() {
 
     let unhealed = "unhealed.json --set sweep=null --set cluster.anti_entropy={\"every\":\"1h\"}";
     place.assert_exit(
-        &format!("run {unhealed} --set expect=[\"recovery.time<1h\"] -o run"),
+        &format!("run {unhealed} --set expect=[\"recovery.time<500ms\"] -o run"),
         1,
         &["recovery.time > 1 s"],
     );

@@ -6,8 +6,9 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use dynamo_sim::scenario::source::Dialect;
-use dynamo_sim::{Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, Progress, Results, Scenario, Source};
+use dynamo_sim::{
+    Dialect, Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, Progress, Results, Scenario, Source,
+};
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
 

@@ -25,7 +25,7 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::files::overwrite_guard::{check_no_data_file_in, is_same_path};
-use super::{Answer, CaseTable, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
+use super::{Answer, CaseTable, Destination, Error, Existing, Frontier, Harm, Plan, Precision, Setting, Status};
 use crate::encoding::Encoded;
 use crate::results::error::Cause;
 use crate::results::file_store::Store;
@@ -388,7 +388,7 @@ impl Results {
     fn verify<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<(), Error> {
         let Some(path) = self.path() else { return Ok(()) };
         let stored = StoredResults::read(path)?;
-        if stored.decoded != self.manifest {
+        if stored.decoded.files != self.manifest.files {
             return Err(Cause::Overwritten.at(path).into());
         }
         Ok(names.into_iter().filter(|name| *name != MANIFEST).try_for_each(|name| stored.verify_file(name))?)
@@ -436,7 +436,7 @@ impl Results {
     /// Returns the intact results in `destination`, if they are of the same runs and have a file that these lack, such
     /// as a history.
     fn results_with_more_files(&self, destination: &Destination) -> Option<Results> {
-        if destination.existing == crate::api::Existing::Overwrite {
+        if destination.existing == Existing::Overwrite {
             return None;
         }
         let earlier = Results::open_lazily(destination.path()).ok()?;

@@ -451,7 +451,7 @@ fn unfinished_reason(minimum: f64, query: &Query) -> String {
             shown(minimum, Unit::Ms)
         );
     }
-    let cause = query.metric.cause_of_lower_bound().unwrap_or("still in progress when the run ended");
+    let cause = query.metric.cause_of_lower_bound().unwrap_or("still in progress when the run ended; raise `settle`");
     format!("the value is at least {} ({cause})", shown(minimum, query.metric.unit()))
 }
 

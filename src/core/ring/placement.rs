@@ -220,7 +220,7 @@ impl PlacementCache {
         let mut gaining: BTreeMap<SegmentId, Vec<NodeId>> = BTreeMap::new();
         for m in in_progress.iter().flat_map(|step| &step.moves) {
             if !m.gainers.is_empty() {
-                gaining.insert(m.segment, m.gainers.iter().copied().collect());
+                gaining.insert(m.segment, m.gainers.clone());
             }
         }
         Placement {

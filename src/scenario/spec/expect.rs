@@ -5,7 +5,8 @@ use serde_json::{Value as Json, json};
 use super::super::decode::{Decode, Definitions, decode_word, decoded, object, words, wrong};
 use super::super::errors::Errors;
 use crate::check::expectation::{Comparison, SeedAggregation};
-pub use crate::cluster::config::MeasurementConfig;
+// The schema takes its name from the type.
+pub use crate::cluster::config::MeasurementConfig as Measure;
 use crate::kernel::time::Span;
 use crate::scenario::syntax::json::{Node, Origin, Value};
 use crate::scenario::values::containers::{Map, OneOrMany};
@@ -14,7 +15,7 @@ use crate::scenario::values::numbers::{Fraction, Seeds};
 
 object! {
     /// How results are measured.
-    spells MeasurementConfig {
+    spells Measure {
         /// The resolution of the timeline. If omitted, it is increased as needed to keep a run within 10 000 rows.
         bucket: Span = "1s",
         /// The period over which `imbalanced` compares loads.

@@ -114,7 +114,7 @@ object! {
         /// Named measurement intervals.
         windows: Map<Window> = {},
         /// How results are measured.
-        measure: MeasurementConfig = {},
+        measure: Measure = {},
         /// Metrics to record for each `measure.bucket`, like `"ops.success of region:ap"`.
         series: Vec<String> = [],
         /// The table and figures of the results. Default: chosen automatically.

@@ -91,7 +91,7 @@ fn chaos_spec(seed: u64, enabled: &[&str], shape: &str) -> Spec {
         chaos["cut"]["among"] = json!("all");
     }
     spec(&json!({
-        "version": 1, "seed": seed, "duration": "8s", "settle": "2s",
+        "version": 2, "seed": seed, "duration": "8s", "settle": "2s",
         "cluster": { "nodes": 6, "spares": 2, "versioning": "dotted", "storage": { "read": "1ms", "write": { "exponential": { "mean": "2ms" } } },
             "anti_entropy": { "every": "2s" }, "hints": { "scan_every": "1s" } },
         "clients": [ { "name": "users", "count": 3, "arrival": { "closed": { "think": { "exponential": { "mean": "50ms" } } } },
@@ -151,7 +151,7 @@ fn spec_with_group(group: &Json) -> Spec {
         users[name] = value.clone();
     }
     spec(&json!({
-        "version": 1, "seed": 5, "duration": "5s", "settle": "1s",
+        "version": 2, "seed": 5, "duration": "5s", "settle": "1s",
         "cluster": { "nodes": 6, "storage": { "read": { "exponential": { "mean": "1ms" } }, "write": { "exponential": { "mean": "3ms" } } },
             "read_repair": { "chance": 0.5 } },
         "network": { "loss": 0.01 },
@@ -206,7 +206,7 @@ fn client_operations_written_as_script_steps_get_the_same_responses() {
 #[test]
 fn scripted_regional_clients_keep_routes_and_partitions() {
     let tree = json!({
-        "version": 1, "seed": 2, "duration": "4s",
+        "version": 2, "seed": 2, "duration": "4s",
         "cluster": { "nodes": 6, "regions": ["east", "west"] },
         "network": { "between_regions": { "normal": { "mean": "40ms", "sd": "5ms" } } },
         "clients": [
@@ -497,7 +497,7 @@ fn seed_dependent_shrunk_failure_records_its_digest() {
 
 #[test]
 fn failing_step_mentions_other_build_if_digest_differs() {
-    let mut tree = json!({ "version": 1, "digest": "0".repeat(32), "cluster": { "nodes": 3 },
+    let mut tree = json!({ "version": 2, "digest": "0".repeat(32), "cluster": { "nodes": 3 },
         "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "values": ["v"] } } ] });
     let blames_the_build = |tree: &Json, more: &[&str]| {
         let (status, printed) = run_scenario("x.json", more, folder("x.json", tree).path());

@@ -48,7 +48,7 @@ fn results_of_imported_cluster_have_no_addresses_and_still_replay() {
     ] {
         folder.run_ok(command);
     }
-    folder.run("drill cluster.json node-pause=100ms --seeds 1 -o out/drill");
+    folder.run("drill cluster.json node-pause=1s --seeds 1 -o out/drill");
     assert!(folder.join("out/drill/scenario.json").exists() && folder.join("out/nines/loss-0.json").exists());
     assert_no_address_in(&folder, "out");
 

@@ -14,7 +14,7 @@ const EXTRAS: [&str; 8] = [
     "--show",
     "get.latency.p90 in late",
     "--show",
-    "network.bytes in late",
+    "siblings.max in late",
     "--show",
     "tail",
 ];

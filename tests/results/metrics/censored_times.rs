@@ -212,6 +212,7 @@ fn pending_hint_scenario((kind, target): &(&str, Json), steps: &[Json]) -> Scena
     ];
     let file = json!({
         "version": 2, "settle": "2s", "network": { "within_region": "1ms" }, "keys": { "K": { "at": "5deg" } },
+        "untested": "passes",
         "cluster": {
             "nodes": ["A", "B", "C", "D"], "detector": "perfect", "anti_entropy": "off", "hints": { "scan_every": "never" },
             "ring": { "tokens": { "A": ["10deg"], "B": ["100deg"], "C": ["200deg"], "D": ["300deg"] } } },
@@ -242,7 +243,7 @@ fn second_fault_does_not_end_recovery() {
     ];
     for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
         let permanent = pending_hint_scenario(first, &[json!({ "at": "1010ms", "crash": node })]);
-        assert_run_output(&permanent, Status::Violated, "> 2.01 s");
+        assert_run_output(&permanent, Status::Inconclusive, "> 2.01 s");
         for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
             let second = json!({ "at": "2s", "for": "500ms", kind: target });
             let temporary = pending_hint_scenario(first, &[second, send.clone()]);

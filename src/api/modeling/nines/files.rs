@@ -94,7 +94,7 @@ impl Nines {
     /// Writes the estimates into the directory `path`.
     fn write(&self, path: &Path, scenario: &Scenario) -> Result<(), Error> {
         let new_file = |name: &str, bytes: Vec<u8>| NewFile { path: path.join(name), bytes };
-        let mut files = vec![new_file(SUMMARY, self.json().into()), new_file(TABLE, self.csv().into())];
+        let mut files = vec![new_file(SUMMARY, self.json().into()), new_file(TABLE, self.csv())];
         for row in &self.rows {
             if let Some(loss) = &row.loss_scenario {
                 let loss_path = path.join(view::nines::loss_scenario_file_name(row));

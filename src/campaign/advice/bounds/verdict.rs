@@ -442,7 +442,7 @@ impl Requirement {
             Some(_) => "the result depends on operations that never finished".into(),
             None => {
                 let cause = self.query().and_then(|query| query.metric.cause_of_lower_bound());
-                cause.unwrap_or("still in progress when some runs ended").into()
+                cause.unwrap_or("still in progress when some runs ended; raise `settle`").into()
             }
         }
     }

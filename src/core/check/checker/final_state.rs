@@ -447,18 +447,6 @@ impl Checker<'_> {
                 }
             }
             self.metrics.masked_keys += u64::from((self.metrics.masked_writes, masked.len()) != masked_before);
-            // A failed write that ends up stored has taken effect.
-            if !truth.has_writes() {
-                continue;
-            }
-            let stored = self.replicas.stored_versions(key).filter_map(|version| truth.find(version));
-            for write in stored.filter(|write| {
-                matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_while_unacked
-            }) {
-                if let Some(scope) = self.sessions.record_phantom_write(write) {
-                    self.metrics.each_open(scope, |tally| tally.phantoms += 1);
-                }
-            }
         }
         for (record, cause) in listed {
             for put in self.swept.represented_puts(record) {
@@ -472,6 +460,24 @@ impl Checker<'_> {
         }
         self.report_lost(lost);
         self.report_masked(masked);
+        self.count_stored_failed_writes();
+    }
+
+    /// A failed write that ends up stored has taken effect.
+    fn count_stored_failed_writes(&mut self) {
+        for (key, truth) in self.truth.touched_keys() {
+            if !truth.has_writes() {
+                continue;
+            }
+            let stored = self.replicas.stored_versions(key).filter_map(|version| truth.find(version));
+            for write in stored.filter(|write| {
+                matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_while_unacked
+            }) {
+                if let Some(scope) = self.sessions.record_phantom_write(write) {
+                    self.metrics.each_open(scope, |tally| tally.phantoms += 1);
+                }
+            }
+        }
     }
 
     /// Reports lost writes. `lost` maps (key, cause, hidden by an earlier delete's tombstone) to a count and the first

@@ -45,3 +45,20 @@ impl ShortRings {
         if self.failed.is_empty() { None } else { self.failed.remove(&op) }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_ring_excuses_only_its_own_node_while_in_use() {
+        let mut rings = ShortRings::default();
+        rings.sizes.insert(NodeId(0), 2);
+        rings.replaced_at.insert((NodeId(1), 1), SimTime(10));
+        let mut excuse = |node, started_at| {
+            rings.on_attempt_failed(NodeId(node), OpId(7), SimTime(started_at));
+            rings.on_operation_ended(OpId(7))
+        };
+        assert_eq!([excuse(0, 20), excuse(1, 10), excuse(1, 11), excuse(2, 5)], [Some(2), Some(1), None, None]);
+    }
+}

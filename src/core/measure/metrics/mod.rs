@@ -325,7 +325,6 @@ impl Metric {
             Metric::LinearizableViolations => {
                 Some("the linearizability check exceeded `measure.check_budget` for at least one key")
             }
-            _ if Metric::RECOVERY_TIMES.contains(self) => Some("still in progress when the run ended; raise `settle`"),
             _ => None,
         }
     }

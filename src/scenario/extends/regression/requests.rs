@@ -33,7 +33,7 @@ impl RequestAdapter {
         if !groups.iter().any(|group| group.deletes()) {
             unused_writes.push("delete");
         }
-        let cluster: Option<Spec> = decoded(&json!({ "version": base["version"], "cluster": base["cluster"] }));
+        let cluster: Option<Spec> = decoded(&json!({ "version": 2, "cluster": base["cluster"] }));
         let roles = match test.get("roles").and_then(|roles| roles.get("places")) {
             Some(Node { value: Value::Map(places), .. }) => places.iter().map(|place| place.name.clone()).collect(),
             _ => BTreeSet::new(),

@@ -3,7 +3,7 @@
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
 use crate::campaign::verdicts::decision::Decision;
-use crate::check::{Property, Verdict};
+use crate::check::Verdict;
 use crate::measure::humanize::{occurrences, pluralize, with_unit};
 use crate::measure::metrics::Unit;
 use crate::results::summary::expectation_kind::ExpectationKind;
@@ -82,7 +82,7 @@ pub(super) fn run_row(expectation: &RunExpectation, run: &SingleRunSummary) -> (
             let asserted = Vec::from_iter(
                 properties.iter().filter(|property| property.asserted).map(|property| &property.name[..]),
             );
-            let mut others = Vec::from(CLIENT_VISIBLE.map(Property::name));
+            let mut others = Vec::from(CLIENT_VISIBLE.map(|property| property.name()));
             others.retain(|name| !asserted.contains(name));
             let subject = format!("all properties guaranteed by the configuration hold ({})", asserted.len());
             return (

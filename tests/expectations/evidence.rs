@@ -282,3 +282,24 @@ fn limit_that_no_fraction_can_reach_is_not_tested() {
     inputs().assert_exit(&format!("{limit}5}}]"), 3, &["not tested"]);
     inputs().run_expecting(&format!("{limit}0.9}}]"), 0);
 }
+
+#[test]
+fn bound_that_every_fraction_meets_is_not_tested() {
+    let folder = inputs();
+    for bound in ["lost.fraction<=100%", "ops.success>=0%"] {
+        folder.assert_exit(&format!(r#"run lww-counter.json --force --set expect=["{bound}"]"#), 3, &["not tested"]);
+    }
+    let failures = r#"--set failures={"disk":{"afr":0.03,"replaced_after":"6h"}}"#;
+    folder.assert_exit(&format!(r#"nines healthy.json {failures} --set expect=["loss.chance<2"]"#), 3, &["not tested"]);
+}
+
+#[test]
+fn replicas_that_are_all_down_have_not_converged() {
+    let folder = inputs();
+    for expect in ["convergence", "divergent_keys.end=0", "convergence.time<10s"] {
+        let command =
+            format!(r#"run healthy.json --force --set duration=1s --set settle=5s --set expect=["{expect}"]"#);
+        folder.run_expecting(&command, 0);
+        folder.run_expecting(&format!(r#"{command} --set script=[{{"at":"900ms","crash":"all"}}]"#), 3);
+    }
+}

@@ -218,6 +218,7 @@ fn scenarios_round_trip_and_are_written_without_defaults() {
         let again = decoded(&serde_json::from_str(&written).expect("it is JSON"));
         assert_eq!(again, Some(spec), "{}: {written}", file.display());
     }
-    let small = load(&Memory::new("small.json", SMALLEST), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    assert_eq!(small.base.encode(), serde_json::from_str::<Value>(SMALLEST).expect("it is JSON"));
+    let text = SMALLEST.replace(r#""version": 1"#, r#""version": 2"#);
+    let small = load(&Memory::new("small.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
+    assert_eq!(small.base.encode(), serde_json::from_str::<Value>(&text).expect("it is JSON"));
 }

@@ -7,7 +7,6 @@ use crate::api::run::trace::to_sim_time;
 use crate::api::{Error, Scenario};
 use crate::campaign::Campaign;
 use crate::campaign::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
-use crate::cluster::notice::texts;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 
@@ -153,7 +152,7 @@ impl Prediction {
     pub fn text(&self, width: usize) -> String {
         let loaded = &self.campaign.loaded;
         crate::view::predict::text(
-            &crate::api::run::replay::title(loaded, &texts(&loaded.notices), width),
+            &crate::api::run::replay::title(loaded, &crate::cluster::notice::texts(&loaded.notices), width),
             &self.rows,
             &self.options,
         )
@@ -166,7 +165,7 @@ impl Prediction {
             &loaded.name,
             &self.rows,
             &self.options,
-            &texts(&loaded.notices),
+            &crate::cluster::notice::texts(&loaded.notices),
         ))
     }
 

@@ -2,6 +2,7 @@
 //! the operations that cause the harm, or if the fault that the limit is about had no effect.
 
 use crate::check::expectation::Query;
+use crate::check::properties::NO_RUNNING_OWNERS;
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan, WipeScope};
 use crate::cluster::outcome::FaultResult;
 use crate::measure::metrics::MetricOp;
@@ -17,19 +18,21 @@ pub enum Need {
     Removal,
     ItemUpdate,
     ReplicaChange,
+    RunningOwners,
     EffectiveFault,
     /// A fault whose own fields do not turn it off, as a factor of 1 does.
     EnabledFault,
 }
 
 impl Need {
-    pub const ALL: [Need; 8] = [
+    pub const ALL: [Need; 9] = [
         Need::Operation,
         Need::Write,
         Need::ReadOfWrittenData,
         Need::Removal,
         Need::ItemUpdate,
         Need::ReplicaChange,
+        Need::RunningOwners,
         Need::EffectiveFault,
         Need::EnabledFault,
     ];
@@ -43,6 +46,7 @@ impl Need {
             Need::Removal => "removal",
             Need::ItemUpdate => "item_update",
             Need::ReplicaChange => "replica_change",
+            Need::RunningOwners => "running_owners",
             Need::EffectiveFault => "effective_fault",
             Need::EnabledFault => "enabled_fault",
         }
@@ -56,6 +60,7 @@ impl Need {
             Need::Removal => "no delete or removal of an item was acknowledged",
             Need::ItemUpdate => "no client updated a set or a counter",
             Need::ReplicaChange => "no write was sent, and no replica lost or gained data",
+            Need::RunningOwners => NO_RUNNING_OWNERS,
             Need::EffectiveFault | Need::EnabledFault => "the fault had no effect",
         }
     }
@@ -80,7 +85,7 @@ impl Need {
             ResurrectedItems | ResurrectedLasting => Need::Removal,
             LostItems => Need::ItemUpdate,
             DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd | DivergentKeysLasting | RecoveryTime
-            | SyncTime | SyncKeysBehind => Need::ReplicaChange,
+            | SyncTime | SyncKeysBehind | ConvergenceTime => Need::ReplicaChange,
             _ => return None,
         })
     }
@@ -130,9 +135,9 @@ impl Activity<'_> {
         let in_scope = |metric: Metric| (self.in_scope)(&metric) > Some(0.0);
         let in_run = |metric: Metric| (self.whole_run)(&metric) > Some(0.0);
         let writes = [MetricOp::Put, MetricOp::Delete].map(Metric::Count);
-        // Without any write, a replica can lack an initial value.
-        let has_lacked_data =
-            || [Metric::DivergentKeysMax, Metric::LostInitialValues, Metric::MovementCopies].into_iter().any(in_run);
+        // Without any write, a replica or a stand-in can lack an initial value.
+        let signs = [Metric::DivergentKeysMax, Metric::LostInitialValues, Metric::MovementCopies, Metric::StaleReads];
+        let has_lacked_data = || signs.iter().cloned().any(in_run);
         match need {
             Need::Operation => in_scope(match *metric {
                 Metric::Failures(op, _) | Metric::Unfinished(op) => Metric::Count(op),
@@ -151,7 +156,7 @@ impl Activity<'_> {
             Need::Removal => self.has_removals,
             Need::ItemUpdate => in_run(Metric::Success(MetricOp::Update)) || in_run(Metric::LostItems),
             Need::ReplicaChange => writes.into_iter().any(in_run) || self.has_acked_write() || has_lacked_data(),
-            Need::EffectiveFault | Need::EnabledFault => self.fault_need.is_none(),
+            Need::RunningOwners | Need::EffectiveFault | Need::EnabledFault => self.fault_need.is_none(),
         }
     }
 
@@ -173,6 +178,11 @@ impl Activity<'_> {
 
 /// Returns whether a finished run could have exceeded a limit on `metric` in `scope`.
 pub(super) fn compute(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope: &Scope) -> LimitOpportunity {
+    let compares_final_replicas =
+        matches!(metric, Metric::DivergentKeysEnd | Metric::DivergentKeysLasting | Metric::ConvergenceTime);
+    if compares_final_replicas && measured.judged().is_some_and(|judged| judged.lacks_running_owners) {
+        return LimitOpportunity::Missing(Need::RunningOwners);
+    }
     let operations = Scope { window: scope.window, client: scope.client, ..Scope::default() };
     let activity = Activity {
         in_scope: &|metric| measured.value(metric, &operations).number(),

@@ -45,7 +45,7 @@ pub(crate) fn required_fact(expectation: &Expectation) -> Option<Fact> {
     if matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. }) {
         return Some(Fact::Opportunities);
     }
-    let query = if exceeds_any_fraction(expectation) {
+    let query = if accepts_any_fraction(expectation) {
         let Subject::Metric { query, .. } = &expectation.subject else { return None };
         query
     } else {
@@ -54,14 +54,19 @@ pub(crate) fn required_fact(expectation: &Expectation) -> Option<Fact> {
     Some(Fact::LimitOpportunity(query.clone()))
 }
 
-/// Returns whether the expectation only limits a fraction to more than 1, as a percentage without its `%` does.
-fn exceeds_any_fraction(expectation: &Expectation) -> bool {
+/// Returns whether every fraction meets the expectation's bounds, as when a percentage lacks its `%`.
+fn accepts_any_fraction(expectation: &Expectation) -> bool {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return false };
-    let is_above_one = |bound: &Bound| {
-        matches!(bound.kind, BoundKind::Below | BoundKind::AtMost)
-            && bound.values.iter().flatten().all(|value| *value > 1.0)
+    let is_always_met = |bound: &Bound| {
+        bound.values.iter().flatten().all(|&value| match bound.kind {
+            BoundKind::Below => value > 1.0,
+            BoundKind::AtMost => value >= 1.0,
+            BoundKind::Above => value < 0.0,
+            BoundKind::AtLeast => value <= 0.0,
+            BoundKind::Equals | BoundKind::CloseTo => false,
+        })
     };
-    query.metric.is_at_most_one() && bounds.iter().all(is_above_one)
+    query.metric.is_at_most_one() && bounds.iter().all(is_always_met)
 }
 
 /// Combines the values of a [`required_fact`] in two runs. A run from a build that did not record the fact keeps the
@@ -109,7 +114,7 @@ pub(crate) struct OpportunityRule {
     advice: &'static str,
     /// Whether the setting is a point of a sweep, which may turn a fault off on purpose.
     is_swept: bool,
-    exceeds_any_fraction: bool,
+    accepts_any_fraction: bool,
 }
 
 impl OpportunityRule {
@@ -126,14 +131,14 @@ impl OpportunityRule {
             },
             advice: if means_items { REMOVED_ITEMS_ADVICE } else { "" },
             is_swept: !setting.values.is_empty(),
-            exceeds_any_fraction: exceeds_any_fraction(expectation),
+            accepts_any_fraction: accepts_any_fraction(expectation),
         })
     }
 
     /// Returns the verdict on runs with this value of the rule's fact, or `None` if they tested the expectation.
     pub fn untested(&self, value: FactValue) -> Option<Untested> {
         let (missing, is_due_to_failures) = match value {
-            _ if self.exceeds_any_fraction => ("the metric is a fraction, so it cannot reach this limit", false),
+            _ if self.accepts_any_fraction => ("the metric is a fraction, so any value meets this bound", false),
             FactValue::Opportunities(opportunities) => {
                 let untested = opportunities.untested_reason(self.property?)?;
                 (untested.reason, untested.is_due_to_failures)

@@ -210,6 +210,9 @@ pub enum PropertyResult {
     NotJudged(&'static str),
 }
 
+/// Why the replicas of a run could not be compared.
+pub const NO_RUNNING_OWNERS: &str = "no key had two running owners at the end";
+
 /// Returns the finding for `property` after a run. Without the checker's `violations`, only ring properties can be
 /// checked.
 pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violations>) -> PropertyResult {
@@ -227,6 +230,9 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         return PropertyResult::NotJudged(
             "the linearizability check exceeded `measure.check_budget` for at least one key",
         );
+    }
+    if property == Property::Convergence && violations.lacks_running_owners {
+        return PropertyResult::NotJudged(NO_RUNNING_OWNERS);
     }
     let needs_all_nodes = || {
         property

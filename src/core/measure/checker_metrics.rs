@@ -97,6 +97,8 @@ pub struct CheckerMetrics {
     pub lost_items: Option<u64>,
     /// The part of `lost_items` that lost writes had added.
     pub items_of_lost_writes: u64,
+    /// Whether so many nodes were down at the end that no replicas could be compared.
+    pub lacks_running_owners: bool,
     /// Whether a delete, or the removal of a set item, was acknowledged.
     pub has_removals: bool,
     /// Deleted items that reappeared.

@@ -13,6 +13,7 @@ pub(crate) struct StoredContents {
     /// Whether latency series record failed operations.
     pub has_series_failures: bool,
     /// Whether the manifest has the `--show` and `--by` options.
+    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command line repeats whole sweeps"))]
     pub has_summary_options: bool,
     pub resurrections: ResurrectionCounting,
 }

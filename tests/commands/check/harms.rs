@@ -158,7 +158,7 @@ fn each_harm_has_reproducing_command_and_expectation() {
     let command = "check weak.json --seeds 1..6 -j 1";
     let screen = directory.run_ok(command);
     assert!(screen.starts_with("✓ Passed: ") && screen.lines().count() <= 20, "{screen}");
-    assert!(screen.lines().nth(2).is_some_and(|line| line.starts_with("  lost writes in ")), "{screen}");
+    assert!(screen.lines().nth(4).is_some_and(|line| line.starts_with("  lost writes in ")), "{screen}");
     assert!(!screen.contains("periods_are_kept"), "{screen}");
     let details = directory.run_ok(&format!("{command} --details"));
     assert!(details.contains("periods_are_kept") && !details.contains("dots_unique"), "{details}");

@@ -29,7 +29,7 @@ const NOT_GENERATED: &[(&str, &[&str])] = &[
             "script.inspect",
         ],
     ),
-    ("`check` chooses it", &["seed"]),
+    ("`check` chooses it", &["seed", "fault_search.wipes_one_node"]),
     ("it fixes the outcome of chances that the seeds draw", &["script.picks"]),
     ("it needs a user's policy", &["clients.levels"]),
     ("any other value needs a policy", &["cluster.anti_entropy.reconciliation", "cluster.membership.peers"]),

@@ -122,10 +122,8 @@ fn fast_failures_violate_mean_latency_bound() {
 
 #[test]
 #[ignore = "slow"]
-fn lost_items_bound_has_no_guarantee_if_writes_are_lost() {
-    let output =
-        assert_output(&inputs(), "choose cart.json --require lost.items=0 --budget 5", 0, &["omits the items of"]);
-    assert!(!output.contains("guarantee"), "{output}");
+fn lost_items_bound_is_not_met_if_writes_are_lost() {
+    assert_output(&inputs(), "choose cart.json --require lost.items=0 --budget 5", 1, &["No setting meets"]);
 }
 
 #[test]

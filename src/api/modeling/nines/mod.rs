@@ -15,7 +15,9 @@ use crate::campaign::nines::{
     refers_to_nines,
 };
 use crate::campaign::runs::abort::Abort;
+use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::verdicts::expect;
+use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::check::ExpectationResult;
 use crate::cluster::notice::texts;
 use crate::measure::humanize::pluralize;
@@ -149,7 +151,9 @@ impl Scenario {
             )?);
         }
         drop(first);
-        let limits = evaluate_limits(&expectations, &rows);
+        let mut limits = evaluate_limits(&expectations, &rows);
+        let merged_fact = &|_, _: &Fact| Some(FactValue::Absent);
+        OpportunityCheck { loaded: &loaded, expectations: &expectations, merged_fact }.apply(&mut limits);
         let mut notices = texts(&loaded.notices);
         let skipped = expectations.iter().filter(|expectation| !refers_to_nines(expectation)).count();
         if skipped > 0 {

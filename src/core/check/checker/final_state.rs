@@ -9,7 +9,7 @@ use crate::check::linear::KeyVerdict;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{BacklogKind, FinalState};
-use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::checker_metrics::{MIN_SETTLE, REPAIR_SETTLE_TIME};
 use crate::measure::humanize::{pluralize, span};
@@ -17,7 +17,7 @@ use crate::measure::metrics::LossCause;
 use crate::protocol::config::REPAIR_ROUNDS;
 use crate::protocol::operation::operation_of;
 use crate::protocol::stats::Stats;
-use crate::ring::Placement;
+use crate::ring::{Placement, Ring};
 use crate::version::siblings::same_versions;
 use crate::version::{Dot, Scheme, Version};
 
@@ -268,6 +268,8 @@ impl Checker<'_> {
     fn check_replicas(&mut self, ending: &FinalState<'_>, placement: &Placement) {
         let FinalState { nodes, up, .. } = *ending;
         let n = placement.ring.replicas();
+        self.metrics.lacks_running_owners = lacks_running_owners(&placement.ring, up);
+        self.violations.lacks_running_owners = self.metrics.lacks_running_owners;
         for key in self.replicas.possibly_divergent_keys(nodes, &placement.ring) {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), n);
             let mut live = owners.iter().filter(|owner| up[owner.index()]);
@@ -535,4 +537,11 @@ impl Checker<'_> {
             }
         }
     }
+}
+
+/// Returns whether keys have several owners, but none has two that are running.
+fn lacks_running_owners(ring: &Ring, up: &[bool]) -> bool {
+    let running =
+        |segment| ring.replicas_of(SegmentId(segment), ring.replicas()).iter().filter(|node| up[node.index()]).count();
+    ring.replicas() > 1 && ring.holders().len() > 1 && (0..ring.segments()).all(|segment| running(segment) < 2)
 }

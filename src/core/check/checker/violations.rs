@@ -27,6 +27,8 @@ pub struct Violations {
     pub(in crate::check) backlog: Option<BacklogKind>,
     /// Whether a restarted node was still down at the end, which the scenario alone does not show.
     pub(in crate::check) has_failed_start: bool,
+    /// Whether so many nodes were down at the end that no replicas could be compared.
+    pub(in crate::check) lacks_running_owners: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -39,7 +39,8 @@ export function editor(parent, schema, check, changed) {
   const view = new EditorView({ parent, extensions });
   return {
     get text() { return view.state.doc.toString(); },
-    set text(text) { view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, scrollIntoView: true }); },
+    // The event type keeps the change apart from earlier typing in the undo history.
+    set text(text) { view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, scrollIntoView: true, userEvent: "input.replace" }); },
     /** The text with its undo history. */
     get state() { return view.state; },
     /** Switches to another document. It has no undo history, unless `state` is an earlier state with this text. */

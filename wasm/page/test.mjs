@@ -152,7 +152,7 @@ const tests = {
       return JSON.stringify(scenario);
     };
     const withoutBrackets = CART.replace('"expect"', '"script": { "at": "1s", "crash": "n1" }, "expect"');
-    const texts = [...paths.flatMap((path) => Array.from({ length: 5 }, () => drawn(path))), "null", "7", "{", '{ "name": 5 }', withoutBrackets];
+    const texts = [...paths.flatMap((path) => Array.from({ length: 5 }, () => drawn(path))), "null", "7", "{ ]", '{ "name": 5 }', withoutBrackets];
     for (const written of texts) {
       await write(page, written);
       const stored = await page.evaluate(() => JSON.parse(localStorage.getItem(`dynamo-sim.editor.text.${localStorage.getItem("dynamo-sim.editor.last")}`)));

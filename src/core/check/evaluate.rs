@@ -451,8 +451,10 @@ fn unfinished_reason(minimum: f64, query: &Query) -> String {
             shown(minimum, Unit::Ms)
         );
     }
-    let cause = query.metric.cause_of_lower_bound().unwrap_or("still in progress when the run ended; raise `settle`");
-    format!("the value is at least {} ({cause})", shown(minimum, query.metric.unit()))
+    let cause = query.metric.cause_of_lower_bound().unwrap_or("still in progress when the run ended");
+    // Other times, such as the age of a hint for a dead node, may never end.
+    let advice = if Metric::RECOVERY_TIMES.contains(&query.metric) { "; raise `settle`" } else { "" };
+    format!("the value is at least {} ({cause}{advice})", shown(minimum, query.metric.unit()))
 }
 
 fn check_bounds(

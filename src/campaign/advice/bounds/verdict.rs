@@ -440,9 +440,12 @@ impl Requirement {
     fn unfinished_note(&self) -> String {
         match self.query().and_then(|query| query.metric.distribution()?.op_class()) {
             Some(_) => "the result depends on operations that never finished".into(),
+            None if self.query().is_some_and(|query| Metric::RECOVERY_TIMES.contains(&query.metric)) => {
+                "still in progress when some runs ended; raise `settle`".into()
+            }
             None => {
                 let cause = self.query().and_then(|query| query.metric.cause_of_lower_bound());
-                cause.unwrap_or("still in progress when some runs ended; raise `settle`").into()
+                cause.unwrap_or("still in progress when some runs ended").into()
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Defines which direction of change is a regression. The metric table has no default, so every new metric must choose.
 
-use super::{FilterDimension, Metric, MetricOp, Preference, Unit};
+use super::{FilterDimension, Metric, MetricOp, Preference, RiskKind, Unit};
 
 /// The effect of a change in a metric on clients and their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,10 +26,14 @@ impl Metric {
         Metric::SyncTime,
     ];
 
-    /// Returns whether the metric is a fraction of a whole. Two other fractions can exceed 1: data can move several
+    /// Returns whether the metric is a probability or a fraction of a whole. Two other fractions can exceed 1: data can move several
     /// times, and a link can be offered more than its capacity.
     pub fn is_at_most_one(&self) -> bool {
-        self.unit() == Unit::Fraction && !matches!(self, Metric::MovementShare | Metric::NetworkUtilization)
+        match self {
+            Metric::MovementShare | Metric::NetworkUtilization => false,
+            Metric::Nines(risk) => !matches!(risk, RiskKind::ReadOutages | RiskKind::WriteOutages),
+            _ => self.unit() == Unit::Fraction,
+        }
     }
 
     /// Returns whether the metric measures a harm to clients or their data, rather than a cost or the run itself.

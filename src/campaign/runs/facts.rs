@@ -12,7 +12,7 @@ use crate::check::opportunities::Opportunities;
 use crate::cluster::config::RunConfig;
 use crate::measure::{Metric, MetricValue, RunMetrics};
 
-/// A fact that runs can be asked to record. The corresponding method of [`RunFacts`] describes each one.
+/// A fact that runs can be asked to record. The corresponding method of `RunFacts` describes each one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Fact {
     Opportunities,

@@ -1,6 +1,6 @@
 //! Defines the properties, and checks the ring properties, which depend only on the configuration.
 //!
-//! All other properties need the run's history, and are checked by [`super::judge`].
+//! All other properties need the run's history, and are checked by [`super::checker`].
 
 use std::cell::OnceCell;
 

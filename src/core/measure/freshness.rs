@@ -104,7 +104,7 @@ impl Freshness {
     }
 
     /// Returns each threshold, to three digits, with its pair count; the minimum and maximum are exact.
-    /// [`Freshness::tried`] restores them.
+    /// [`Freshness::record_threshold`] restores them.
     pub fn thresholds(&self) -> impl Iterator<Item = (Threshold, u64)> {
         let range = self.thresholds.range().unwrap_or_default();
         let finite = self.thresholds.cells().flat_map(move |(low, high, pairs)| {

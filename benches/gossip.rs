@@ -5,23 +5,23 @@
 //! using under 200 MB.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_macros)]
 
-use dynamo_sim::kernel::dist::Dist;
-use dynamo_sim::kernel::ids::{Endpoint, NodeId, OpId};
-use dynamo_sim::kernel::queue::Queue;
-use dynamo_sim::kernel::rng::{Purpose, Stream};
-use dynamo_sim::kernel::time::{SimTime, Span};
-use dynamo_sim::node::Node;
-use dynamo_sim::node::message::Message;
-use dynamo_sim::node::outputs::{BackgroundTimer, Input, Output, Outputs};
-use dynamo_sim::node::shared::Shared;
-use dynamo_sim::protocol::admin::Admin;
-use dynamo_sim::protocol::config::*;
-use dynamo_sim::protocol::membership_rules::RuleSet;
 use dynamo_sim::ring::{
     Assignment, Boundary, Config as RingConfig, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread, View,
     agreement,
 };
 use dynamo_sim::version::Scheme;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::{Endpoint, NodeId, OpId};
+use dynamo_sim_core::kernel::queue::Queue;
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::node::Node;
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::node::outputs::{BackgroundTimer, Input, Output, Outputs};
+use dynamo_sim_core::node::shared::Shared;
+use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::protocol::config::*;
+use dynamo_sim_core::protocol::membership_rules::RuleSet;
 
 enum Event {
     Message { from: NodeId, to: NodeId, op: OpId, message: Message },

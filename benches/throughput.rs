@@ -10,20 +10,20 @@
 
 #![expect(clippy::disallowed_macros, reason = "a bench prints what it measured")]
 
-use dynamo_sim::check::checker::{Checker, CheckerOptions};
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::cluster::observation::Observer;
-use dynamo_sim::cluster::outcome::RunOutcome;
-use dynamo_sim::kernel::digest::Digest;
-use dynamo_sim::kernel::dist::Dist;
-use dynamo_sim::kernel::event_queue::{Due, EventQueue};
-use dynamo_sim::kernel::rng::derive;
-use dynamo_sim::kernel::time::{SimTime, Span};
-use dynamo_sim::measure::Recorder;
-use dynamo_sim::measure::histogram::Histogram;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::digest::Digest;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::event_queue::{Due, EventQueue};
+use dynamo_sim_core::kernel::rng::derive;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::Recorder;
+use dynamo_sim_core::measure::histogram::Histogram;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 
 const CASES: [(&str, &str); 2] =
     [("reference", include_str!("reference.json")), ("everything", include_str!("everything.json"))];
@@ -46,7 +46,7 @@ fn simulate(config: &RunConfig, mode: &str) -> RunOutcome {
         "measured" => vec![&mut recorder],
         _ => Vec::new(),
     };
-    dynamo_sim::cluster::run(config, &mut observers)
+    dynamo_sim_core::cluster::run(config, &mut observers)
 }
 
 fn operation_count(end: &RunOutcome) -> u64 {

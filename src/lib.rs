@@ -4,29 +4,20 @@ pub use api::*;
 pub use dynamo_sim_core::{ring, store, version};
 
 mod api;
-mod encoding;
-pub mod history;
-mod import;
-
-// Internal layers (see `docs/architecture.md`).
-#[doc(hidden)]
-pub mod campaign;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub mod cli;
-#[doc(hidden)]
-pub mod results;
-#[doc(hidden)]
-pub mod scenario;
-#[doc(hidden)]
-pub mod trace;
-#[doc(hidden)]
-pub mod view;
-#[doc(hidden)]
-pub use {
-    dynamo_sim_core::{check, cluster, kernel, measure, network, node, protocol, staleness, workload},
-    dynamo_sim_plot as plot,
-};
+pub mod history;
+
+use dynamo_sim_campaign as campaign;
+use dynamo_sim_core::{check, cluster, kernel, measure, protocol, workload};
+use dynamo_sim_data::encoding;
+use dynamo_sim_import as import;
+use dynamo_sim_plot as plot;
+use dynamo_sim_results as results;
+use dynamo_sim_scenario as scenario;
+use dynamo_sim_search as search;
+use dynamo_sim_trace as trace;
+use dynamo_sim_view as view;
 
 #[cfg(doctest)]
 #[doc = include_str!("../docs/architecture.md")]

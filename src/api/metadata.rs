@@ -59,9 +59,8 @@ pub fn write_file(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> Result<(),
 
 /// A bug that a debug build can activate, to show that a property detects it.
 #[cfg(debug_assertions)]
-#[doc(hidden)]
 #[non_exhaustive]
-pub struct SeededBug {
+pub(crate) struct SeededBug {
     /// The ID that `plant_bug` takes.
     pub id: &'static str,
     /// The location and effect of the bug.
@@ -70,15 +69,13 @@ pub struct SeededBug {
 
 /// Returns all seeded bugs.
 #[cfg(debug_assertions)]
-#[doc(hidden)]
-pub fn seeded_bugs() -> impl Iterator<Item = SeededBug> {
+pub(crate) fn seeded_bugs() -> impl Iterator<Item = SeededBug> {
     Mutant::ALL.iter().map(|bug| SeededBug { id: bug.id(), about: format!("{}: {}", bug.place(), bug.what()) })
 }
 
 /// Activates a seeded bug for the whole process. Returns a notice, or `None` if there is no such bug.
 #[cfg(debug_assertions)]
-#[doc(hidden)]
-pub fn plant_bug(id: &str) -> Option<String> {
+pub(crate) fn plant_bug(id: &str) -> Option<String> {
     let bug = Mutant::from_id(id)?;
     mutant::plant(Some(bug));
     Some(mutant::notice(bug))

@@ -33,6 +33,7 @@ mod host;
 mod metadata;
 mod modeling;
 pub mod parse;
+mod policies;
 mod results;
 mod run;
 mod scenario;
@@ -44,11 +45,6 @@ pub use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingF
 pub use crate::campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
 pub use crate::campaign::advice::load_limit::LoadLimit;
 pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
-pub use crate::campaign::check::{CheckHarm, CheckHarmKind};
-pub use crate::campaign::fit::Warning as FitWarning;
-pub use crate::campaign::fit::{
-    ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
-};
 pub use crate::campaign::harms::HarmKind;
 pub use crate::campaign::harms::guarantees::PropertyGuarantee;
 pub use crate::campaign::harms::total::Harm;
@@ -67,7 +63,6 @@ pub use crate::protocol::policy::{
     RequestResult, Response, Round, Sibling, Turn,
 };
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
-pub use crate::results::compare::{Change, ChangeVerdict, Changes};
 pub use crate::results::files::OutputError;
 #[cfg(feature = "cli")]
 pub(crate) use crate::results::files::replace as replace_file;
@@ -86,17 +81,20 @@ pub(crate) use crate::results::folders::suite::SuiteFolder;
 pub use crate::results::lookup::series::SeriesPoint;
 pub use crate::results::merge::Coverage;
 pub use crate::results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent};
-pub use crate::scenario::policies::{Parameters, Policies};
-#[doc(hidden)]
-pub use crate::scenario::source::Dialect;
-pub use crate::scenario::source::Source;
+pub use crate::scenario::policies::Parameters;
 pub use crate::scenario::values::numbers::Seeds;
+pub use crate::search::check::{CheckHarm, CheckHarmKind};
+pub use crate::search::fit::Warning as FitWarning;
+pub use crate::search::fit::{
+    ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
+};
 pub use crate::trace::Kind as EventKind;
 #[cfg(feature = "cli")]
 pub(crate) use crate::view::ci::{
     junit_error_report, markdown_error_report,
     scenarios::{ScenarioMessage, ScenarioReport, SuiteReport},
 };
+pub use crate::view::compare::{Change, ChangeVerdict, Changes};
 pub use check::distributed::CheckPlan;
 pub use check::exhaustive::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
 pub use check::{Check, CheckOptions, FailingRun};
@@ -116,12 +114,13 @@ pub use metadata::{
     BUILD, coverage_points, field_paths, figure_names, metric_paths, metrics_by_topic, program, results_schema, schema,
     write_file,
 };
-#[cfg(debug_assertions)]
-pub use metadata::{SeededBug, plant_bug, seeded_bugs};
+#[cfg(all(debug_assertions, feature = "cli"))]
+pub(crate) use metadata::{plant_bug, seeded_bugs};
 pub use modeling::fit::{Calibration, CalibrationFiles, FitOptions, Measurements};
 pub use modeling::import::Import;
 pub use modeling::nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use modeling::predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
+pub use policies::Policies;
 pub use results::choose::ChooseOptions;
 pub use results::compare::CompareOptions;
 pub use results::queries::RunValue;
@@ -135,6 +134,7 @@ pub use run::replay::Replay;
 pub use run::trace::{Finds, Trace, TraceFormat};
 pub use scenario::Scenario;
 pub use scenario::examples::Listing;
+pub use scenario::source::Source;
 pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
 pub use sweep::drills::Drills;
 #[cfg(feature = "cli")]

@@ -78,14 +78,14 @@ impl RunProgress {
 }
 
 impl TerminalHost {
-    pub fn new(jobs: Option<u16>, display: ProgressMode) -> Arc<TerminalHost> {
+    pub(super) fn new(jobs: Option<u16>, display: ProgressMode) -> Arc<TerminalHost> {
         // With interpreted policies, more threads would only wait for the interpreter's lock.
         let threads = Threads(if super::load::are_policies_interpreted() { 1 } else { jobs.map_or(0, usize::from) });
         Arc::new(TerminalHost { threads, mode: display, runs: Mutex::default(), output_error: OnceLock::new() })
     }
 
     /// Calls `work` with a scenario that uses this host.
-    pub fn run<T>(
+    pub(super) fn run<T>(
         self: Arc<TerminalHost>,
         scenario: Scenario,
         work: impl FnOnce(Scenario) -> Result<T, crate::Error>,
@@ -94,7 +94,7 @@ impl TerminalHost {
     }
 
     /// Returns the result of the work, or the output error if writing has failed.
-    pub fn finish<T>(&self, result: Result<T, crate::Error>) -> Result<T, CliError> {
+    pub(super) fn finish<T>(&self, result: Result<T, crate::Error>) -> Result<T, CliError> {
         self.output_error.get().map_or(Ok(()), |error| Err(error.clone()))?;
         Ok(result?)
     }

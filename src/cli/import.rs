@@ -88,21 +88,20 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, CliError> {
         remote_round_trip,
         set,
     } = options;
-    let options = ImportOptions {
-        store,
-        keyspace,
-        table,
-        nodes,
-        copies,
-        level,
-        write_level,
-        rate,
-        reads,
-        value_size,
-        round_trip,
-        remote_round_trip,
-        set,
-    };
+    let mut options = ImportOptions::default();
+    options.store = store;
+    options.keyspace = keyspace;
+    options.table = table;
+    options.nodes = nodes;
+    options.copies = copies;
+    options.level = level;
+    options.write_level = write_level;
+    options.rate = rate;
+    options.reads = reads;
+    options.value_size = value_size;
+    options.round_trip = round_trip;
+    options.remote_round_trip = remote_round_trip;
+    options.set = set;
     crate::check_overwrite(&out, &files)?;
     let files: Vec<InputFile> = files.iter().map(|file| load::read_input_file(file)).collect::<Result<_, _>>()?;
     let import = Import::new(&files, &options)?;

@@ -48,13 +48,13 @@ pub(super) enum MemoryLimit {
 }
 
 impl MemoryLimit {
-    pub fn new(max_memory: Option<u64>) -> MemoryLimit {
+    pub(super) fn new(max_memory: Option<u64>) -> MemoryLimit {
         let container = || container_limit(&|path| std::fs::read_to_string(path).ok()).map(MemoryLimit::Container);
         max_memory.map(MemoryLimit::Explicit).or_else(container).unwrap_or(MemoryLimit::Unknown)
     }
 
     /// Returns the limit on a run's estimated memory, above which the run is rejected.
-    pub fn per_run(self) -> u64 {
+    pub(super) fn per_run(self) -> u64 {
         let default = address_space_limit().map_or(DEFAULT_LIMIT, |bytes| bytes.min(DEFAULT_LIMIT));
         match self {
             MemoryLimit::Explicit(bytes) => bytes,
@@ -64,7 +64,7 @@ impl MemoryLimit {
     }
 
     /// Returns an error if the process's peak memory use has exceeded the limit.
-    pub fn check(self) -> Result<(), CliError> {
+    pub(super) fn check(self) -> Result<(), CliError> {
         let (allowed, limit, advice) = match self {
             MemoryLimit::Explicit(bytes) => (
                 bytes.saturating_mul(PEAK_CONCURRENT_RUNS.load(Ordering::Relaxed)),

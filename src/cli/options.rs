@@ -35,7 +35,7 @@ pub(super) struct ResultOptions {
 }
 
 impl ResultOptions {
-    pub fn existing(&self) -> Existing {
+    pub(super) fn existing(&self) -> Existing {
         if self.force { Existing::Overwrite } else { Existing::Refuse }
     }
 }
@@ -48,7 +48,7 @@ pub(super) struct AxisOptions {
 }
 
 impl AxisOptions {
-    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
+    pub(super) fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
         let (scenario, note) = scenario.with_axes(&self.axis)?;
         note.inspect(|note| print_message(note));
         Ok(scenario)
@@ -71,13 +71,13 @@ pub(super) struct ShowOptions {
 }
 
 impl ShowOptions {
-    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
+    pub(super) fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
         Ok(self.names.iter().try_fold(scenario, |scenario, name| scenario.show(name))?)
     }
 }
 
 impl SettingFilter {
-    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
+    pub(super) fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
         let (scenario, note) = scenario.filter_settings(&self.points)?;
         note.inspect(|note| print_message(note));
         Ok(scenario)

@@ -20,7 +20,7 @@ pub(super) struct CliError {
 
 impl CliError {
     /// Prints the message and returns the exit status.
-    pub fn report(self) -> u8 {
+    pub(super) fn report(self) -> u8 {
         print_message(&self.message);
         self.status
     }

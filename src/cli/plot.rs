@@ -103,7 +103,7 @@ pub(super) struct LayoutArguments {
 }
 
 impl LayoutArguments {
-    pub fn layout(&self, height: Option<f64>) -> Layout {
+    pub(super) fn layout(&self, height: Option<f64>) -> Layout {
         Layout { width: self.width, height, font_size: self.font_size, no_title: self.no_title, keep_text: self.text }
     }
 }

@@ -32,7 +32,7 @@ pub(super) struct SuiteTask {
 
 impl SuiteTask {
     /// Returns the task of this process, or `None` if it is not the child process of a suite.
-    pub fn current() -> Option<SuiteTask> {
+    pub(super) fn current() -> Option<SuiteTask> {
         let task = subprocess::current_task()?;
         let mut fields = task.split('/');
         Some(SuiteTask {
@@ -47,7 +47,7 @@ impl SuiteTask {
     }
 
     /// Reserves the folder `name`, or else the first of `NAME-2`, `NAME-3`, … that no earlier scenario uses.
-    pub fn reserve_folder(&self, name: &str) -> String {
+    pub(super) fn reserve_folder(&self, name: &str) -> String {
         let folder = self.find_unused_folder(name);
         send_to_parent(&ScenarioMessage { folder: Some(folder.clone()), ..ScenarioMessage::default() });
         folder
@@ -84,7 +84,7 @@ pub(super) fn forward_error(error: &CliError) -> bool {
 impl Suite<'_> {
     /// Runs all scenarios. An error ends only its own scenario. An interruption ends the suite, which reports the
     /// finished scenarios.
-    pub fn run(
+    pub(super) fn run(
         &self,
         run_scenario: impl FnOnce(&str, &SuiteTask) -> Result<ScenarioReport, CliError>,
     ) -> Result<u8, CliError> {

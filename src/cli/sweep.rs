@@ -49,7 +49,7 @@ pub(super) struct BoundOptions {
 }
 
 impl BoundOptions {
-    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
+    pub(super) fn apply(&self, scenario: Scenario) -> Result<Scenario, CliError> {
         let scenario = self.require.iter().try_fold(scenario, |scenario, bound| scenario.require(bound))?;
         let scenario = self.show.apply(scenario)?;
         Ok(self.by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?)

@@ -158,11 +158,11 @@ impl ExportArguments {
 
 impl RunSelector {
     /// Returns whether any option selects or modifies a run.
-    pub fn selects_run(&self) -> bool {
+    pub(super) fn selects_run(&self) -> bool {
         self.seed.is_some() || self.setting.is_some() || self.chaos || !self.place.is_empty() || !self.set.is_empty()
     }
 
-    pub fn scenario(&self) -> Result<Scenario, CliError> {
+    pub(super) fn scenario(&self) -> Result<Scenario, CliError> {
         let scenario = match load::stored_scenario(&self.file)? {
             Some(_) if self.chaos || !self.set.is_empty() => {
                 return input_error(
@@ -188,7 +188,7 @@ impl RunSelector {
 
     /// Like [`RunSelector::scenario`], but selects the first failing run of stored results unless `--seed` or `--where`
     /// is given.
-    pub fn failing_scenario(&self) -> Result<Scenario, CliError> {
+    pub(super) fn failing_scenario(&self) -> Result<Scenario, CliError> {
         let scenario = self.scenario()?;
         let is_unspecified =
             self.seed.is_none() && self.place.is_empty() && load::stored_scenario(&self.file)?.is_some();

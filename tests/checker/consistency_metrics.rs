@@ -3,15 +3,15 @@
 //! Unless a step says otherwise, a message takes 1 ms, and a node's message to itself takes no time. A put sent to
 //! coordinator A at 0 ms is on A at 1 ms and on B and C at 2 ms; its client gets the response at 4 ms.
 
-use dynamo_sim::campaign::{Checks, RunResult, simulate};
-use dynamo_sim::check::Property;
-use dynamo_sim::check::assumptions::ViolatedPrecondition;
-use dynamo_sim::check::expectation::{Query, QueryFilter};
-use dynamo_sim::check::properties::PropertyResult;
-use dynamo_sim::cluster::notice::NoticeKind;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::{load, metrics};
+use dynamo_sim_campaign::{Checks, RunResult, simulate};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::properties::PropertyResult;
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::{load, metrics};
 use serde_json::Value as Json;
 
 use crate::common::{
@@ -168,7 +168,7 @@ fn write_below_w_replicas_is_counted_but_not_lost() {
     // The write is vulnerable from its acknowledgement at 4 ms until the end of the run.
     let exposed = run_with_queries(&scenario_with_steps(ONE_REPLICA_LEFT), &[], &["vulnerability.max"]).values
         [&parse_query("vulnerability.max")];
-    assert_eq!(exposed, dynamo_sim::measure::MetricValue::AtLeast(run.end.ended_at.as_ms() - 4.0));
+    assert_eq!(exposed, dynamo_sim_core::measure::MetricValue::AtLeast(run.end.ended_at.as_ms() - 4.0));
 }
 
 #[test]

@@ -20,13 +20,13 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use dynamo_sim::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text};
-use dynamo_sim::check::linear::regular::is_regular;
-use dynamo_sim::check::linear::{HistoryVerdict, Model, Operation, check};
 use dynamo_sim::history::export::{to_edn, to_jsonl};
 use dynamo_sim::history::judge::{self, KeyReport, judge};
 use dynamo_sim::history::{Format, History, Object, parse};
 use dynamo_sim::{HistoryCheck, HistoryOptions, Status};
+use dynamo_sim_core::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text};
+use dynamo_sim_core::check::linear::regular::is_regular;
+use dynamo_sim_core::check::linear::{HistoryVerdict, Model, Operation, check};
 use serde_json::Value as Json;
 
 use crate::common::{assert_first_error, assert_only_error, assert_terms, read_json};

@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::check::Property;
-use dynamo_sim::check::checker::{Checker, CheckerOptions};
-use dynamo_sim::cluster;
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::cluster::inspector::Inspector;
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::measure::Recorder;
-use dynamo_sim::protocol::node_event::NodeEvent;
-use dynamo_sim::protocol::operation::operation_of;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Scheme, Version};
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::inspector::Inspector;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::Recorder;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 
 /// Subscribes to most kinds of observations, and ignores them.
 struct NoopObserver;
@@ -60,7 +60,7 @@ fn online_checker_neither_changes_run_nor_depends_on_observers() {
         let ((violations, metrics), (other_violations, other_metrics)) = (judge.finish(), other.finish());
         assert_eq!(violations, other_violations, "seed {seed}");
         assert_eq!(format!("{metrics:?}"), format!("{other_metrics:?}"), "seed {seed}");
-        assert_eq!(metrics.lost[dynamo_sim::measure::metrics::LossCause::Unexplained as usize], 0, "seed {seed}");
+        assert_eq!(metrics.lost[dynamo_sim_core::measure::metrics::LossCause::Unexplained as usize], 0, "seed {seed}");
         violated += Property::ALL.iter().filter(|property| violations.of(**property).is_some()).count();
     }
     assert!(violated > 30, "crashes that lose disks break something: {violated}");

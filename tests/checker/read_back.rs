@@ -6,13 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::cluster;
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::ids::{KeyId, OpId};
-use dynamo_sim::kernel::time::{SimTime, Span};
-use dynamo_sim::protocol::operation::{Outcome, operation_of};
 use dynamo_sim::version::Scheme;
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::workload::OpKind;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Invocation, TestRng, config, run_text, search_size};

@@ -1,13 +1,13 @@
 //! Tests that simulated runs record accurate histories.
 
-use dynamo_sim::check::linear::HistoryVerdict;
-use dynamo_sim::check::linear::models::MultiValueCall;
-use dynamo_sim::cluster;
 use dynamo_sim::history::export::to_edn;
 use dynamo_sim::history::judge::judge;
 use dynamo_sim::history::log::HistoryLog;
 use dynamo_sim::history::{Call, History, Object, parse};
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_core::check::linear::HistoryVerdict;
+use dynamo_sim_core::check::linear::models::MultiValueCall;
+use dynamo_sim_core::cluster;
+use dynamo_sim_scenario::source::Memory;
 
 use crate::common::{build_run_config, config, load_source};
 

@@ -3,11 +3,11 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_sim::cluster;
-use dynamo_sim::kernel::time::Span;
-use dynamo_sim::results::files::sorted_entries;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::{self, Setting, load};
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_results::files::sorted_entries;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::{self, Setting, load};
 
 use crate::common::{PAIR, assert_command_refused, folder, json_files, load_file, root, run, status, text};
 
@@ -17,11 +17,11 @@ fn every_file_in_scenarios_is_a_built_in_example() {
     let folder = root().join("scenarios");
     let mut on_disk = sorted_entries(&folder).expect("the folder is there");
     on_disk.retain(|name| name.ends_with(".json"));
-    let mut built_in: Vec<String> = scenario::examples::stems().map(|stem| format!("{stem}.json")).collect();
+    let mut built_in: Vec<String> = dynamo_sim::Scenario::example_files().map(|stem| format!("{stem}.json")).collect();
     built_in.sort();
     assert_eq!(built_in, on_disk, "add it to PURPOSES");
-    for name in scenario::examples::names() {
-        let example = scenario::examples::find(name).expect("it is there");
+    for name in dynamo_sim::Scenario::examples() {
+        let example = dynamo_sim::Scenario::example(name).expect("it is there");
         load(&example, &[]).unwrap_or_else(|errors| panic!("{name} with the files that it names: {errors}"));
     }
 }

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::kernel::dist::Dist;
-use dynamo_sim::kernel::math::{exp, ln, sqrt};
-use dynamo_sim::kernel::rng::{Purpose, Stream};
-use dynamo_sim::measure::models::scene::{questions, trial_setup};
-use dynamo_sim::measure::models::wars::{Deployment, Estimate, Legs, Prediction, all_pairs, simulate};
-use dynamo_sim::network::DelaySampler;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::{Disk, Memory, Source};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::math::{exp, ln, sqrt};
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::measure::models::scene::{questions, trial_setup};
+use dynamo_sim_core::measure::models::wars::{Deployment, Estimate, Legs, Prediction, all_pairs, simulate};
+use dynamo_sim_core::network::DelaySampler;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::{Disk, Memory, Source};
 use serde_json::{Value as Json, json};
 
 use crate::common::{config, folder, read_json, root, run, text};
@@ -140,7 +140,7 @@ fn brute_force(delays: &LegDelays, wiring: ModelVariant, trials: usize) -> Stati
     let mut columns: [[Vec<f64>; 4]; 4] = Default::default();
     for _ in 0..trials {
         let (write_coordinator, read_coordinator) = (random.below(3) as usize, random.below(3) as usize);
-        let mut draw = |sampler: &dynamo_sim::kernel::dist::Sampler, replica: usize, coordinator: usize| {
+        let mut draw = |sampler: &dynamo_sim_core::kernel::dist::Sampler, replica: usize, coordinator: usize| {
             let ms = sampler.sample(random.bits()) as f64 / 1e6;
             if wiring == ModelVariant::OwnLegsAreFree && replica == coordinator { 0.0 } else { ms }
         };
@@ -396,8 +396,9 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
         let far = |replica: u64, site: u64| if replica == site { 0 } else { 75_000_000 };
         let mut trial: Vec<[u64; 4]> = Vec::new();
         for replica in 0..3 {
-            let mut draw =
-                |sampler: &dynamo_sim::kernel::dist::Sampler, site| sampler.sample(random.bits()) + far(replica, site);
+            let mut draw = |sampler: &dynamo_sim_core::kernel::dist::Sampler, site| {
+                sampler.sample(random.bits()) + far(replica, site)
+            };
             trial.push([draw(&write, writer), draw(&other, writer), draw(&other, reader), draw(&other, reader)]);
         }
         let mut acks: Vec<u64> = trial.iter().map(|legs| legs[0] + legs[1]).collect();

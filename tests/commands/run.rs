@@ -1,7 +1,7 @@
 //! Tests the files, output and exit status of `run`.
 
-use dynamo_sim::measure::Metric;
 use dynamo_sim::{History, Scenario, Status};
+use dynamo_sim_core::measure::Metric;
 use serde_json::{Value as Json, json};
 
 use super::check::NO_FAULTS;

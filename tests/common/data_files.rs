@@ -1,7 +1,7 @@
 //! Small scenarios that each read one data file, and helpers to load them.
 
-use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::{Loaded, load};
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::{Loaded, load};
 
 use crate::common::{build_run_config, root};
 

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use dynamo_sim::campaign::aggregate::Record;
-use dynamo_sim::campaign::{Campaign, simulate};
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::source::{Disk, Memory, Source};
-use dynamo_sim::scenario::{Loaded, load};
+use dynamo_sim_campaign::aggregate::Record;
+use dynamo_sim_campaign::{Campaign, simulate};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::source::{Disk, Memory, Source};
+use dynamo_sim_scenario::{Loaded, load};
 
 use super::root;
 
@@ -49,7 +49,7 @@ pub const SHOP: &str = r#"{ "version": 1, "duration": "2s",
 /// Runs the scenario's last setting with seed 1 and returns the digest.
 pub fn scenario_digest(file: &serde_json::Value, set: OverrideList<'_>) -> u128 {
     let loaded = load_text(&file.to_string(), set);
-    dynamo_sim::cluster::run(&build_run_config(&loaded, loaded.settings.len() - 1, 1), &mut []).digest
+    dynamo_sim_core::cluster::run(&build_run_config(&loaded, loaded.settings.len() - 1, 1), &mut []).digest
 }
 
 /// A sweep over disk latency. A get takes four legs of 1 ms and one disk access: 5, 10 or 50 ms in total.
@@ -70,4 +70,9 @@ pub fn simulate_record(campaign: &Campaign, setting: usize, seed: u64) -> Record
     let (config, _) = campaign.config(setting, seed).expect("the setting is valid");
     let number = campaign.loaded.settings[setting].number;
     Record::from_run(&config, &simulate(&config, number, &campaign.checks, true))
+}
+
+/// Returns the source of the built-in profile of `check`.
+pub fn profile_source() -> Memory {
+    Memory::new(dynamo_sim::Scenario::PROFILE, include_str!("../../scenarios/check.json"))
 }

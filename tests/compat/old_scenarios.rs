@@ -4,11 +4,11 @@
 
 use std::io::Read;
 
-use dynamo_sim::campaign::Campaign;
-use dynamo_sim::measure::Metric;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::{Disk, Memory, Source};
-use dynamo_sim::scenario::sweep::is_column;
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::{Disk, Memory, Source};
+use dynamo_sim_scenario::sweep::is_column;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, released_path};
@@ -16,7 +16,7 @@ use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, r
 /// Loads a scenario, configures a run of each setting, and returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
     let loaded = load(source, &[]).map_err(|errors| errors.to_string())?;
-    Ok(dynamo_sim::cluster::notice::texts(&Campaign::from_scenario(loaded, None)?.first_runs()?.1))
+    Ok(dynamo_sim_core::cluster::notice::texts(&Campaign::from_scenario(loaded, None)?.first_runs()?.1))
 }
 
 fn scenario_folder(scenario: &Json) -> Folder {

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use dynamo_sim::campaign::aggregate::stored_window_metrics;
-use dynamo_sim::measure::Metric;
-use dynamo_sim::results::provenance::{BUILD, Build};
-use dynamo_sim::results::run_dir::sealed;
+use dynamo_sim_campaign::aggregate::stored_window_metrics;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_results::provenance::{BUILD, Build};
+use dynamo_sim_results::run_dir::sealed;
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
@@ -189,8 +189,8 @@ fn assert_plotted_and_reported(releases: &[&str]) {
 fn released_sweep_keeps_its_figures() {
     let folder = Folder::from_release("46b460d");
     folder.assert_exit("plot sweep --format svg", 0, &["visibility.svg", "trade-off-get.svg", "trade-off-put.svg"]);
-    let results = dynamo_sim::results::reader::Results::read(&folder.join("sweep")).expect("it opens");
-    let figures = dynamo_sim::view::figures::all(&results);
+    let results = dynamo_sim_results::reader::Results::read(&folder.join("sweep")).expect("it opens");
+    let figures = dynamo_sim_view::figures::all(&results);
     let visibility = figures.iter().find(|figure| figure.name == "visibility").expect("a read was stale");
     // The first row of its staleness.csv: 16 of 17 reads.
     let first = &visibility.panels[0].series[0].points[0];
@@ -365,7 +365,7 @@ fn released_shards_keep_verdicts_with_any_line_endings() {
 /// metrics would therefore assign old values to the wrong ones.
 #[test]
 fn released_metrics_keep_their_order() {
-    let paths = include_str!("../../src/results/journal/released/5-columns.txt").split_whitespace();
+    let paths = include_str!("../../crates/results/src/journal/released/5-columns.txt").split_whitespace();
     let metrics: Vec<Metric> = paths.map(|path| Metric::from_path(path).expect("a released metric stays")).collect();
     assert!(metrics.len() > 400 && metrics.is_sorted());
 }

@@ -1,6 +1,6 @@
 //! Tests distributions that are given by percentiles, such as those of a dashboard.
 
-use dynamo_sim::kernel::dist::Dist;
+use dynamo_sim_core::kernel::dist::Dist;
 use serde_json::{Value as Json, json};
 
 use crate::common::measurement_files;

@@ -1,8 +1,9 @@
 //! Tests that an expectation passes only if a run could have violated it, and the checker could have seen that.
 
-use dynamo_sim::check::checker::{Checker, CheckerOptions};
-use dynamo_sim::measure::Metric;
-use dynamo_sim::{Property, Scenario, Status, cluster};
+use dynamo_sim::{Property, Scenario, Status};
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::measure::Metric;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, assert_line, config, copy_fixtures, read_json, scenario_text};
@@ -257,7 +258,7 @@ fn nothing_passes_without_an_opportunity_or_with_a_forgetful_checker() {
 
 #[test]
 fn requested_counts_do_not_depend_on_the_checkers_memory() {
-    use dynamo_sim::measure::{Recorder, Scope};
+    use dynamo_sim_core::measure::{Recorder, Scope};
     let counts = |scheme: &str, remembered_events: u32| {
         let mut config = config(&scenario_text("evidence/weak"), &[("cluster.versioning", scheme)], 1);
         config.remembered_events = remembered_events;

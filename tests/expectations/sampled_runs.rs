@@ -1,7 +1,7 @@
 //! Tests bounds in sampled runs, where a metric based on few simulated events is only a rough estimate.
 
-use dynamo_sim::campaign::{Campaign, RunSummaries, simulate};
-use dynamo_sim::check::Verdict;
+use dynamo_sim_campaign::{Campaign, RunSummaries, simulate};
+use dynamo_sim_core::check::Verdict;
 
 use crate::common::{folder, load_file, read};
 

@@ -3,27 +3,27 @@
 use std::collections::BTreeMap;
 use std::slice::from_ref;
 
-use dynamo_sim::check::linear::models::{Register, RegisterCall};
-use dynamo_sim::check::linear::search::check;
-use dynamo_sim::check::linear::{HistoryVerdict, Operation};
-use dynamo_sim::check::properties::{Rings, judge};
-use dynamo_sim::check::{Property, PropertyResult};
-use dynamo_sim::kernel::dist::Dist;
-use dynamo_sim::kernel::ids::{ActorId, Endpoint, GroupId, KeyId, NodeId, SegmentId};
-use dynamo_sim::kernel::mutant::Mutant;
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::network::faults::{FaultId, PartitionSpec};
-use dynamo_sim::network::{Config as NetworkConfig, EndpointSet, Envelope, Leg, MessageFate, Network};
-use dynamo_sim::node::Slots;
 use dynamo_sim::ring::{Assignment, Boundary, Config, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::store::Table;
 use dynamo_sim::version::vector_clock::{Clock, Entry, Order};
 use dynamo_sim::version::{
     ClockScope, NextCounter, Scheme, Siblings, Value, Version, Write, WriteId, coordinate, order,
 };
+use dynamo_sim_core::check::linear::models::{Register, RegisterCall};
+use dynamo_sim_core::check::linear::search::check;
+use dynamo_sim_core::check::linear::{HistoryVerdict, Operation};
+use dynamo_sim_core::check::properties::{Rings, judge};
+use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::{ActorId, Endpoint, GroupId, KeyId, NodeId, SegmentId};
+use dynamo_sim_core::kernel::mutant::Mutant;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::faults::{FaultId, PartitionSpec};
+use dynamo_sim_core::network::{Config as NetworkConfig, EndpointSet, Envelope, Leg, MessageFate, Network};
+use dynamo_sim_core::node::Slots;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 
 /// The result of a check. An error describes the violation.
 pub type CheckResult = Result<(), String>;
@@ -62,7 +62,7 @@ fn wipe_voids_durability_guarantee() -> Result<(), String> {
     let text =
         r#"{ "version": 2, "cluster": { "nodes": 3 }, "duration": "2s", "script": [{ "at": "1s", "wipe": "all" }] }"#;
     match crate::common::load_text(text, &[]).base.guarantee(dynamo_sim::Property::NoLostAcknowledgedWrites) {
-        dynamo_sim::check::assumptions::Guarantee::Guaranteed => {
+        dynamo_sim_core::check::assumptions::Guarantee::Guaranteed => {
             Err("writes are said to survive the loss of all disks".into())
         }
         _ => Ok(()),
@@ -75,7 +75,7 @@ fn run_does_not_panic() -> CheckResult {
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "200/s" } } } ] }"#;
     let loaded = load(&Memory::new("one.json", text), &[]).map_err(|errors| errors.to_string())?;
     let built = run_config(&loaded.settings[0].spec, 5, &loaded.files).map_err(|messages| messages.join("; "))?;
-    let simulated = std::panic::catch_unwind(|| dynamo_sim::cluster::run(&built.config, &mut []).digest);
+    let simulated = std::panic::catch_unwind(|| dynamo_sim_core::cluster::run(&built.config, &mut []).digest);
     simulated.map(|_| ()).map_err(|_| "a run panics".into())
 }
 

@@ -15,11 +15,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rayon::prelude::*;
 
-use dynamo_sim::campaign::{Checks, simulate};
-use dynamo_sim::check::{Property, PropertyResult};
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
-use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
+use dynamo_sim_campaign::{Checks, simulate};
+use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::mutant::{self, CaughtBy, Mutant};
+use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
 
 use crate::common::{
     Folder, assert_one_with_terms, assert_terms, build_run_config, folder, load_text, search_size, text,
@@ -144,7 +144,7 @@ fn search_for_violation(guard: &MutantGuard, mutant: Mutant, name: &'static str,
 fn search_in_built_in_profile(guard: &MutantGuard, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
     let violation = |seed| {
-        let source = built_in();
+        let source = Memory::new(dynamo_sim::Scenario::PROFILE, include_str!("../../scenarios/check.json"));
         let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
         match check_property(&build_run_config(&swarm.loaded(seed).expect("each seed is valid"), 0, seed), property) {
             PropertyResult::Violated { example, .. } => Some((seed, example)),
@@ -164,7 +164,7 @@ fn search_in_built_in_profile(guard: &MutantGuard, mutant: Mutant, name: &'stati
 /// Asserts that two runs of a configuration in one process have the same digest, unless the mutant is active.
 fn search_for_nondeterminism(guard: &MutantGuard, mutant: Mutant, seeds: u32) {
     let configs = configs(overrides_for(mutant), seeds);
-    let digest = |config: &RunConfig| dynamo_sim::cluster::run(config, &mut []).digest;
+    let digest = |config: &RunConfig| dynamo_sim_core::cluster::run(config, &mut []).digest;
     let differ = |config: &RunConfig| digest(config) != digest(config);
     let clean = configs.iter().find(|config| differ(config)).map(|config| config.seed);
     assert_eq!(clean, None, "{mutant:?} is not planted, and a run is not a function of its seed");

@@ -1,8 +1,8 @@
 //! Minimal scenarios in which a mechanism must satisfy its contract, as checked by the auditor.
 
-use dynamo_sim::campaign::{Checks, simulate};
-use dynamo_sim::check::audit::Auditor;
-use dynamo_sim::check::{Property, PropertyResult};
+use dynamo_sim_campaign::{Checks, simulate};
+use dynamo_sim_core::check::audit::Auditor;
+use dynamo_sim_core::check::{Property, PropertyResult};
 
 use crate::common::{build_run_config, load_text};
 

@@ -7,15 +7,15 @@
 use std::path::Path;
 use std::process::Command;
 
-use dynamo_sim::campaign::aggregate::{Record, Row};
-use dynamo_sim::campaign::simulate;
-use dynamo_sim::cluster;
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::cluster::outcome::RunOutcome;
-use dynamo_sim::cluster::precomputed::Precomputed;
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::measure::Recorder;
+use dynamo_sim_campaign::aggregate::{Record, Row};
+use dynamo_sim_campaign::simulate;
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::cluster::precomputed::Precomputed;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::Recorder;
 
 use crate::common::{
     self, Folder, OverrideList, PROGRAM, assert_golden, assert_same_files, build_run_config, folder, load_file,

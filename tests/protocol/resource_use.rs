@@ -6,10 +6,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-use dynamo_sim::cluster::{self, outcome::RunOutcome};
-use dynamo_sim::kernel::time::{SimTime, Span};
-use dynamo_sim::network::Leg;
 use dynamo_sim::{CheckOptions, Error, Host, Progress, Run, Scenario, ShrinkOptions};
+use dynamo_sim_core::cluster::{self, outcome::RunOutcome};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::Leg;
 
 use crate::common::{assert_terms, config, folder, has_terms, load_text};
 

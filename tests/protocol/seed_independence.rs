@@ -1,10 +1,10 @@
 //! Tests that runs with different seeds are statistically independent, as every confidence interval over seeds assumes.
 //! The `kernel::rng` tests cover individual samples.
 
-use dynamo_sim::cluster;
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::workload::OpKind;
 
 use crate::common::{build_run_config, load_text};
 

@@ -446,12 +446,3 @@ fn every_test_file_is_part_of_suite() {
         assert!(is_declared, "{} would never run: add it to {}", file.display(), parent.display());
     }
 }
-
-/// `Scenario::source` is for callers of the API, and does not share parsed data files between runs. If a command used
-/// it, every run would copy and sort the delay samples once for each message type.
-#[test]
-fn api_commands_use_source_that_shares_delay_samples() {
-    for path in crate::common::rust_files_below("src/api") {
-        assert!(!crate::common::read(&path).contains(".source()"), "{}: use `sharing_source`", path.display());
-    }
-}

@@ -1,6 +1,6 @@
 //! Checks plurals and time units in user-facing text: help, the schema, example output and the manual.
 
-use dynamo_sim::measure::humanize::{compact_number, duration_ms, percent};
+use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, percent};
 use serde_json::Value as Json;
 
 use crate::common::{combined_output, entries, folder, json_files, json_files_below, one_line, read, read_json, root};
@@ -95,7 +95,7 @@ fn collect_descriptions(schema: &Json, found: &mut Vec<(String, String)>) {
 #[test]
 fn schema_descriptions_have_correct_plurals() {
     let mut found = Vec::new();
-    collect_descriptions(&dynamo_sim::scenario::schema(), &mut found);
+    collect_descriptions(&dynamo_sim_scenario::schema(), &mut found);
     assert!(found.len() > 400, "{}", found.len());
     assert_well_formatted(found.into_iter().filter(|(_, text)| !text.is_empty()));
 }

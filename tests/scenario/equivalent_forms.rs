@@ -1,7 +1,7 @@
 //! Tests alternative spellings and encodings of scenarios, overrides and options.
 
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
 use crate::common::{assert_usage_error, folder, load_text};

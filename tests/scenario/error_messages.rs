@@ -1,9 +1,9 @@
 //! Tests the errors for invalid scenarios: their locations, and the values and suggestions that they contain.
 
-use dynamo_sim::check::assumptions::ViolatedPrecondition;
-use dynamo_sim::cluster::notice::texts;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::{Disk, Memory};
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::{Disk, Memory};
 
 use crate::common::{
     DID_YOU_MEAN, assert_first_error, assert_one_with_terms, assert_only_error, assert_terms, count_with_terms, folder,

@@ -7,16 +7,16 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Formatter, Write};
 
-use dynamo_sim::campaign::aggregate::Aggregate;
-use dynamo_sim::campaign::runs::simulate::simulate_prefix;
-use dynamo_sim::campaign::{Campaign, Checks, simulate};
-use dynamo_sim::check::Property;
 use dynamo_sim::history;
-use dynamo_sim::results::journal::{self, Codec, DamagePolicy, Journal};
-use dynamo_sim::results::provenance::Header;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::{Loaded, load, schema};
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::runs::simulate::simulate_prefix;
+use dynamo_sim_campaign::{Campaign, Checks, simulate};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_results::journal::{self, Codec, DamagePolicy, Journal};
+use dynamo_sim_results::provenance::Header;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::{Loaded, load, schema};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};

@@ -1,6 +1,6 @@
 //! Tests that every field of a scenario takes effect or gets a notice, and that notices and errors name the cause.
 
-use dynamo_sim::scenario::load;
+use dynamo_sim_scenario::load;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, TestRng, assert_line, copy, copy_fixtures, folder};

@@ -1,7 +1,7 @@
 //! Tests that oversized input is rejected before it uses memory, and that long scripts and many groups scale.
 
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 use serde_json::json;
 
 use crate::common::data_files::{ROUND_TRIPS, SAMPLES, fixture_file, load_with_data};
@@ -51,7 +51,7 @@ fn five_hundred_dependent_steps_all_run() {
     let scenario = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": (0..500).map(step).collect::<Vec<_>>() })
         .to_string();
     assert!(load(&Memory::new("x.json", &scenario), &[]).is_ok());
-    let end = dynamo_sim::cluster::run(&config(&scenario, &[], 1), &mut []);
+    let end = dynamo_sim_core::cluster::run(&config(&scenario, &[], 1), &mut []);
     assert_eq!((end.steps.len(), end.notices), (500, Vec::new()));
     assert!(end.ended_at.as_ms() < 1_000.0, "it ends with its last step");
 }

@@ -1,6 +1,6 @@
 //! Tests that the memory estimate rejects only scenarios that would not fit, and stays near measured peaks.
 
-use dynamo_sim::scenario::memory_estimate::ALLOWED;
+use dynamo_sim_scenario::memory_estimate::ALLOWED;
 
 use crate::common::data_files::{TRACE, load_with_data};
 use crate::common::{folder, load_text};
@@ -69,7 +69,7 @@ fn trace_estimate_counts_only_replayed_rows() {
 mod drawn {
     use std::process::{Command, Stdio};
 
-    use dynamo_sim::kernel::rng::{Purpose, Stream};
+    use dynamo_sim_core::kernel::rng::{Purpose, Stream};
     use serde_json::{Value as Json, json};
 
     use crate::common::{Process, combined_output, folder, load_text, program, program_from_env, status, wait_until};

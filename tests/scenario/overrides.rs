@@ -1,8 +1,8 @@
 //! Tests that overrides, axes and the fixes suggested by errors preserve the user's intent.
 
-use dynamo_sim::cluster::notice::texts;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
 use crate::common::{DID_YOU_MEAN, copy, folder, load_text};

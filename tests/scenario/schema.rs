@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use dynamo_sim::cluster::notice::NoticeKind;
-use dynamo_sim::scenario::decode::{Decode, decoded};
-use dynamo_sim::scenario::source::{Disk, Memory};
-use dynamo_sim::scenario::spec::Spec;
-use dynamo_sim::scenario::{Loaded, load, memory_estimate, schema};
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_scenario::decode::{Decode, decoded};
+use dynamo_sim_scenario::source::{Disk, Memory};
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::{Loaded, load, memory_estimate, schema};
 use serde_json::Value;
 
 use crate::common::{assert_only_error, assert_terms, json_files_below, load_file};
@@ -87,7 +87,7 @@ fn scenario_hash_depends_on_overrides() {
 fn set_value_parses_as_json_or_else_text() {
     let set = |path: &str, value: &str| load(&Memory::new("a.json", SMALLEST), &[(path.into(), value.into())]);
     let loaded = set("clients.users.routing", "client_driven").unwrap_or_else(|errors| panic!("{errors}"));
-    assert!(matches!(loaded.base.clients[0].routing, dynamo_sim::scenario::spec::Routing::ClientDriven(_)));
+    assert!(matches!(loaded.base.clients[0].routing, dynamo_sim_scenario::spec::Routing::ClientDriven(_)));
     set("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#).unwrap_or_else(|errors| panic!("{errors}"));
     let errors = set("cluster.replication.r", "2x").expect_err("2x is no count");
     let location = "a.json: --set cluster.replication.r=2x: cluster.replication.r";
@@ -160,7 +160,7 @@ fn schema_lists_names_used_by_shipped_scenarios() {
 #[test]
 fn manual_lists_exactly_the_implemented_metrics() {
     let page = include_str!("../../docs/reference/metrics.md");
-    let rows: Vec<String> = dynamo_sim::measure::Metric::rows().into_iter().map(|(row, ..)| row).collect();
+    let rows: Vec<String> = dynamo_sim_core::measure::Metric::rows().into_iter().map(|(row, ..)| row).collect();
     let mut documented = Vec::new();
     // The table of unfinished durations refers to metrics that other tables define.
     let sections = page.split("\n## ").filter(|section| !section.starts_with("Unfinished durations"));
@@ -203,7 +203,7 @@ fn manual_lists_exactly_the_implemented_properties() {
     }
     let for_users = documented(include_str!("../../docs/reference/properties.md"));
     let self_checks = documented(include_str!("../../docs/methods/self-checks.md"));
-    let names = dynamo_sim::check::Property::ALL.iter().map(|property| property.name());
+    let names = dynamo_sim_core::check::Property::ALL.iter().map(|property| property.name());
     let known: (Vec<&str>, Vec<&str>) = names.partition(|name| for_users.contains(name));
     assert_eq!(known, (for_users, self_checks));
 }

@@ -79,7 +79,7 @@ fn recovery_time_and_sync_time_are_reported_separately() {
     let summary = folder.json("out/summary.json");
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
-    let took = dynamo_sim::measure::humanize::duration_ms(recovered.as_f64().expect("it has recovered"));
+    let took = dynamo_sim_core::measure::humanize::duration_ms(recovered.as_f64().expect("it has recovered"));
     assert!(output.contains(&format!("Recovered after {took}")), "{output}");
     // If nothing waits for recovery, the sync time is not labeled as recovery.
     folder.write("x.json", SMALL);

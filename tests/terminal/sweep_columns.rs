@@ -6,7 +6,7 @@ use serde_json::json;
 use super::table_parser::parse_entries;
 use super::{fixture, inputs};
 use crate::common::{combined_output, folder, one_line};
-use dynamo_sim::measure::Metric;
+use dynamo_sim_core::measure::Metric;
 
 /// Each case is a mechanism's field, two values for it, an extra override, and the metric that the field affects.
 const FIELDS: [(&str, &str, &str, &str); 15] = [

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Output;
 
-use dynamo_sim::results::files::sorted_entries;
+use dynamo_sim_results::files::sorted_entries;
 use serde_json::Value as Json;
 
 use crate::common::{combined_output, folder, read, read_json, root, run};

@@ -4,21 +4,21 @@
 //! The short test is part of the slow tier. The long one generates `results/reference/error-rates.md`, and is run by
 //! `scripts/reference.sh error-rates`.
 
-use dynamo_sim::campaign::Campaign;
-use dynamo_sim::campaign::advice::axes::Contender;
-use dynamo_sim::campaign::advice::bounds::{Reading, Requirement};
-use dynamo_sim::campaign::advice::evidence::{Evidence, RunMeasurements};
-use dynamo_sim::campaign::advice::frontier::dominators;
-use dynamo_sim::campaign::advice::latency::{Estimator, PooledLatency};
-use dynamo_sim::campaign::advice::sampling::Sampling;
-use dynamo_sim::campaign::advice::sequential_test::SequentialTest;
-use dynamo_sim::campaign::aggregate::{Aggregate, Distributions};
-use dynamo_sim::campaign::statistics::estimate::{EventCount, TAIL_95};
-use dynamo_sim::check::expectation::{BoundKind, Query, QueryFilter};
-use dynamo_sim::kernel::math::{exp, normal_quantile, sqrt};
-use dynamo_sim::kernel::rng::{Purpose, Stream};
-use dynamo_sim::measure::Metric;
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind};
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::advice::axes::Contender;
+use dynamo_sim_campaign::advice::bounds::{Reading, Requirement};
+use dynamo_sim_campaign::advice::evidence::{Evidence, RunMeasurements};
+use dynamo_sim_campaign::advice::frontier::dominators;
+use dynamo_sim_campaign::advice::latency::{Estimator, PooledLatency};
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::sequential_test::SequentialTest;
+use dynamo_sim_campaign::aggregate::{Aggregate, Distributions};
+use dynamo_sim_campaign::statistics::estimate::{EventCount, TAIL_95};
+use dynamo_sim_core::check::expectation::{BoundKind, Query, QueryFilter};
+use dynamo_sim_core::kernel::math::{exp, normal_quantile, sqrt};
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::measure::Metric;
 use rayon::prelude::*;
 
 use crate::common::{OverrideList, assert_golden, load_file};

@@ -7,14 +7,14 @@
 
 use std::fmt::Write;
 
-use dynamo_sim::campaign::simulate;
-use dynamo_sim::campaign::statistics::{MedianInterval, level, median_interval, paired};
-use dynamo_sim::kernel::math::{beta_p_inverse, ln, pow};
-use dynamo_sim::measure::share::percent;
-use dynamo_sim::measure::{Metric, Scope};
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::{Loaded, load};
+use dynamo_sim_campaign::simulate;
+use dynamo_sim_campaign::statistics::{MedianInterval, level, median_interval, paired};
+use dynamo_sim_core::kernel::math::{beta_p_inverse, ln, pow};
+use dynamo_sim_core::measure::share::percent;
+use dynamo_sim_core::measure::{Metric, Scope};
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::{Loaded, load};
 use rayon::prelude::*;
 
 use crate::common::{assert_golden, read, search_size};

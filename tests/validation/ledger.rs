@@ -205,7 +205,7 @@ fn claims_page_matches_fresh_runs() {
     }
     // Also run the scenarios in this folder that no claim cites.
     let folder = std::path::Path::new("scenarios/claims");
-    let names = dynamo_sim::results::files::sorted_entries(folder).expect("it is part of the repository");
+    let names = dynamo_sim_results::files::sorted_entries(folder).expect("it is part of the repository");
     let paths: Vec<String> = names.iter().map(|name| format!("scenarios/claims/{name}")).collect();
     for path in &paths {
         simulated.entry(path).or_insert_with(|| simulate(path));

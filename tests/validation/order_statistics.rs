@@ -2,11 +2,11 @@
 //! of n delays (David and Nagaraja, "Order Statistics"). The client hop, storage and all other delays are zero.
 //! Agreement shows that the protocol queries and counts the right replicas, and responds at the right time.
 
-use dynamo_sim::cluster;
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::protocol::operation::Outcome;
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
 
 use crate::common::config;
 

@@ -6,13 +6,13 @@
 
 use std::fmt::Write;
 
-use dynamo_sim::campaign::{self};
-use dynamo_sim::kernel::time::Span;
-use dynamo_sim::measure::freshness::Freshness;
-use dynamo_sim::measure::tally::DurationStats;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Disk;
+use dynamo_sim_campaign as campaign;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::freshness::Freshness;
+use dynamo_sim_core::measure::tally::DurationStats;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Disk;
 use rayon::prelude::*;
 use serde_json::Value as Json;
 

@@ -6,9 +6,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use dynamo_sim::{
-    Dialect, Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, Progress, Results, Scenario, Source,
-};
+use dynamo_sim::{Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, Progress, Results, Scenario, Source};
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -26,8 +24,6 @@ struct PageSource {
     /// The path by which each file name was first requested, to detect two paths with the same file name.
     #[expect(clippy::disallowed_types, reason = "a source must be `Sync`, and no run sees this")]
     paths: std::sync::Mutex<BTreeMap<String, String>>,
-    /// Whether the axes come from a link created by a release before 0.14.
-    has_old_axes: bool,
 }
 
 impl Source for PageSource {
@@ -39,9 +35,6 @@ impl Source for PageSource {
     }
     fn text(&self) -> &str {
         &self.text
-    }
-    fn dialect(&self) -> Dialect {
-        if self.has_old_axes { Dialect::from_release(&[0, 13]) } else { Dialect::CURRENT }
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let file_name = name.rsplit(['/', '\\']).next().unwrap_or(name);
@@ -148,15 +141,13 @@ fn scenario(request: &Json) -> Scenario {
     let bytes = |content: &Json| content.as_str().unwrap_or_default().chars().map(|byte| byte as u8).collect();
     let files =
         request["files"].as_object().into_iter().flatten().map(|(name, content)| (name.clone(), bytes(content)));
-    let has_old_axes = request["hasOldAxes"] == true;
-    let scenario = Scenario::from_source(PageSource {
-        name,
-        text,
-        files: files.collect(),
-        paths: Default::default(),
-        has_old_axes,
-    })
-    .max_memory(MEMORY_LIMIT);
+    let mut scenario =
+        Scenario::from_source(PageSource { name, text, files: files.collect(), paths: Default::default() })
+            .max_memory(MEMORY_LIMIT);
+    // Axes in links from before 0.14 keep their meaning.
+    if request["hasOldAxes"] == true {
+        scenario = scenario.of_release(0, 13);
+    }
     match (seed(0), seed(1)) {
         (Some(first), Some(last)) => scenario.seeds(first..=last),
         _ => scenario,

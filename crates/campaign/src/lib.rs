@@ -4,7 +4,6 @@
 //!
 //! | layer | responsibility |
 //! |---|---|
-//! | `check`, `exhaustive`, `shrink`, `fit`, `predict` | the searches and models behind the commands |
 //! | `plan` | planning a scenario's runs and combining their results |
 //! | `advice` | which settings meet the bounds, and which are best |
 //! | `nines` | durability and availability from failure rates |
@@ -16,23 +15,24 @@
 //!
 //! Nothing here opens a file, prints, or starts a thread.
 
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
+
 pub mod advice;
 pub mod aggregate;
-pub mod check;
-pub(crate) mod exhaustive;
-pub(crate) mod fit;
 pub mod harms;
-pub(crate) mod nines;
-pub(crate) mod plan;
-pub mod predict;
+pub mod nines;
+pub mod plan;
 pub mod runs;
-pub mod shrink;
 pub mod statistics;
 pub mod verdicts;
 
+use dynamo_sim_core::{check, cluster, kernel, measure, network, protocol, ring, version, workload};
+use dynamo_sim_data::encoding;
+use dynamo_sim_scenario as scenario;
+
 pub use advice::replication::Replication;
-pub(crate) use advice::replication::{ClientLevels, LEVEL_SEPARATOR, replica_count_label};
-pub(crate) use plan::SummaryOptions;
+pub use advice::replication::{ClientLevels, LEVEL_SEPARATOR, replica_count_label};
+pub use plan::SummaryOptions;
 pub use plan::{Campaign, MAX_RUNS, Results};
 pub use runs::result::{Checks, RunResult, RunSummary};
 pub use runs::simulate::simulate;

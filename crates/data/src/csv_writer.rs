@@ -61,3 +61,19 @@ impl<'a> CsvWriter<'a> {
         self.writer.flush()
     }
 }
+
+/// Encodes rows as CSV. The first row is the header.
+pub fn to_csv(rows: Vec<Vec<String>>) -> Vec<u8> {
+    let mut text = Vec::new();
+    let mut rows = rows.into_iter();
+    let mut writer = CsvWriter::new(&mut text, rows.next().unwrap_or_default());
+    for row in rows {
+        writer.write_row(row);
+    }
+    writer.finish().expect("rows of one length are written to memory");
+    text
+}
+
+pub fn to_strings(fields: &[&str]) -> Vec<String> {
+    fields.iter().map(|field| field.to_string()).collect()
+}

@@ -9,11 +9,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-pub(crate) use serde_json::Value as Json;
+pub use serde_json::Value as Json;
 use serde_json::{Map, Number, json};
 
 /// A type that can be stored in a result file.
-pub(crate) trait Encoded: Sized {
+pub trait Encoded: Sized {
     /// Whether `null` encodes a value of this type. If so, an `Option` of the type is `None` only when the field is
     /// missing.
     const HAS_NULL: bool = false;
@@ -36,7 +36,7 @@ pub(crate) trait Encoded: Sized {
 
 /// A decoding error: a value in a file does not have the expected type.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct SchemaMismatch {
+pub struct SchemaMismatch {
     /// The field names and list indices that lead to the value, innermost first.
     path: Vec<String>,
     expected: &'static str,
@@ -65,7 +65,7 @@ impl fmt::Display for SchemaMismatch {
 
 /// An exception to how a field is normally written and read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FieldRule {
+pub enum FieldRule {
     /// The field is omitted when it is empty.
     Sparse,
     /// Earlier formats lack the field, so it is read as empty when it is missing.
@@ -77,16 +77,17 @@ pub(crate) enum FieldRule {
 
 /// Declares a struct stored in result files. Fields are written in declaration order, following the [`FieldRule`]s in
 /// their brackets. Fields after `and` are computed by methods of the same name, and are never read.
+#[macro_export]
 macro_rules! record {
     (
         $(#[$meta:meta])*
         $vis:vis struct $name:ident {
-            $( $(#[doc = $doc:literal])* $field_vis:vis $field:ident: $type:ty $([$($rule:ident),+])?, )+
+            $( $(#[doc = $doc:literal])* $(#[doc($hidden:ident)])? $field_vis:vis $field:ident: $type:ty $([$($rule:ident),+])?, )+
         }
         $( and { $( $(#[doc = $derived_doc:literal])* $derived:ident: $derived_type:ty, )+ } )?
     ) => {
         $(#[$meta])*
-        $vis struct $name { $( $(#[doc = $doc])* $field_vis $field: $type, )+ }
+        $vis struct $name { $( $(#[doc = $doc])* $(#[doc($hidden)])? $field_vis $field: $type, )+ }
 
         const _: () = {
             use $crate::encoding::*;
@@ -124,9 +125,10 @@ macro_rules! record {
         };
     };
 }
-pub(crate) use record;
+pub use record;
 
 /// Implements `Encoded` for an enum-like type, with one string per value.
+#[macro_export]
 macro_rules! keyed {
     ($type:ty, $all:expr, $key:expr) => {
         const _: () = {
@@ -151,11 +153,11 @@ macro_rules! keyed {
         };
     };
 }
-pub(crate) use keyed;
+pub use keyed;
 
 /// A JSON object under construction.
 #[derive(Default)]
-pub(crate) struct ObjectBuilder(Map<String, Json>);
+pub struct ObjectBuilder(Map<String, Json>);
 
 impl ObjectBuilder {
     pub fn add_field(&mut self, name: &str, rules: &[FieldRule], value: &impl Encoded) {
@@ -180,7 +182,7 @@ impl From<ObjectBuilder> for Json {
 }
 
 /// Rounds a value to six significant digits, the precision of estimates in result files.
-pub(crate) fn round_for_storage(value: f64) -> f64 {
+pub fn round_for_storage(value: f64) -> f64 {
     format!("{value:.5e}").parse().unwrap_or(value)
 }
 
@@ -188,7 +190,7 @@ fn may_be_missing(rules: &[FieldRule]) -> bool {
     rules.contains(&FieldRule::Sparse) || rules.contains(&FieldRule::Defaulted)
 }
 
-pub(crate) fn decode_field<T: Encoded>(object: &Json, name: &str, rules: &[FieldRule]) -> Result<T, SchemaMismatch> {
+pub fn decode_field<T: Encoded>(object: &Json, name: &str, rules: &[FieldRule]) -> Result<T, SchemaMismatch> {
     let value = match object.get(name) {
         Some(json) => T::decode(json),
         None if may_be_missing(rules) => T::empty().ok_or(SchemaMismatch::new("present")),
@@ -197,14 +199,14 @@ pub(crate) fn decode_field<T: Encoded>(object: &Json, name: &str, rules: &[Field
     value.map_err(|mismatch| mismatch.with_parent(&name))
 }
 
-pub(crate) struct FieldSchema {
+pub struct FieldSchema {
     pub name: &'static str,
     pub doc: &'static str,
     pub rules: &'static [FieldRule],
     pub schema: fn() -> Json,
 }
 
-pub(crate) fn object_schema(fields: &[FieldSchema]) -> Json {
+pub fn object_schema(fields: &[FieldSchema]) -> Json {
     let mut properties = Map::new();
     let mut required = Vec::new();
     for field in fields {
@@ -220,7 +222,7 @@ pub(crate) fn object_schema(fields: &[FieldSchema]) -> Json {
     json!({ "type": "object", "properties": properties, "required": required })
 }
 
-pub(crate) fn enum_schema(variants: Vec<Json>) -> Json {
+pub fn enum_schema(variants: Vec<Json>) -> Json {
     json!({ "enum": variants })
 }
 

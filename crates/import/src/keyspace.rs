@@ -122,7 +122,7 @@ fn apply_statements<'a>(
 
 impl<'a> Schema<'a> {
     /// Chooses the keyspace and the table to import, preferring a table that has measured latencies.
-    pub fn choose(
+    pub(crate) fn choose(
         contents: &'a Contents,
         options: &ImportOptions,
         writer: &mut ScenarioWriter,
@@ -188,7 +188,7 @@ impl<'a> Schema<'a> {
     }
 
     /// Returns the replication from the first source that gives it: the option, the keyspace, or the nodes' ownership.
-    pub fn resolve_replication(
+    pub(crate) fn resolve_replication(
         &self,
         topology: &Topology<'_>,
         options: &ImportOptions,
@@ -240,7 +240,7 @@ impl<'a> Schema<'a> {
     }
 
     /// Writes the options of the table.
-    pub fn write_table(&self, writer: &mut ScenarioWriter) -> Result<(), InputError> {
+    pub(crate) fn write_table(&self, writer: &mut ScenarioWriter) -> Result<(), InputError> {
         for (name, (location, value)) in self.keyspace_options.iter().chain(&self.table_options) {
             let invalid = |allowed: &str| location.error("invalid value").field(*name).allowed(allowed);
             let text = match value {
@@ -448,7 +448,7 @@ impl Replication {
     }
 
     /// Returns the largest number of replicas that a data centre may have to hold.
-    pub fn max_factor(&self) -> u32 {
+    pub(crate) fn max_factor(&self) -> u32 {
         match self {
             Replication::Simple(count) | Replication::PerDataCentre(count) => *count,
             Replication::Named(named) => named.iter().map(|(_, count)| *count).max().unwrap_or(0),

@@ -2,18 +2,23 @@
 //!
 //! The `read` module parses the files. The other modules each write one part of the scenario.
 
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
+
 mod clients;
 mod keyspace;
 mod levels;
 mod mechanisms;
 mod ownership;
-pub(crate) mod read;
+pub mod read;
 mod repeated_nodes;
 mod seeds;
 mod storage;
 mod topology;
 mod workload;
 mod writer;
+
+use dynamo_sim_core::{kernel, measure, ring};
+use dynamo_sim_scenario as scenario;
 
 use core::time::Duration;
 

@@ -41,7 +41,7 @@ impl<'a> Ownership<'a> {
     ///
     /// # Errors
     /// Returns an error if no run can be built from the scenario.
-    pub fn new(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Ownership<'a>>, InputError> {
+    pub(crate) fn new(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Ownership<'a>>, InputError> {
         // Build the ring with random tokens. Allocation would turn them into an explicit list, which `fit_tokens` could
         // not tell from tokens that the files supply.
         let spec = &mut loaded.settings[0].spec.clone();
@@ -80,7 +80,7 @@ impl<'a> Ownership<'a> {
 
     /// Returns a `cluster.ring` with explicit tokens that reproduce the printed shares, to replace random tokens that
     /// do not.
-    pub fn fit_tokens(&self) -> Option<Json> {
+    pub(crate) fn fit_tokens(&self) -> Option<Json> {
         let RingKind::RandomTokens { per_node } = self.config.kind else { return None };
         if per_node > MAX_TOKENS_PER_NODE || per_node as usize * self.printed.len() > MAX_TOKENS {
             return None;
@@ -172,7 +172,7 @@ impl<'a> Ownership<'a> {
     }
 
     /// Reports whether the scenario's ring has the printed shares.
-    pub fn report_comparison(&self, are_fitted: bool, location: &SourceLine, writer: &mut ScenarioWriter) {
+    pub(crate) fn report_comparison(&self, are_fitted: bool, location: &SourceLine, writer: &mut ScenarioWriter) {
         let shares = self.simulated_shares();
         let name = |node: &NodeId| &self.names[node.index()];
         let text = format_list(

@@ -58,7 +58,10 @@ fn token_allocation(contents: &Contents) -> Allocation<'_> {
 }
 
 impl<'a> Topology<'a> {
-    pub fn from_contents(contents: &'a Contents, writer: &mut ScenarioWriter) -> Result<Topology<'a>, InputError> {
+    pub(crate) fn from_contents(
+        contents: &'a Contents,
+        writer: &mut ScenarioWriter,
+    ) -> Result<Topology<'a>, InputError> {
         let ring_nodes = collect_nodes(&contents.ring, true, writer)?;
         let status_nodes = collect_nodes(&contents.status, false, writer)?;
         super::repeated_nodes::check(status_nodes.iter().map(|node| (node.row, node.table)))?;
@@ -100,19 +103,19 @@ impl<'a> Topology<'a> {
     }
 
     /// Returns the names of the data centres in the files.
-    pub fn data_centres(&self) -> Vec<&'a str> {
+    pub(crate) fn data_centres(&self) -> Vec<&'a str> {
         let mut seen = BTreeSet::new();
         self.nodes.iter().map(|node| node.row.data_centre.as_str()).filter(|name| seen.insert(*name)).collect()
     }
 
     /// Returns the racks of a data centre, by their names in the files.
-    pub fn racks(&self, data_centre: &str) -> BTreeSet<&'a str> {
+    pub(crate) fn racks(&self, data_centre: &str) -> BTreeSet<&'a str> {
         let members = self.nodes.iter().filter(|node| node.row.data_centre == data_centre);
         members.map(|node| node.row.rack.as_str()).collect()
     }
 
     /// Returns the scenario's name for the first node whose address matches.
-    pub fn find_node(&self, matches: impl Fn(&str) -> bool) -> Option<String> {
+    pub(crate) fn find_node(&self, matches: impl Fn(&str) -> bool) -> Option<String> {
         self.nodes.iter().position(|node| matches(&node.row.address)).map(node_name)
     }
 
@@ -121,14 +124,14 @@ impl<'a> Topology<'a> {
     }
 
     /// Returns the number of members in the smallest data centre.
-    pub fn min_member_count(&self) -> Option<u32> {
+    pub(crate) fn min_member_count(&self) -> Option<u32> {
         let count = |name: &str| self.members().filter(|node| node.row.data_centre == name).count() as u32;
         self.data_centres().into_iter().map(count).min()
     }
 
     /// Infers the replication factor from the `Owns (effective)` column. Its values add up to 100 % per replica, so 300
     /// % means a factor of 3. That holds in each data centre, or across the cluster under SimpleStrategy.
-    pub fn infer_replication(&self) -> Option<(Replication, &'a SourceLine)> {
+    pub(crate) fn infer_replication(&self) -> Option<(Replication, &'a SourceLine)> {
         let table = self.nodes.first()?.table;
         // A plain `Owns` column always adds up to 100 %, so trust a factor of 1 only if the header says `(effective)`.
         let total = self.infer_factor(None).filter(|factor| *factor > 1 || *factor == 1 && table.is_effective)?;
@@ -154,14 +157,14 @@ impl<'a> Topology<'a> {
 
     /// Returns whether the printed shares may describe the keyspace `system_traces`, which `nodetool` shows if there is
     /// no user keyspace. The signs are at most two replicas, and only a few hundred kilobytes on each node.
-    pub fn may_show_system_shares(&self) -> bool {
+    pub(crate) fn may_show_system_shares(&self) -> bool {
         let shares: f64 = self.members().filter_map(|node| node.row.owns).sum();
         shares < 250.0 && self.members().all(|node| node.row.load.is_some_and(|bytes| bytes < 1e6))
     }
 
     /// Names the regions, and writes them and the nodes. If the files show no nodes, their number comes from `--nodes`
     /// or is assumed.
-    pub fn write_regions_and_nodes(
+    pub(crate) fn write_regions_and_nodes(
         &mut self,
         replication: &Replication,
         options: &ImportOptions,
@@ -217,7 +220,7 @@ impl<'a> Topology<'a> {
         std::iter::once(base.clone()).chain(numbered).find(|name| taken.insert(name.clone())).unwrap_or_default()
     }
 
-    pub fn region_name(&self, data_centre: &str) -> &str {
+    pub(crate) fn region_name(&self, data_centre: &str) -> &str {
         self.regions.iter().find(|(name, _)| name == data_centre).map_or("", |(_, region)| region)
     }
 
@@ -296,7 +299,7 @@ impl<'a> Topology<'a> {
     }
 
     /// Writes the replication factor, the partitioner and the tokens.
-    pub fn write_placement(
+    pub(crate) fn write_placement(
         &self,
         replication: &Replication,
         contents: &Contents,
@@ -394,7 +397,7 @@ impl<'a> Topology<'a> {
     }
 
     /// Reports how tokens are positioned when `nodetool ring` has not supplied them.
-    pub fn report_token_positions(&self, are_fitted: bool, contents: &Contents, writer: &mut ScenarioWriter) {
+    pub(crate) fn report_token_positions(&self, are_fitted: bool, contents: &Contents, writer: &mut ScenarioWriter) {
         if self.has_tokens {
             return;
         }
@@ -441,12 +444,12 @@ impl<'a> Topology<'a> {
     }
 
     /// Returns each member's printed ownership in per cent, and the table's location; `None` unless all are printed.
-    pub fn printed_shares(&self) -> Option<(Vec<f64>, &'a SourceLine)> {
+    pub(crate) fn printed_shares(&self) -> Option<(Vec<f64>, &'a SourceLine)> {
         Some((self.members().map(|node| node.row.owns).collect::<Option<_>>()?, &self.nodes.first()?.table.location))
     }
 
     /// Writes the size of one copy of the data. A node whose load is not shown counts as the mean of its data centre.
-    pub fn write_data_size(&self, replication: &Replication, writer: &mut ScenarioWriter) {
+    pub(crate) fn write_data_size(&self, replication: &Replication, writer: &mut ScenarioWriter) {
         let groups: Vec<(Option<&str>, u32)> = match replication {
             Replication::Simple(count) => vec![(None, *count)],
             Replication::PerDataCentre(count) => {

@@ -21,11 +21,11 @@ pub(super) struct ScenarioWriter {
 }
 
 impl ScenarioWriter {
-    pub fn new(store: Store, findings: Findings) -> ScenarioWriter {
+    pub(crate) fn new(store: Store, findings: Findings) -> ScenarioWriter {
         ScenarioWriter { store, findings, tree: skeleton(store) }
     }
 
-    pub fn to_json(&self) -> Json {
+    pub(crate) fn to_json(&self) -> Json {
         let mut tree = self.tree.clone();
         if let Json::Object(fields) = &mut tree {
             fields.retain(|_, value| *value != json!({}));
@@ -34,12 +34,12 @@ impl ScenarioWriter {
     }
 
     /// Sets a field, even to its default. The client group has the path `clients.0`.
-    pub fn set(&mut self, path: &str, value: Json) {
+    pub(crate) fn set(&mut self, path: &str, value: Json) {
         insert(&mut self.tree, path, value);
     }
 
     /// Sets a field unless the scenario means the same without it.
-    pub fn set_unless_default(&mut self, path: &str, value: Json) {
+    pub(crate) fn set_unless_default(&mut self, path: &str, value: Json) {
         let baseline = skeleton(self.store);
         let mut modified = skeleton(self.store);
         insert(&mut modified, path, value.clone());
@@ -49,26 +49,26 @@ impl ScenarioWriter {
     }
 
     /// Records where the value at a path comes from.
-    pub fn set_origin(&mut self, path: &str, origin: ValueOrigin) {
+    pub(crate) fn set_origin(&mut self, path: &str, origin: ValueOrigin) {
         self.tree["origins"][path] = origin.encode();
     }
 
     /// Reports an assumption, and records it as the origin of the value at a path.
-    pub fn report_assumed_field(&mut self, subject: &str, path: &str, text: impl Display, option: &str) {
+    pub(crate) fn report_assumed_field(&mut self, subject: &str, path: &str, text: impl Display, option: &str) {
         self.set_origin(path, ValueOrigin::Assumed);
         self.report_assumed(subject, text, option);
     }
 
     /// Withdraws an assumption because a file supplies the value. Returns `false` if there was no assumption, because
     /// an option gave the value.
-    pub fn retract_assumption(&mut self, subject: &str, path: &str) -> bool {
+    pub(crate) fn retract_assumption(&mut self, subject: &str, path: &str) -> bool {
         self.findings.assumed.retain(|finding| finding.subject != subject);
         self.tree["origins"].as_object_mut().and_then(|origins| origins.shift_remove(path)).is_some()
     }
 
     /// Removes the assumptions that `overrides` have replaced. An assumption may suggest `--set` options as its
     /// `source`, and is removed if the user gave all of them.
-    pub fn retract_overridden(&mut self, overrides: &[(String, String)]) {
+    pub(crate) fn retract_overridden(&mut self, overrides: &[(String, String)]) {
         let is_given = |option: &str| overrides.iter().any(|(path, _)| option.starts_with(&format!("{path}=")));
         self.findings.assumed.retain(|finding| match finding.source.strip_prefix("--set ") {
             Some(options) => !options.split(" --set ").all(is_given),
@@ -77,26 +77,26 @@ impl ScenarioWriter {
     }
 
     /// Returns the store's default for a cluster field.
-    pub fn store_default(&self, path: &str) -> Json {
+    pub(crate) fn store_default(&self, path: &str) -> Json {
         self.store.defaults().pointer(&format!("/{}", path.replace('.', "/"))).cloned().unwrap_or_default()
     }
 
     /// Sets a field unless the value is its default, and reports the source.
-    pub fn set_and_report(&mut self, subject: &str, path: &str, value: Json, source: impl Display) {
+    pub(crate) fn set_and_report(&mut self, subject: &str, path: &str, value: Json, source: impl Display) {
         self.report_taken(subject, format_value(&value), source);
         self.set_unless_default(path, value);
     }
 
-    pub fn report_taken(&mut self, subject: &str, text: impl Display, source: impl Display) {
+    pub(crate) fn report_taken(&mut self, subject: &str, text: impl Display, source: impl Display) {
         self.findings.taken.push(new_finding(subject, text, source));
     }
 
-    pub fn report_assumed(&mut self, subject: &str, text: impl Display, option: &str) {
+    pub(crate) fn report_assumed(&mut self, subject: &str, text: impl Display, option: &str) {
         self.findings.assumed.push(new_finding(subject, text, option));
     }
 
     /// Reports a value as taken from an option if `is_given`, and otherwise as assumed.
-    pub fn report_given_or_assumed(
+    pub(crate) fn report_given_or_assumed(
         &mut self,
         is_given: bool,
         subject: &str,
@@ -111,7 +111,7 @@ impl ScenarioWriter {
         }
     }
 
-    pub fn report_not_simulated(&mut self, subject: &str, text: impl Display, source: impl Display) {
+    pub(crate) fn report_not_simulated(&mut self, subject: &str, text: impl Display, source: impl Display) {
         self.findings.not_simulated.push(new_finding(subject, text, source));
     }
 }

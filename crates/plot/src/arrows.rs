@@ -9,23 +9,23 @@ const LENGTH: f64 = 18.0;
 const HEAD_LENGTH: f64 = 8.0;
 const HEAD_WIDTH: f64 = 9.0;
 
-pub const RIGHT: CanvasPoint = (1.0, 0.0);
-pub const UP: CanvasPoint = (0.0, -1.0);
+pub(crate) const RIGHT: CanvasPoint = (1.0, 0.0);
+pub(crate) const UP: CanvasPoint = (0.0, -1.0);
 
 #[derive(Clone, Copy)]
-pub struct Arrow {
+pub(crate) struct Arrow {
     tip: CanvasPoint,
     /// A unit vector.
     direction: CanvasPoint,
 }
 
 impl Arrow {
-    pub fn new(tip: CanvasPoint, direction: CanvasPoint) -> Arrow {
+    pub(crate) fn new(tip: CanvasPoint, direction: CanvasPoint) -> Arrow {
         Arrow { tip, direction }
     }
 
     /// Returns the arrow for a point with one infinite coordinate. `position` gives the finite coordinate in pixels.
-    pub fn for_point(point: &Point, position: CanvasPoint, plot_area: &PlotArea) -> Option<Arrow> {
+    pub(crate) fn for_point(point: &Point, position: CanvasPoint, plot_area: &PlotArea) -> Option<Arrow> {
         if point.x == f64::INFINITY && plot_area.y.contains(point.y) {
             Some(Arrow { tip: (plot_area.x.to_pixel(point.x), position.1), direction: RIGHT })
         } else if point.y == f64::INFINITY && plot_area.x.contains(point.x) {
@@ -36,21 +36,21 @@ impl Arrow {
     }
 
     /// Moves an upward arrow down until its tail is at the height `tail`.
-    pub fn lowered_to(self, tail: f64) -> Arrow {
+    pub(crate) fn lowered_to(self, tail: f64) -> Arrow {
         Arrow { tip: (self.tip.0, self.tip.1.max(tail - LENGTH)), ..self }
     }
 
-    pub fn tail(self) -> CanvasPoint {
+    pub(crate) fn tail(self) -> CanvasPoint {
         self.offset(LENGTH, 0.0)
     }
 
     /// Returns the area that labels must avoid.
-    pub fn bounds(self) -> Rect {
+    pub(crate) fn bounds(self) -> Rect {
         let (width, height) = if self.direction.1 == 0.0 { (LENGTH, HEAD_WIDTH) } else { (HEAD_WIDTH, LENGTH) };
         Rect::centered_at(self.offset(LENGTH / 2.0, 0.0), width, height)
     }
 
-    pub fn draw(self, color: Color, canvas: &mut dyn Canvas) {
+    pub(crate) fn draw(self, color: Color, canvas: &mut dyn Canvas) {
         canvas.line(&[self.tail(), self.offset(HEAD_LENGTH / 2.0, 0.0)], color, 2.0, SOLID);
         let [left, right] = [-0.5, 0.5].map(|side| self.offset(HEAD_LENGTH, side * HEAD_WIDTH));
         canvas.area(&[self.tip, left, right], color);

@@ -9,7 +9,7 @@ pub const APPROXIMATE_MARK: &str = "~";
 
 /// The padding of an axis, in pixels.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub struct AxisPadding {
+pub(crate) struct AxisPadding {
     /// The space before the smallest value.
     pub before: f64,
     /// The space after the largest value.
@@ -20,7 +20,7 @@ pub struct AxisPadding {
 
 /// Maps the values of an axis to positions in pixels.
 #[derive(Clone, PartialEq, Debug)]
-pub struct AxisMapping {
+pub(crate) struct AxisMapping {
     kind: Kind,
     /// The position of the smallest value.
     begin: f64,
@@ -42,7 +42,7 @@ enum Kind {
 
 /// A tick with its position and label. A minor grid line is a tick without a label.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Tick {
+pub(crate) struct Tick {
     /// The position in pixels.
     pub position: f64,
     /// The label; empty for a minor grid line.
@@ -51,7 +51,7 @@ pub struct Tick {
 
 impl AxisMapping {
     /// Creates a mapping for `values` that runs from pixel `from` to pixel `to`.
-    pub fn new(axis: &Axis, values: &[f64], from: f64, to: f64, padding: AxisPadding) -> AxisMapping {
+    pub(crate) fn new(axis: &Axis, values: &[f64], from: f64, to: f64, padding: AxisPadding) -> AxisMapping {
         let finite = || values.iter().copied().filter(|value| value.is_finite());
         let direction = if to > from { 1.0 } else { -1.0 };
         let mut begin = from + direction * padding.before;
@@ -77,28 +77,28 @@ impl AxisMapping {
     }
 
     /// Returns the position of a value, clamped to the ends of the axis.
-    pub fn to_pixel(&self, value: f64) -> f64 {
+    pub(crate) fn to_pixel(&self, value: f64) -> f64 {
         self.to_pixel_with_overshoot(value, 0.0)
     }
 
     /// Returns the position of a value, extrapolated beyond the ends of the axis.
-    pub fn to_pixel_unclamped(&self, value: f64) -> f64 {
+    pub(crate) fn to_pixel_unclamped(&self, value: f64) -> f64 {
         self.to_pixel_with_overshoot(value, 1e6)
     }
 
     /// Returns the smallest and the largest position on the axis, with a small tolerance for rounding.
-    pub fn pixel_range(&self) -> (f64, f64) {
+    pub(crate) fn pixel_range(&self) -> (f64, f64) {
         let begin = self.zero.unwrap_or(self.begin);
         (begin.min(self.end) - 0.01, begin.max(self.end) + 0.01)
     }
 
     /// Returns whether a value lies on the axis.
-    pub fn contains(&self, value: f64) -> bool {
+    pub(crate) fn contains(&self, value: f64) -> bool {
         value.is_finite() && (self.to_pixel_unclamped(value) - self.to_pixel(value)).abs() < 0.01
     }
 
     /// Like [`AxisMapping::contains`], but false for a zero that a logarithmic axis has no place for.
-    pub fn has_position_for(&self, value: f64) -> bool {
+    pub(crate) fn has_position_for(&self, value: f64) -> bool {
         let lacks_zero = matches!(self.kind, Kind::Log { .. }) && self.zero.is_none();
         self.contains(value) && (value > 0.0 || !lacks_zero)
     }
@@ -118,12 +118,12 @@ impl AxisMapping {
     }
 
     /// Returns the position of the break between the zeros and the smallest positive value.
-    pub fn break_position(&self) -> Option<f64> {
+    pub(crate) fn break_position(&self) -> Option<f64> {
         self.zero.map(|zero| zero + (self.begin - zero) * 0.8)
     }
 
     /// Returns the width of each name's slot in pixels; `None` on a numeric axis.
-    pub fn category_width(&self) -> Option<f64> {
+    pub(crate) fn category_width(&self) -> Option<f64> {
         match &self.kind {
             Kind::Names(names) => Some((self.end - self.begin).abs() / names.len().max(1) as f64),
             _ => None,
@@ -131,7 +131,7 @@ impl AxisMapping {
     }
 
     /// Returns ticks that are roughly `spacing` pixels or more apart.
-    pub fn ticks(&self, spacing: f64) -> Vec<Tick> {
+    pub(crate) fn ticks(&self, spacing: f64) -> Vec<Tick> {
         let length = (self.end - self.begin).abs();
         let mut ticks = match &self.kind {
             Kind::Names(names) => {
@@ -150,7 +150,7 @@ impl AxisMapping {
 
     /// Returns the densest labelled ticks whose labels do not overlap, starting from about `spacing` pixels.
     /// `label_length` measures a label.
-    pub fn legible_ticks(&self, spacing: f64, label_length: &dyn Fn(&str) -> f64) -> Vec<Tick> {
+    pub(crate) fn legible_ticks(&self, spacing: f64, label_length: &dyn Fn(&str) -> f64) -> Vec<Tick> {
         let mut ticks = self.spaced_ticks(spacing, label_length);
         // Unlike a linear scale, a logarithmic one cannot be continued by eye beyond its last tick.
         for end in [self.begin, self.end] {
@@ -323,7 +323,7 @@ fn min_max(values: impl Iterator<Item = f64> + Clone, fallback: (f64, f64)) -> (
 }
 
 /// Returns the smallest number of the form 1, 2 or 5 times a power of ten that is at least `min`.
-pub fn nice_step(min: f64) -> f64 {
+pub(crate) fn nice_step(min: f64) -> f64 {
     if !(min.is_finite() && min > 0.0) {
         return 1.0;
     }
@@ -333,7 +333,7 @@ pub fn nice_step(min: f64) -> f64 {
 }
 
 /// Formats a value with enough digits to distinguish ticks that are `step` apart.
-pub fn format_tick(value: f64, form: NumberFormat, step: f64) -> String {
+pub(crate) fn format_tick(value: f64, form: NumberFormat, step: f64) -> String {
     if value != 0.0 && step != 0.0 && step.abs() < 1e-9 && value.abs() < 1e-6 {
         return scientific(value, step);
     }
@@ -364,7 +364,12 @@ fn scientific(value: f64, step: f64) -> String {
 }
 
 /// Formats a value and its interval with three significant digits.
-pub fn format_estimate(value: f64, interval: Option<(f64, f64)>, is_approximate: bool, form: NumberFormat) -> String {
+pub(crate) fn format_estimate(
+    value: f64,
+    interval: Option<(f64, f64)>,
+    is_approximate: bool,
+    form: NumberFormat,
+) -> String {
     let text = |value: f64| format_tick(value, form, value / 100.0);
     let Some((low, high)) = interval else { return text(value) };
     let mark = if is_approximate { APPROXIMATE_MARK } else { "" };

@@ -18,7 +18,7 @@ const HATCH_DIRECTIONS: [&[CanvasPoint]; 7] = [
 ];
 
 /// Draws a hatched rectangle from its upper left to its lower right corner.
-pub fn draw_bar(from: CanvasPoint, to: CanvasPoint, style: Style, color: Color, canvas: &mut dyn Canvas) {
+pub(crate) fn draw_bar(from: CanvasPoint, to: CanvasPoint, style: Style, color: Color, canvas: &mut dyn Canvas) {
     fill_rect(from, to, color, canvas);
     let bar_width = to.0 - from.0;
     let bar_height = to.1 - from.1;
@@ -40,12 +40,17 @@ pub fn draw_bar(from: CanvasPoint, to: CanvasPoint, style: Style, color: Color, 
 }
 
 /// Returns the length of the tip of a pointed bar that is `height` high.
-pub fn tip_length(height: f64) -> f64 {
+pub(crate) fn tip_length(height: f64) -> f64 {
     height.max(6.0)
 }
 
 /// Draws a bar whose right end is pointed, to show that it is cut off.
-pub fn draw_pointed_bar((left, top): CanvasPoint, (right, bottom): CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
+pub(crate) fn draw_pointed_bar(
+    (left, top): CanvasPoint,
+    (right, bottom): CanvasPoint,
+    color: Color,
+    canvas: &mut dyn Canvas,
+) {
     let neck = right - tip_length(bottom - top);
     canvas.area(&[(left, top), (neck, top), (right, top.midpoint(bottom)), (neck, bottom), (left, bottom)], color);
 }

@@ -101,6 +101,6 @@ impl Canvas for NullCanvas {
     fn text(&mut self, _: &str, _: CanvasPoint, _: Align, _: f64, _: Color) {}
 }
 
-pub fn fill_rect(from: CanvasPoint, to: CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
+pub(crate) fn fill_rect(from: CanvasPoint, to: CanvasPoint, color: Color, canvas: &mut dyn Canvas) {
     canvas.area(&[from, (to.0, from.1), to, (from.0, to.1)], color);
 }

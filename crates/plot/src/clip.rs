@@ -6,7 +6,7 @@ use crate::figure::Point;
 
 /// The two axes of a panel.
 #[derive(Clone, Copy)]
-pub struct PlotArea<'a> {
+pub(crate) struct PlotArea<'a> {
     pub x: &'a AxisMapping,
     pub y: &'a AxisMapping,
 }
@@ -16,7 +16,7 @@ type Edge = Box<dyn Fn(CanvasPoint) -> f64>;
 
 impl PlotArea<'_> {
     /// Returns the position of a point, even if it lies beyond the axes.
-    pub fn to_pixel(self, point: &Point) -> CanvasPoint {
+    pub(crate) fn to_pixel(self, point: &Point) -> CanvasPoint {
         (self.x.to_pixel_unclamped(point.x), self.y.to_pixel_unclamped(point.y))
     }
 
@@ -34,7 +34,7 @@ impl PlotArea<'_> {
     }
 
     /// Returns the parts of a line that lie within the axes, or above `floor` if it is given.
-    pub fn clip_line(&self, line: &[CanvasPoint], floor: Option<f64>) -> Vec<Vec<CanvasPoint>> {
+    pub(crate) fn clip_line(&self, line: &[CanvasPoint], floor: Option<f64>) -> Vec<Vec<CanvasPoint>> {
         let clip = |parts: Vec<Vec<CanvasPoint>>, edge: &Edge| {
             parts.iter().flat_map(|part| clip_to_edge(part, edge)).collect()
         };
@@ -43,7 +43,7 @@ impl PlotArea<'_> {
 
     /// Returns the polygons of the interval band along a line. A point without an interval leaves a gap, since a
     /// zero-width band would imply certainty. An unbounded band reaches the edge.
-    pub fn interval_bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<CanvasPoint>> {
+    pub(crate) fn interval_bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<CanvasPoint>> {
         let intervals: Vec<_> = points.map(|point| self.interval_ends(point)).collect();
         let mut bands = Vec::new();
         for run in intervals.split(Option::is_none) {

@@ -8,25 +8,25 @@ use ab_glyph::{Font, FontRef, GlyphId};
 /// The font size of the title.
 pub const TITLE: f64 = 20.0;
 /// The font size of the subtitle and axis labels.
-pub const BODY_SIZE: f64 = 13.0;
+pub(crate) const BODY_SIZE: f64 = 13.0;
 /// The font size of ticks, labels and notes.
 pub const SMALL: f64 = 12.0;
 
 /// The embedded TrueType file.
-pub const FONT_BYTES: &[u8] = include_bytes!("DejaVuSans-subset.ttf");
+pub(crate) const FONT_BYTES: &[u8] = include_bytes!("DejaVuSans-subset.ttf");
 
-pub fn font() -> FontRef<'static> {
+pub(crate) fn font() -> FontRef<'static> {
     FontRef::try_from_slice(FONT_BYTES).expect("embedded font is valid")
 }
 
 /// Returns the number of font units per em.
-pub fn units_per_em(font: &FontRef<'_>) -> f64 {
+pub(crate) fn units_per_em(font: &FontRef<'_>) -> f64 {
     f64::from(font.units_per_em().expect("embedded font defines units per em"))
 }
 
 #[cfg(not(target_family = "wasm"))]
 /// Returns the line height in ems, from descender to ascender.
-pub fn line_height_em() -> f64 {
+pub(crate) fn line_height_em() -> f64 {
     f64::from(font().height_unscaled()) / units_per_em(&font())
 }
 
@@ -37,12 +37,12 @@ pub fn width(text: &str, size: f64) -> f64 {
 }
 
 /// Returns the width of the widest text; 0 if there are no texts.
-pub fn max_text_width(texts: impl IntoIterator<Item = impl AsRef<str>>, size: f64) -> f64 {
+pub(crate) fn max_text_width(texts: impl IntoIterator<Item = impl AsRef<str>>, size: f64) -> f64 {
     texts.into_iter().map(|text| width(text.as_ref(), size)).fold(0.0, f64::max)
 }
 
 /// Returns the minimum width at which [`wrapped`] does not truncate `text`.
-pub fn min_wrap_width(text: &str, size: f64) -> f64 {
+pub(crate) fn min_wrap_width(text: &str, size: f64) -> f64 {
     max_text_width(text.split_ascii_whitespace().flat_map(|word| word.split_inclusive('_')), size)
 }
 
@@ -52,7 +52,7 @@ pub fn has_glyph(character: char) -> bool {
 }
 
 /// Returns the glyphs of text, each with its start and end position in font units.
-pub fn glyphs(font: &FontRef<'_>, text: &str) -> Vec<(GlyphId, f64, f64)> {
+pub(crate) fn glyphs(font: &FontRef<'_>, text: &str) -> Vec<(GlyphId, f64, f64)> {
     let mut cursor = 0.0;
     let position_glyph = |c: char| {
         let glyph = font.glyph_id(c);

@@ -26,7 +26,7 @@ pub(crate) enum End {
 }
 
 impl End {
-    pub fn new(value: f64, is_on_axis: bool) -> End {
+    pub(crate) fn new(value: f64, is_on_axis: bool) -> End {
         if value.is_infinite() {
             End::Unbounded
         } else if is_on_axis {
@@ -46,11 +46,11 @@ pub(crate) struct ErrorBar {
 }
 
 impl ErrorBar {
-    pub const PLAIN: ErrorBar = ErrorBar { low: End::OnAxis, high: End::OnAxis, is_approximate: false };
+    pub(crate) const PLAIN: ErrorBar = ErrorBar { low: End::OnAxis, high: End::OnAxis, is_approximate: false };
 
     /// Draws the bar between the positions of its lower and upper end. `direction` is the unit vector in which values
     /// rise.
-    pub fn draw(
+    pub(crate) fn draw(
         self,
         ends: [CanvasPoint; 2],
         direction: CanvasPoint,
@@ -62,7 +62,7 @@ impl ErrorBar {
     }
 
     /// Draws the bar so that its ends stay visible under markers at these positions.
-    pub fn draw_under(
+    pub(crate) fn draw_under(
         self,
         markers: &[CanvasPoint],
         [low, high]: [CanvasPoint; 2],

@@ -1,7 +1,7 @@
 //! Positions labels near their targets without overlaps.
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Rect {
+pub(crate) struct Rect {
     pub x: f64,
     pub y: f64,
     pub width: f64,
@@ -9,12 +9,12 @@ pub struct Rect {
 }
 
 impl Rect {
-    pub fn centered_at((x, y): (f64, f64), width: f64, height: f64) -> Rect {
+    pub(crate) fn centered_at((x, y): (f64, f64), width: f64, height: f64) -> Rect {
         Rect { x: x - width / 2.0, y: y - height / 2.0, width, height }
     }
 
     /// Returns whether the two rectangles overlap.
-    pub fn overlaps(&self, other: &Rect) -> bool {
+    pub(crate) fn overlaps(&self, other: &Rect) -> bool {
         self.x < other.x + other.width
             && other.x < self.x + self.width
             && self.y < other.y + other.height
@@ -22,7 +22,7 @@ impl Rect {
     }
 
     /// Returns whether `other` lies within this rectangle.
-    pub fn contains(&self, other: &Rect) -> bool {
+    pub(crate) fn contains(&self, other: &Rect) -> bool {
         other.x >= self.x
             && other.y >= self.y
             && other.x + other.width <= self.x + self.width
@@ -30,18 +30,18 @@ impl Rect {
     }
 
     /// Returns the point of this rectangle that is nearest to the given point.
-    pub fn nearest_point(&self, (x, y): (f64, f64)) -> (f64, f64) {
+    pub(crate) fn nearest_point(&self, (x, y): (f64, f64)) -> (f64, f64) {
         (x.clamp(self.x, self.x + self.width), y.clamp(self.y, self.y + self.height))
     }
 
     /// Returns the distance from this rectangle to a point.
-    pub fn distance(&self, (x, y): (f64, f64)) -> f64 {
+    pub(crate) fn distance(&self, (x, y): (f64, f64)) -> f64 {
         let near = self.nearest_point((x, y));
         ((near.0 - x) * (near.0 - x) + (near.1 - y) * (near.1 - y)).sqrt()
     }
 
     /// Returns whether a line segment passes through this rectangle.
-    pub fn intersects_segment(&self, (from, to): Segment) -> bool {
+    pub(crate) fn intersects_segment(&self, (from, to): Segment) -> bool {
         // Clips the segment's parameter range, from 0 to 1, against all four sides (Liang and Barsky 1984).
         let (dx, dy) = (to.0 - from.0, to.1 - from.1);
         let mut enter = 0.0_f64;
@@ -67,11 +67,11 @@ impl Rect {
 }
 
 /// A straight line between two points.
-pub type Segment = ((f64, f64), (f64, f64));
+pub(crate) type Segment = ((f64, f64), (f64, f64));
 
 /// A label to be placed.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct LabelRequest {
+pub(crate) struct LabelRequest {
     pub anchor: (f64, f64),
     pub size: (f64, f64),
     /// The side of the target that is tried first.
@@ -80,7 +80,7 @@ pub struct LabelRequest {
 
 /// The preferred position of a label relative to its target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum LabelSide {
+pub(crate) enum LabelSide {
     /// Anywhere around a point.
     Around,
     /// To the right of the end of a line, higher or lower if need be.
@@ -92,7 +92,12 @@ const RINGS: u32 = 14;
 
 /// Finds a box for each label, in order. Boxes lie inside `bounds`, do not overlap, are as near as possible to their
 /// targets, and cover as few markers and lines as possible. A label without room gets `None`.
-pub fn place_labels(labels: &[LabelRequest], marks: &[Rect], lines: &[Segment], bounds: Rect) -> Vec<Option<Rect>> {
+pub(crate) fn place_labels(
+    labels: &[LabelRequest],
+    marks: &[Rect],
+    lines: &[Segment],
+    bounds: Rect,
+) -> Vec<Option<Rect>> {
     let mut obstacles = Obstacles { marks, lines, bounds, occupied: Vec::new() };
     let mut rects = Vec::new();
     for label in labels {
@@ -172,7 +177,7 @@ impl Obstacles<'_> {
 
 /// Returns the centres of labels in a row or a column, given each label's preferred centre and its length. The labels
 /// keep their order, and overlapping ones move apart around their common centre, between `from` and `to`.
-pub fn spread_labels(preferred: &[(f64, f64)], from: f64, to: f64) -> Vec<f64> {
+pub(crate) fn spread_labels(preferred: &[(f64, f64)], from: f64, to: f64) -> Vec<f64> {
     /// Labels that touch each other.
     struct Run {
         labels: Vec<usize>,

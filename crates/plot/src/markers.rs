@@ -5,11 +5,11 @@ use crate::canvas::CanvasPoint;
 /// Half the width of a dot.
 const DOT_RADIUS: f64 = 4.6;
 /// Width of the line around a dot.
-pub const MARKER_STROKE_WIDTH: f64 = 1.4;
+pub(crate) const MARKER_STROKE_WIDTH: f64 = 1.4;
 
 /// The marker shape for each colour, centred on the origin: circle, square, triangle, diamond, wedge, cross and
 /// hexagon.
-pub const MARKERS: [&[CanvasPoint]; 7] = [
+pub(crate) const MARKERS: [&[CanvasPoint]; 7] = [
     &[
         (1.0, 0.0),
         (0.924, 0.383),
@@ -50,6 +50,6 @@ pub const MARKERS: [&[CanvasPoint]; 7] = [
 ];
 
 /// Returns half the width of a marker. Markers on lines are small.
-pub fn marker_size(is_small: bool) -> f64 {
+pub(crate) fn marker_size(is_small: bool) -> f64 {
     if is_small { 3.2 } else { DOT_RADIUS }
 }

@@ -15,7 +15,7 @@ pub(crate) const FINE_GRID: Color = GRID.with_alpha(0.4);
 pub(crate) const SHADE: Color = GRAY.with_alpha(0.14);
 
 /// The colour-blind-safe palette of Okabe and Ito (2008), without its yellow, which is too light for lines on white.
-pub const COLORS: [Color; 7] = [
+pub(crate) const COLORS: [Color; 7] = [
     Color::solid("c0", (0, 114, 178)),
     Color::solid("c1", (213, 94, 0)),
     Color::solid("c2", (0, 158, 115)),
@@ -26,7 +26,7 @@ pub const COLORS: [Color; 7] = [
 ];
 
 /// Darker variants of the palette, which give text enough contrast.
-pub const TEXT_COLORS: [Color; 7] = [
+pub(crate) const TEXT_COLORS: [Color; 7] = [
     Color::solid("t0", (0, 99, 156)),
     Color::solid("t1", (179, 79, 0)),
     Color::solid("t2", (0, 122, 89)),

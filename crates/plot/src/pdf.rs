@@ -26,7 +26,7 @@ struct Page {
 }
 
 /// Renders a drawing of `size` as a PDF file, scaled by `scale`.
-pub fn render(title: &str, size: CanvasPoint, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
+pub(crate) fn render(title: &str, size: CanvasPoint, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
     let [unit, page_width, page_height] =
         [1.0, size.0, size.1].map(|length| (length * scale * POINTS_PER_PIXEL) as f32);
     let mut canvas = Page { content: Content::new(), characters: BTreeMap::new(), opacities: BTreeSet::new() };

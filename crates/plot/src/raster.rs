@@ -20,10 +20,10 @@ const SCALE: usize = 2;
 /// The number of supersampled pixels for each pixel of the figure, along each axis.
 const SAMPLES_PER_PIXEL: f64 = 2.0 * SCALE as f64;
 
-pub struct RasterCanvas<'a>(DrawingArea<&'a mut Bitmap, Shift>);
+pub(crate) struct RasterCanvas<'a>(DrawingArea<&'a mut Bitmap, Shift>);
 
 /// Rasterizes a drawing of `size`.
-pub fn rasterize(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
+pub(crate) fn rasterize(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
     let mut bitmap = Bitmap::white(size.0 as usize * SCALE, size.1 as usize * SCALE);
     assert!(register_font("sans-serif", FontStyle::Normal, FONT_BYTES).is_ok(), "embedded font is invalid");
     draw(&mut RasterCanvas((&mut bitmap).into_drawing_area()));

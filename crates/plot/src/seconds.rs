@@ -13,7 +13,7 @@ const SHORT_MS: f64 = 100.0;
 type Coordinate<'a> = (&'a mut f64, &'a mut Option<(f64, f64)>);
 
 /// Converts the vertical axes that show long durations, and the horizontal axis of a stack without shades.
-pub fn convert_axes(mut figure: Facets) -> Facets {
+pub(crate) fn convert_axes(mut figure: Facets) -> Facets {
     if figure.is_stacked && figure.panels().all(|panel| panel.shades.is_empty()) {
         let points = points(&mut figure.rows, |_| true);
         if convert(&mut figure.x[0], points.map(|point| (&mut point.x, &mut point.x_interval)).collect()) {

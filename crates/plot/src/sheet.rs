@@ -7,11 +7,11 @@ use crate::palette::{BLACK, GRAY};
 /// The default figure width, for screens.
 const DEFAULT_WIDTH: f64 = 960.0;
 /// Panels grow with the figure up to this width.
-pub const FULL_SIZE_WIDTH: f64 = 680.0;
+pub(crate) const FULL_SIZE_WIDTH: f64 = 680.0;
 /// The line height of small text.
-pub const LINE_HEIGHT: f64 = 17.0;
+pub(crate) const LINE_HEIGHT: f64 = 17.0;
 /// The distance between two lines of small text within one label.
-pub const TIGHT_LINE_HEIGHT: f64 = 14.0;
+pub(crate) const TIGHT_LINE_HEIGHT: f64 = 14.0;
 
 /// The page geometry of a figure, such as a screen or a column of a paper.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -68,7 +68,7 @@ impl From<&Sheet> for RenderOptions {
 
 /// The title, subtitle and notes around a drawing, wrapped into lines.
 #[derive(Clone)]
-pub struct Frame {
+pub(crate) struct Frame {
     pub width: f64,
     /// The free margin on all sides.
     pub margin: f64,
@@ -80,7 +80,7 @@ pub struct Frame {
 }
 
 impl Frame {
-    pub fn new(title: &str, subtitle: &str, notes: &[String], sheet: &Sheet) -> Frame {
+    pub(crate) fn new(title: &str, subtitle: &str, notes: &[String], sheet: &Sheet) -> Frame {
         let width = sheet.width / sheet.scale();
         if !sheet.has_title {
             return Frame { width, margin: 6.0, title: Vec::new(), subtitle: Vec::new(), notes: Vec::new(), top: 6.0 };
@@ -99,7 +99,7 @@ impl Frame {
     }
 
     /// Returns the total height, given the bottom edge of the drawing and the baseline of the first note.
-    pub fn total_height(&self, drawing_bottom: f64, notes_baseline: f64) -> f64 {
+    pub(crate) fn total_height(&self, drawing_bottom: f64, notes_baseline: f64) -> f64 {
         let end = if self.notes.is_empty() {
             drawing_bottom
         } else {
@@ -110,7 +110,7 @@ impl Frame {
 }
 
 /// Draws the title and the subtitle.
-pub fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
+pub(crate) fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
     let mut y = frame.margin + TITLE * 0.8;
     for line in &frame.title {
         canvas.text(line, (frame.margin, y), Align::Left, TITLE, BLACK);
@@ -124,7 +124,7 @@ pub fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
 }
 
 /// Draws the notes, with the first baseline at `first_baseline`.
-pub fn notes(frame: &Frame, first_baseline: f64, canvas: &mut dyn Canvas) {
+pub(crate) fn notes(frame: &Frame, first_baseline: f64, canvas: &mut dyn Canvas) {
     for (index, note) in frame.notes.iter().enumerate() {
         canvas.text(note, (frame.margin, first_baseline + index as f64 * LINE_HEIGHT), Align::Left, SMALL, GRAY);
     }

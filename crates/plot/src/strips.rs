@@ -76,7 +76,7 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub fn new(figure: &StripChart, sheet: &Sheet) -> Layout {
+    pub(crate) fn new(figure: &StripChart, sheet: &Sheet) -> Layout {
         let frame = Frame::new(&figure.title, &figure.subtitle, &figure.notes, sheet);
         let strips: Vec<_> = figure.groups.iter().flat_map(|group| &group.strips).collect();
         let label_width =

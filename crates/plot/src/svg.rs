@@ -20,7 +20,7 @@ const LINE_ATTRIBUTES: &str = "fill=\"none\" stroke-linejoin=\"round\"";
 
 /// An SVG document that is being built.
 #[derive(Default)]
-pub struct Svg {
+pub(crate) struct Svg {
     body: String,
     is_embedded: bool,
     /// Whether text is written as text elements instead of outlines.
@@ -30,16 +30,16 @@ pub struct Svg {
 }
 
 impl Svg {
-    pub fn embedded() -> Svg {
+    pub(crate) fn embedded() -> Svg {
         Svg { is_embedded: true, has_text: true, ..Svg::default() }
     }
 
-    pub fn standalone(has_text: bool) -> Svg {
+    pub(crate) fn standalone(has_text: bool) -> Svg {
         Svg { has_text, ..Svg::default() }
     }
 
     /// Returns the drawing as a standalone file, scaled by `scale`.
-    pub fn into_document(self, title: &str, (width, height): CanvasPoint, scale: f64) -> String {
+    pub(crate) fn into_document(self, title: &str, (width, height): CanvasPoint, scale: f64) -> String {
         let [scaled_width, scaled_height] = [width, height].map(|length| (length * scale * 1e3).round() / 1e3);
         let font = if self.has_text { "font-family=\"DejaVu Sans, Verdana, sans-serif\" " } else { "" };
         let glyphs: String =
@@ -56,7 +56,7 @@ impl Svg {
 
     /// Returns a rectangle of the drawing as an element for a page, which must also contain the definitions from
     /// [`marks`].
-    pub fn into_element(self, (left, top): CanvasPoint, (right, bottom): CanvasPoint) -> String {
+    pub(crate) fn into_element(self, (left, top): CanvasPoint, (right, bottom): CanvasPoint) -> String {
         let (width, height) = (round_to_tenth(right - left), round_to_tenth(bottom - top));
         format!(
             "<svg viewBox=\"{} {} {width} {height}\" {LINE_ATTRIBUTES}>\n{}</svg>",
@@ -95,14 +95,14 @@ pub fn marks() -> String {
 }
 
 /// Returns the SVG attributes of an area that shows a tooltip on a page. A click on the area selects its setting.
-pub fn tooltip_attributes(area: Rect, setting: Option<u64>, tip: &str) -> String {
+pub(crate) fn tooltip_attributes(area: Rect, setting: Option<u64>, tip: &str) -> String {
     let [left, top, right, bottom] = [area.x, area.y, area.x + area.width, area.y + area.height].map(round_to_tenth);
     let setting = setting.map_or(String::new(), |setting| format!(" class=\"row\" data-setting=\"{setting}\""));
     format!("data-area=\"{left} {top} {right} {bottom}\" data-tip=\"{}\"{setting}", escaped(tip))
 }
 
 /// Rounds to a tenth of a pixel, which is precise enough.
-pub fn round_to_tenth(value: f64) -> f64 {
+pub(crate) fn round_to_tenth(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }
 

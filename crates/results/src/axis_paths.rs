@@ -8,7 +8,7 @@ use crate::scenario::sweep::original_axis_name;
 
 impl SweepFiles {
     /// Returns whether `axis` sets only fields named `field`.
-    pub(crate) fn axis_varies(&self, axis: &str, field: &str) -> bool {
+    pub fn axis_varies(&self, axis: &str, field: &str) -> bool {
         let source = Memory::new("scenario.jsonc", &self.scenario);
         let base = Draft::read(&source, self.origin.overrides()).ok().and_then(|draft| draft.decode_base());
         base.iter()

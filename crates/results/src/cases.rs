@@ -201,7 +201,8 @@ impl CaseRow {
     }
 
     /// Returns the failed operations of all clients. Older formats count only the worst region.
-    pub(crate) fn total_failures(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn total_failures(&self) -> u64 {
         self.failed_in_all_regions.max(self.failed)
     }
 
@@ -341,7 +342,8 @@ impl CaseRow {
         }
     }
 
-    pub(crate) fn compare_harm(&self, other: &CaseRow) -> Ordering {
+    #[doc(hidden)]
+    pub fn compare_harm(&self, other: &CaseRow) -> Ordering {
         harm_rank(self).partial_cmp(&harm_rank(other)).unwrap_or(Ordering::Equal)
     }
 }

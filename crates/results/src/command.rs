@@ -19,20 +19,20 @@ pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed:
 
 /// Returns the `check` command for one seed. Unlike `run`, that command shows every harm, and never refuses to start
 /// because of existing results.
-pub(crate) fn check_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
+pub fn check_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let as_is = if additions == Additions::Expectation { " --as-is" } else { "" };
     format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", scenario_argument(file), assignments(set))
 }
 
 /// Returns the command that shrinks the failure `check` found with `seed`.
-pub(crate) fn shrink_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
+pub fn shrink_command(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let chaos = if additions == Additions::Chaos { " --chaos" } else { "" };
     format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", scenario_argument(file), assignments(set))
 }
 
 /// Returns the command that replays a stored run. If the run used policies, the command has the placeholder `FILE` for
 /// their path, since results record only their hashes.
-pub(crate) fn replay_command(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
+pub fn replay_command(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
     let policies = if manifest.policies.is_empty() { "" } else { " --policies FILE" };
     let setting = setting.map_or(String::new(), |setting| format!(" --setting {setting}"));
     // The trailing slash distinguishes a directory from an example of the same name.

@@ -13,12 +13,12 @@ pub struct StoredError {
     pub path: PathBuf,
     /// The 1-based line number.
     pub line: Option<u64>,
-    pub(crate) cause: Box<Cause>,
+    pub cause: Box<Cause>,
 }
 
 /// The kinds of [`StoredError`].
 #[derive(Debug)]
-pub(crate) enum Cause {
+pub enum Cause {
     Io(std::io::Error),
     Json(serde_json::Error),
     Csv(csv::Error),

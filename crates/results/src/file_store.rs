@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// The files of a run or a sweep. Files from a directory are verified against the hashes in its manifest.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Store {
+pub enum Store {
     Memory(Arc<BTreeMap<String, Vec<u8>>>),
     Directory(Box<StoredResults>),
 }

@@ -43,12 +43,12 @@ fn is_stream(path: &Path) -> bool {
 }
 
 /// Returns a `map_err` closure that attaches `path` to an I/O error.
-pub(crate) fn output_error(path: &Path) -> impl Fn(io::Error) -> OutputError {
+pub fn output_error(path: &Path) -> impl Fn(io::Error) -> OutputError {
     move |error| OutputError { path: path.into(), reason: error.to_string() }
 }
 
 /// Writes a file whose name the program chose. Unlike [`write_new`], this also replaces a pipe or device.
-pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
+pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
     StagedFile::with_bytes(path, bytes)?.publish()
 }
 
@@ -61,7 +61,7 @@ pub(super) struct StagedFile {
 
 impl StagedFile {
     /// Creates the temporary file for `path`. It gets the permissions of the file that it will replace.
-    pub fn create(path: &Path) -> Result<(StagedFile, fs::File), OutputError> {
+    pub(crate) fn create(path: &Path) -> Result<(StagedFile, fs::File), OutputError> {
         let file = create(&partial_path(path)).map_err(output_error(path))?;
         #[cfg(unix)]
         copy_permissions(path, &file);
@@ -69,19 +69,19 @@ impl StagedFile {
     }
 
     /// Writes the temporary file for `path`, and syncs it to disk.
-    pub fn with_bytes(path: &Path, bytes: &[u8]) -> Result<StagedFile, OutputError> {
+    pub(crate) fn with_bytes(path: &Path, bytes: &[u8]) -> Result<StagedFile, OutputError> {
         let (staged, mut file) = StagedFile::create(path)?;
         file.write_all(bytes).and_then(|()| file.sync_all()).map_err(output_error(path))?;
         Ok(staged)
     }
 
     /// Returns the final path.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// Renames the file to its final name.
-    pub fn publish(mut self) -> Result<(), OutputError> {
+    pub(crate) fn publish(mut self) -> Result<(), OutputError> {
         fs::rename(partial_path(&self.path), &self.path).map_err(output_error(&self.path))?;
         self.is_published = true;
         Ok(())
@@ -113,14 +113,14 @@ fn copy_permissions(original: &Path, file: &fs::File) {
 }
 
 /// A file waiting to be written.
-pub(crate) struct NewFile {
+pub struct NewFile {
     pub path: PathBuf,
     pub bytes: Vec<u8>,
 }
 
 /// Like [`replace`], for a group of files. None gets its final name until all are on disk, so a full disk leaves the
 /// earlier files unchanged.
-pub(crate) fn replace_all<'a>(files: impl IntoIterator<Item = &'a NewFile>) -> Result<(), OutputError> {
+pub fn replace_all<'a>(files: impl IntoIterator<Item = &'a NewFile>) -> Result<(), OutputError> {
     // Derived scenarios may share the copy of a data file.
     let files: BTreeMap<&Path, &[u8]> = files.into_iter().map(|file| (&*file.path, &*file.bytes)).collect();
     let staged: Result<Vec<_>, _> = files.iter().map(|(path, bytes)| StagedFile::with_bytes(path, bytes)).collect();
@@ -128,7 +128,7 @@ pub(crate) fn replace_all<'a>(files: impl IntoIterator<Item = &'a NewFile>) -> R
 }
 
 /// Like [`replace_all`], for files that the user may have named, so a pipe or device is written directly.
-pub(crate) fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
+pub fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
     let (streams, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_stream(&file.path));
     replace_all(files.iter().copied())?;
     files.iter().try_for_each(|file| remove(&provisional_marker_path(&file.path)).map_err(output_error(&file.path)))?;
@@ -137,7 +137,7 @@ pub(crate) fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
 
 /// Marks a file as the best result so far of an interrupted search. The mark is a copy named `FILE.best.partial`. The
 /// next write of the file removes the mark, and an edit invalidates it because the two then differ.
-pub(crate) fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
+pub fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
     if is_stream(&file.path) { Ok(()) } else { replace(&provisional_marker_path(&file.path), &file.bytes) }
 }
 
@@ -147,7 +147,7 @@ fn provisional_marker_path(path: &Path) -> PathBuf {
     partial_path(name.as_ref())
 }
 
-pub(crate) fn is_provisional(path: &Path) -> bool {
+pub fn is_provisional(path: &Path) -> bool {
     untrusted::read_metadata_file(&provisional_marker_path(path))
         .is_ok_and(|copy| untrusted::read(path, copy.len()).is_ok_and(|bytes| bytes == copy))
 }
@@ -171,12 +171,12 @@ pub(super) fn reopen(path: &Path) -> io::Result<fs::File> {
 }
 
 /// Removes a file or link if it exists.
-pub(crate) fn remove(path: &Path) -> io::Result<()> {
+pub fn remove(path: &Path) -> io::Result<()> {
     fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 /// Creates a directory next to results, under a name the program chose. Rejects a symlink.
-pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
+pub fn create_directory(path: &Path) -> io::Result<()> {
     if path.is_symlink() {
         return Err(io::Error::other("is a symbolic link; remove it, or use --out to choose another directory"));
     }
@@ -185,7 +185,7 @@ pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
 
 /// Returns whether a directory containing this entry still counts as empty. This holds for unfinished files, and for
 /// those that file managers or git leave in any directory.
-pub(crate) fn is_ignorable(name: &str) -> bool {
+pub fn is_ignorable(name: &str) -> bool {
     name.ends_with(PARTIAL)
         || [".DS_Store", ".directory", ".gitignore", ".gitkeep", "Thumbs.db", "desktop.ini"].contains(&name)
 }

@@ -28,13 +28,13 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::aggregate::Record;
-use crate::results::error::{Cause, StoredError, io_error};
-use crate::results::files::{self, OutputError};
-use crate::results::line_endings::restore_line;
-use crate::results::provenance::{Build, Header, Provenance};
-use crate::results::untrusted;
+use crate::error::{Cause, StoredError, io_error};
+use crate::files::{self, OutputError};
+use crate::line_endings::restore_line;
+use crate::provenance::{Build, Header, Provenance};
+use crate::untrusted;
 pub use codec::Codec;
-pub(crate) use finished::FinishedJournal;
+pub use finished::FinishedJournal;
 use header_line::{Format, HeaderLine, Schema};
 pub use shelf::Shelf;
 
@@ -45,7 +45,7 @@ pub const NAME: &str = "journal.partial";
 pub const COMPLETE: &str = "runs.jsonl";
 
 /// The journal's file name in a finished sweep, where it lets a larger sweep reuse the runs.
-pub(crate) const FINISHED: &str = "journal.jsonl";
+pub const FINISHED: &str = "journal.jsonl";
 
 /// The maximum length of the first line in bytes. A file without a newline by then is not a journal.
 const HEADER_LEN_MAX: u64 = 1 << 22;
@@ -130,7 +130,7 @@ impl Lines {
     }
 
     /// Returns the 1-based number of the line at which [`DamagePolicy::Truncate`] stopped reading.
-    pub(crate) fn damaged_line(&self) -> Option<usize> {
+    pub fn damaged_line(&self) -> Option<usize> {
         self.damaged_line
     }
 }
@@ -156,7 +156,7 @@ pub fn header(path: &Path) -> Result<Header, String> {
 ///
 /// # Errors
 /// Fails if the file cannot be read or is not a journal.
-pub(crate) fn read_provenance(path: &Path) -> Result<Provenance, StoredError> {
+pub fn read_provenance(path: &Path) -> Result<Provenance, StoredError> {
     Ok(open(path)?.ok_or_else(|| Cause::NotAJournal.at(path))?.head.provenance)
 }
 
@@ -269,7 +269,7 @@ pub fn has_runs(path: &Path) -> bool {
 ///
 /// # Errors
 /// Fails if an encoded run cannot be read or the output cannot be written.
-pub(crate) fn write(
+pub fn write(
     out: &mut dyn Write,
     runs: &Provenance,
     codec: &Codec,
@@ -335,7 +335,7 @@ impl Journal {
     }
 
     /// Returns the index of all lines read or written so far.
-    pub(crate) fn lines(&self) -> &Lines {
+    pub fn lines(&self) -> &Lines {
         &self.lines
     }
 

@@ -9,7 +9,7 @@ use crate::check::Verdict;
 
 /// Returns the possible values of `--by`, most likely first, given the `order` text of a recommendation from before
 /// format 13. For `lowest X`, this yields `lowest X` (right if X is a metric) and then `X` (right if X is an axis).
-pub(crate) fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &str> {
+pub fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &str> {
     let is_by_cost = order.starts_with("lowest N, then lowest R+W");
     let order = order.split(", then").next().filter(|order| !is_by_cost && !order.is_empty());
     let axis = ["lowest ", "highest ", "fewest ", "first listed "].iter().find_map(|start| order?.strip_prefix(start));

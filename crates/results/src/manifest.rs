@@ -23,7 +23,7 @@ pub(super) const MESSAGE_REVISION: u64 = 1;
 
 /// An entry in the manifest's `recorded` list, which marks runs that were simulated for a sweep with different bounds.
 /// It tells `replay` not to expect identical files, since a new sweep may store different data.
-pub(crate) const REEVALUATED_MARKER: &str = "the numbers of an earlier sweep";
+pub const REEVALUATED_MARKER: &str = "the numbers of an earlier sweep";
 
 /// All fields of format 1.
 const FORMAT_1_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
@@ -39,7 +39,6 @@ pub(super) fn is_format_1(manifest: &Json) -> bool {
 record! {
     /// The manifest of a results directory.
     #[derive(Clone, PartialEq, Debug, Default)]
-    #[non_exhaustive]
     pub struct ManifestFile {
         /// The format version; missing in formats 1 and 2.
         pub format: Option<u64> [Sparse],
@@ -56,7 +55,7 @@ record! {
         /// All overrides in order, if a path was set twice, which `set` cannot represent. Since format 8.
         pub set_in_order: Vec<(String, String)> [Sparse],
         /// Whether the runs had `--chaos`. Since format 16.
-        pub(crate) chaos: bool [Sparse],
+        pub chaos: bool [Sparse],
         /// The 1-based shard number and the shard count.
         pub shard: Option<(u32, u32)> [Sparse],
         /// The seeds that ran in at least one setting.
@@ -76,7 +75,7 @@ record! {
         /// The series and metrics that the runs recorded on demand. Since format 10.
         pub recorded: Vec<String> [Sparse],
         /// The `--by` and `--show` options, if any. Since format 13.
-        pub(crate) request: Option<SummaryOptions> [Sparse],
+        pub request: Option<SummaryOptions> [Sparse],
         /// The hash of each other file.
         pub files: Named<String> [Sparse],
         /// The hash of the manifest without this field. Format 1 has none.
@@ -87,7 +86,6 @@ record! {
 record! {
     /// How many of the planned runs are present.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct PartialRuns {
         pub runs: u64,
         pub of: u64,
@@ -97,7 +95,6 @@ record! {
 record! {
     /// The rule by which seeds were added.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SamplingRule {
         rule: RuleName,
         /// The requested precision.
@@ -156,28 +153,27 @@ impl ManifestFile {
     }
 
     /// Returns the path and value of each override, in the order applied.
-    pub(crate) fn overrides(&self) -> &[(String, String)] {
+    pub fn overrides(&self) -> &[(String, String)] {
         if self.set_in_order.is_empty() { &self.set.0 } else { &self.set_in_order }
     }
 
     /// Returns whether these stored results prevent `runs` from being written to their directory.
-    #[cfg(feature = "cli")]
-    pub(crate) fn conflicts_with(&self, runs: &Provenance) -> bool {
+    pub fn conflicts_with(&self, runs: &Provenance) -> bool {
         self.describe_mismatch(runs).is_some() && !self.is_superseded_by(runs)
     }
 
     /// Returns whether the manifest belongs to a sweep, rather than a single run or a shard.
-    pub(crate) fn is_sweep(&self) -> bool {
+    pub fn is_sweep(&self) -> bool {
         self.files.get("runs.csv").is_some()
     }
 
     /// Returns whether `choose` produced these results.
-    pub(crate) fn is_choice(&self) -> bool {
+    pub fn is_choice(&self) -> bool {
         SamplingRule::decode_sampling(self.sampling.as_ref()) == Sampling::Choice
     }
 
     /// Returns the build that simulated the runs.
-    pub(super) fn build(&self) -> Build {
+    pub fn build(&self) -> Build {
         let default_id = match self.format() {
             1 => FIRST_RELEASE,
             2 => SECOND_RELEASE,
@@ -187,16 +183,16 @@ impl ManifestFile {
     }
 
     /// Returns whether `summary.json` lacks data that is computed from the tables when the results are opened.
-    pub(crate) fn needs_upgrade(&self) -> bool {
+    pub fn needs_upgrade(&self) -> bool {
         self.format() < 12
     }
 
-    pub(crate) fn has_current_format(&self) -> bool {
+    pub fn has_current_format(&self) -> bool {
         self.format() == FORMAT
     }
 
     /// Returns whether both results use the same wording in their messages.
-    pub(crate) fn has_same_messages(&self, other: &ManifestFile) -> bool {
+    pub fn has_same_messages(&self, other: &ManifestFile) -> bool {
         self.build() == other.build() && self.message_revision == other.message_revision
     }
 
@@ -208,7 +204,7 @@ impl ManifestFile {
     }
 
     /// Returns the provenance of the runs.
-    pub(crate) fn provenance(&self) -> Provenance {
+    pub fn provenance(&self) -> Provenance {
         let Build { program, mark } = self.build();
         let planned = self.sampling.as_ref().and_then(|rule| rule.seeds).or_else(|| self.seed_range());
         let scenario_hash = self.scenario_hash.clone();
@@ -227,7 +223,7 @@ impl ManifestFile {
     }
 
     /// Returns the first and last seed that ran in any setting.
-    pub(crate) fn seed_range(&self) -> Option<(u64, u64)> {
+    pub fn seed_range(&self) -> Option<(u64, u64)> {
         Some((*self.seeds.first()?, *self.seeds.last()?))
     }
 
@@ -261,7 +257,7 @@ impl ManifestFile {
         runs.has_scenario_hash(&self.scenario_hash) && self.build() != runs.build() && self.format() <= FORMAT
     }
 
-    pub(crate) fn has_scenario_and_build_of(&self, runs: &Provenance) -> bool {
+    pub fn has_scenario_and_build_of(&self, runs: &Provenance) -> bool {
         runs.has_scenario_hash(&self.scenario_hash) && self.build() == runs.build()
     }
 
@@ -299,4 +295,4 @@ impl ManifestFile {
     }
 }
 
-pub(crate) const MANIFEST: &str = "manifest.json";
+pub const MANIFEST: &str = "manifest.json";

@@ -52,7 +52,7 @@ struct ShardJournal<'a> {
 ///
 /// # Errors
 /// Fails if a journal is missing or damaged, or differs from the others in scenario, data, seeds or build.
-pub(crate) fn merge_journals(
+pub fn merge_journals(
     campaign: &mut Campaign,
     directories: &[PathBuf],
     coverage: Coverage,
@@ -114,7 +114,7 @@ pub(crate) fn merge_journals(
 }
 
 /// Returns the provenance of a shard or an interrupted sweep, if its journal is readable.
-pub(crate) fn read_shard_provenance(directory: &Path) -> Option<Provenance> {
+pub fn read_shard_provenance(directory: &Path) -> Option<Provenance> {
     Some(open_shard_journal(directory, Coverage::Partial).ok()?.provenance)
 }
 

@@ -85,7 +85,11 @@ fn is_within(path: &str, outer: &str) -> bool {
 impl SettingNotices {
     /// # Errors
     /// Fails if the run data cannot be read.
-    pub fn collect(campaign: &Campaign, aggregate: &Aggregate, chosen: Vec<usize>) -> io::Result<SettingNotices> {
+    pub(crate) fn collect(
+        campaign: &Campaign,
+        aggregate: &Aggregate,
+        chosen: Vec<usize>,
+    ) -> io::Result<SettingNotices> {
         let settings = campaign.loaded.settings.len();
         let mut collected = SettingNotices {
             by_setting: vec![Vec::new(); settings],
@@ -172,7 +176,7 @@ impl SettingNotices {
 
     /// Adds the notices to `summary` and its settings. Notices in `general` that concern only some settings are
     /// qualified with those settings' `names`. `runs` is the run count of each setting.
-    pub fn add_to(&self, summary: &mut SweepSummary, general: Vec<Notice>, names: &[String], runs: &[usize]) {
+    pub(crate) fn add_to(&self, summary: &mut SweepSummary, general: Vec<Notice>, names: &[String], runs: &[usize]) {
         for (setting, setting_notices) in self.by_setting.iter().enumerate() {
             summary.settings[setting].notices = summary.notice_kinds.record_all(setting_notices.clone());
         }

@@ -24,11 +24,11 @@ pub const REPORT: &str = "report.partial";
 /// The name to which a journal is moved if its first line was lost.
 ///
 /// If NUL bytes have overwritten the first line of its journal, a shard renames the file to this and starts over.
-pub(crate) const QUARANTINED_JOURNAL: &str = "journal.damaged.partial";
+pub const QUARANTINED_JOURNAL: &str = "journal.damaged.partial";
 
 /// Options for resuming a sweep.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ResumeOptions<'a> {
+pub struct ResumeOptions<'a> {
     /// How to handle a damaged line.
     pub damage: DamagePolicy,
     /// What the sweep may overwrite if its journal is blank and it has to start over.
@@ -64,7 +64,7 @@ pub struct OpenSweep {
     /// The journal of all finished runs.
     pub journal: Journal,
     rows: Arc<dyn Rows>,
-    pub(crate) codec: Codec,
+    pub codec: Codec,
 }
 
 /// The reason why an interrupted sweep cannot be resumed.
@@ -96,7 +96,7 @@ impl OpenSweep {
     ///
     /// # Errors
     /// See [`RunDir::prepare`].
-    pub(crate) fn create(
+    pub fn create(
         path: &Path,
         campaign: &Campaign,
         header: &Header,
@@ -123,7 +123,7 @@ impl OpenSweep {
     /// # Errors
     /// Fails without changing anything if the directory cannot be written, or if the journal is damaged or belongs to
     /// different runs.
-    pub(crate) fn resume_with(
+    pub fn resume_with(
         path: &Path,
         campaign: &Campaign,
         header: &Header,
@@ -173,7 +173,7 @@ impl OpenSweep {
     ///
     /// # Errors
     /// Fails if the journal cannot be written.
-    pub(crate) fn record(&mut self, record: Record) -> Result<(), OutputError> {
+    pub fn record(&mut self, record: Record) -> Result<(), OutputError> {
         let text = self.codec.encode(&record);
         self.append(record, &text)
     }
@@ -192,11 +192,7 @@ impl OpenSweep {
     ///
     /// # Errors
     /// Fails if the journal cannot be written.
-    pub(crate) fn add_text_if(
-        &mut self,
-        text: &str,
-        is_wanted: impl Fn(u32, u64) -> bool,
-    ) -> Result<bool, OutputError> {
+    pub fn add_text_if(&mut self, text: &str, is_wanted: impl Fn(u32, u64) -> bool) -> Result<bool, OutputError> {
         let record =
             self.codec.decode_current(text.as_bytes()).filter(|run| is_wanted(run.summary.setting, run.summary.seed));
         let Some(record) = record.filter(|run| !self.folded.has(run.summary.setting, run.summary.seed)) else {
@@ -270,7 +266,7 @@ pub(super) fn aggregate_journal(
 ///
 /// # Errors
 /// Fails like [`RunDir::prepare`], or if the journal cannot be renamed.
-pub(crate) fn quarantine_headerless_journal(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
+pub fn quarantine_headerless_journal(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
     let journal_path = path.join(journal::NAME);
     if !journal_path.is_file() || !journal::has_zeroed_header(&journal_path) {
         return Ok(false);
@@ -299,7 +295,7 @@ pub fn close(
 ///
 /// # Errors
 /// See [`RunDir::write`].
-pub(crate) fn close_with_seeds(
+pub fn close_with_seeds(
     directory: &mut RunDir,
     campaign: &Campaign,
     set: &[(String, String)],

@@ -5,13 +5,12 @@
 
 mod accumulator;
 pub(super) mod builder;
-pub(crate) mod p90;
-#[cfg(feature = "cli")]
-pub(crate) mod recovery;
-pub(crate) mod sample_size;
+pub mod p90;
+pub mod recovery;
+pub mod sample_size;
 mod window;
 
-pub(crate) use window::Window;
+pub use window::Window;
 
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
@@ -19,18 +18,18 @@ use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, falls_am
 use crate::encoding::record;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
-pub(crate) const GETS: OpClass = OpClass::Single(MetricOp::Get);
-pub(crate) const PUTS: OpClass = OpClass::Single(MetricOp::Put);
+pub const GETS: OpClass = OpClass::Single(MetricOp::Get);
+pub const PUTS: OpClass = OpClass::Single(MetricOp::Put);
 /// The operations whose latencies depend on R and W.
-pub(crate) const QUORUM_OPS: [OpClass; 2] = [GETS, PUTS];
+pub const QUORUM_OPS: [OpClass; 2] = [GETS, PUTS];
 /// The reported operation classes. Updates are omitted, since each is a get and a put.
-pub(crate) const CLASSES: [OpClass; 4] = [GETS, PUTS, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
-pub(crate) const PERCENTILES: [Stat; 3] = [Stat::P50, Stat::P99, Stat::P999];
+pub const CLASSES: [OpClass; 4] = [GETS, PUTS, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
+pub const PERCENTILES: [Stat; 3] = [Stat::P50, Stat::P99, Stat::P999];
 /// The value of `clients` in an outcome that covers all clients.
-pub(crate) const ALL_CLIENTS: &str = "";
+pub const ALL_CLIENTS: &str = "";
 
 /// The minimum number of operations for a meaningful percentile or rate. Scripts usually have fewer.
-pub(crate) const OPERATIONS_MIN: u64 = 20;
+pub const OPERATIONS_MIN: u64 = 20;
 /// A percentile is reported only if at least this many samples lie above it. It is reported as failed only if at least
 /// this many operations failed, even in a small run.
 pub(super) const TAIL_SAMPLES_MIN: u64 = 10;
@@ -39,7 +38,7 @@ record! {
     /// What some clients observed in one window, pooled over a setting's runs. Counts are scaled to real operations in
     /// sampled runs.
     #[derive(Clone, PartialEq, Debug)]
-    pub(crate) struct Outcome {
+    pub struct Outcome {
         pub setting: usize,
         /// The part of the runs that is covered. A run in which no random fault occurred counts entirely as `before`.
         pub window: Window,
@@ -67,7 +66,7 @@ record! {
 record! {
     /// The gets, puts, deletes or multi-gets of an outcome.
     #[derive(Clone, PartialEq, Debug)]
-    pub(crate) struct OperationOutcome {
+    pub struct OperationOutcome {
         pub op: String,
         pub count: u64,
         pub failed: u64,
@@ -114,6 +113,7 @@ impl Outcome {
             HarmKind::StaleReads => rate_cell(self.stale, self.reads),
             HarmKind::FailedOperations => rate_cell(self.failed, self.count),
             HarmKind::LostWrites => gap_cell(MissingReason::NoData),
+            _ => unreachable!("{kind:?} has no cell"),
         };
         let with_interval = self.harms.iter().find(|harm| harm.kind == kind);
         Cell { interval: with_interval.and_then(|harm| harm.cell(false).interval), ..cell }
@@ -220,19 +220,19 @@ fn percentile_bounds(by_percentile: &[Vec<Option<f64>>], stat: Stat) -> Option<(
 }
 
 /// Returns the outcomes of one setting. `table` must be sorted by setting.
-pub(crate) fn for_setting(table: &[Outcome], setting: usize) -> &[Outcome] {
+pub fn for_setting(table: &[Outcome], setting: usize) -> &[Outcome] {
     let start = table.partition_point(|outcome| outcome.setting < setting);
     let end = table.partition_point(|outcome| outcome.setting <= setting);
     &table[start..end]
 }
 
-pub(crate) fn find<'a>(table: &'a [Outcome], setting: usize, window: Window, clients: &str) -> Option<&'a Outcome> {
+pub fn find<'a>(table: &'a [Outcome], setting: usize, window: Window, clients: &str) -> Option<&'a Outcome> {
     for_setting(table, setting).iter().find(|outcome| outcome.window == window && outcome.clients == clients)
 }
 
 /// Returns the windows to display: the phases if at least two have operations and one has at least [`OPERATIONS_MIN`],
 /// and otherwise the whole run.
-pub(crate) fn windows(table: &[Outcome]) -> Vec<Window> {
+pub fn windows(table: &[Outcome]) -> Vec<Window> {
     let mut phases = Window::PHASES.to_vec();
     phases.retain(|phase| table.iter().any(|outcome| outcome.window == *phase));
     let has_enough = table.iter().any(|outcome| phases.contains(&outcome.window) && outcome.count >= OPERATIONS_MIN);

@@ -1,7 +1,7 @@
 //! Describes the overrides of a scenario for headers and subtitles.
 
+use crate::scenario::Loaded;
 use crate::scenario::text::escape_control_chars;
-use crate::scenario::{Loaded, examples};
 
 /// Longer values are truncated. The manifest has them in full.
 const VALUE_CHARS_MAX: usize = 48;
@@ -36,14 +36,12 @@ fn abbreviate(value: &str) -> String {
 
 /// Returns whether the scenario is a shipped example with overrides. An example's `about` states its result, which the
 /// overrides may have changed.
-pub(super) fn is_about_outdated(text: &str, overrides: &[(String, String)]) -> bool {
+pub(super) fn is_about_outdated(is_example: bool, overrides: &[(String, String)]) -> bool {
     let changes_runs = overrides.iter().any(|(path, _)| is_listed(path) || path.starts_with("sweep.axes"));
-    changes_runs && overrides.iter().all(|(path, _)| path != "about") && examples::is_example(text)
+    is_example && changes_runs && overrides.iter().all(|(path, _)| path != "about")
 }
 
-impl Loaded {
-    /// Returns the description to display, or an empty string if overrides may contradict it.
-    pub(crate) fn display_about(&self) -> &str {
-        if is_about_outdated(&self.text, self.user_overrides()) { "" } else { &self.about }
-    }
+/// Returns the description to display, or an empty string if overrides may contradict it.
+pub fn display_about(loaded: &Loaded) -> &str {
+    if is_about_outdated(loaded.is_example, loaded.user_overrides()) { "" } else { &loaded.about }
 }

@@ -14,12 +14,11 @@ use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
 use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 
 /// The statistics in [`OperationRow::latencies_ms`], in order.
-pub(crate) const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
+pub const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
 
 record! {
     /// An overview of a run. Counts are scaled to real operations in sampled runs.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct RunOverview {
         pub sessions: u64,
         pub events: u64,
@@ -52,7 +51,6 @@ record! {
 record! {
     /// One kind of operation in the whole run or in a phase.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct OperationRow {
         pub op: String,
         /// `before`, `during` or `after`; missing for the whole run.
@@ -71,7 +69,6 @@ record! {
 record! {
     /// Sibling counts of the reads that found their key.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SiblingCounts {
         pub mean: f64,
         pub max: u64,
@@ -83,7 +80,6 @@ record! {
 record! {
     /// Hint counts for the measured period. `stored` plus `from_warmup` equals the sum of the next five fields.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct HintCounts {
         pub stored: u64,
         pub from_warmup: u64,
@@ -102,7 +98,6 @@ record! {
 record! {
     /// The replicas moved by membership changes.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct MovedReplicas {
         /// The replicas sent, counting each transfer.
         pub copies: u64,
@@ -119,7 +114,6 @@ record! {
 record! {
     /// The node with the highest disk or CPU utilization.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct BusiestNode {
         pub node: String,
         pub utilization: f64,
@@ -268,7 +262,7 @@ fn latencies_differ(overall: MetricValue, successful: MetricValue) -> bool {
 
 /// Returns whether one rate exceeds another by 10 % and by four standard errors. Each is paired with its operation
 /// count.
-pub(crate) fn significantly_exceeds((rate, count): (f64, f64), (other_rate, other_count): (f64, f64)) -> bool {
+pub fn significantly_exceeds((rate, count): (f64, f64), (other_rate, other_count): (f64, f64)) -> bool {
     let pooled_rate = (rate * count + other_rate * other_count) / (count + other_count);
     let variance = pooled_rate * (1.0 - pooled_rate) * (1.0 / count + 1.0 / other_count);
     rate > 1.1 * other_rate && (rate - other_rate) * (rate - other_rate) > 16.0 * variance

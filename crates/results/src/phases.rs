@@ -11,7 +11,6 @@ use crate::measure::metrics::{OpClass, Stat};
 
 /// A phase of a setting's runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum PhaseKind {
     /// The entire run, in a setting without faults.
     Healthy,
@@ -26,7 +25,6 @@ keyed!(PhaseKind, [PhaseKind::Healthy, PhaseKind::Before, PhaseKind::FromFault],
 record! {
     /// What a setting's clients observed in one phase, pooled over its runs.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct Phase {
         pub setting: usize,
         pub kind: PhaseKind,
@@ -41,7 +39,6 @@ record! {
 record! {
     /// A percentile in milliseconds with failures ranked last. With too few samples, `value` and `failed` are missing.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct PhaseLatency {
         /// The path of the metric.
         pub of: String,

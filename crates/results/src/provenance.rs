@@ -28,7 +28,7 @@ const PREVIEW_OF_0_12: &str = "33d34945f9c5";
 
 /// Returns the program's name and version.
 pub fn program() -> String {
-    format!("{} {}", env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))
+    format!("dynamo-sim {}", env!("CARGO_PKG_VERSION"))
 }
 
 /// A build of the simulator. Binaries compiled from the same source count as the same build on every machine.
@@ -52,12 +52,12 @@ impl Build {
     }
 
     /// Returns the rules by which this build reads a scenario.
-    pub(crate) fn dialect(&self) -> Dialect {
+    pub fn dialect(&self) -> Dialect {
         Dialect::from_release(&self.version())
     }
 
     /// Returns the rules by which `--chaos` generates a run in this build.
-    pub(crate) fn fault_generator(&self) -> Generator {
+    pub fn fault_generator(&self) -> Generator {
         match self.version()[..] {
             [0, ..15] => Generator::IndependentFaults,
             [0, 15] => Generator::FirstEpisodes,
@@ -67,12 +67,12 @@ impl Build {
     }
 
     /// Returns a source for scenario text that this build stored, without its data files.
-    pub(super) fn scenario_source(&self, text: &str) -> Box<dyn Source> {
+    pub fn scenario_source(&self, text: &str) -> Box<dyn Source> {
         Box::new(InDialect { source: Arc::new(Memory::new("scenario.jsonc", text)), dialect: self.dialect() })
     }
 
     /// Returns how this build hashes large causal contexts when it computes a run's digest.
-    pub(crate) fn context_hash(&self) -> ContextHash {
+    pub fn context_hash(&self) -> ContextHash {
         let minor = self.program.split_once(" 0.").and_then(|(_, rest)| rest.split('.').next()?.parse::<u32>().ok());
         let is_earlier = minor.is_some_and(|minor| minor < 12) || self.mark == PREVIEW_OF_0_12;
         if is_earlier { ContextHash::DotByDot } else { ContextHash::Summed }
@@ -94,7 +94,7 @@ pub(super) fn sanitize_for_terminal(text: &str) -> String {
 pub type DataHashes = BTreeMap<String, String>;
 
 /// Returns the hashes of a scenario's data files and policies.
-pub(crate) fn data_hashes(loaded: &crate::scenario::Loaded) -> DataHashes {
+pub fn data_hashes(loaded: &crate::scenario::Loaded) -> DataHashes {
     loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect()
 }
 
@@ -137,7 +137,6 @@ impl Header {
 
 /// The origin of the runs in a journal or results directory: the scenario, seeds, build and data files.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Provenance {
     /// Scenario, program, seeds and shard.
     pub header: Header,
@@ -183,12 +182,12 @@ impl Provenance {
 
     /// Returns whether the results keep their journal. They do only if a later sweep can extend it, which rules out
     /// another build's runs and partial results.
-    pub(crate) fn keeps_journal(&self) -> bool {
+    pub fn keeps_journal(&self) -> bool {
         self.build() == Build::current() && self.partial.is_none()
     }
 
     /// Returns whether the runs recorded this metric, series or histogram on request.
-    pub(crate) fn has_recorded(&self, name: &str) -> bool {
+    pub fn has_recorded(&self, name: &str) -> bool {
         self.recorded.iter().any(|recorded| recorded == name)
     }
 
@@ -212,7 +211,7 @@ impl Provenance {
     }
 
     /// Returns a string that identifies the runs within one build. It omits the aliases, which depend on whitespace.
-    pub(crate) fn identity(&self) -> String {
+    pub fn identity(&self) -> String {
         format!("{:?}", Provenance { aliases: Vec::new(), ..self.clone() })
     }
 

@@ -31,7 +31,7 @@ pub struct Table {
 
 impl Table {
     /// Parses CSV text. Cells must be numeric or empty, except in columns accepted by `is_text`. Errors name `path`.
-    pub(crate) fn parse(path: &Path, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, StoredError> {
+    pub fn parse(path: &Path, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, StoredError> {
         let line = |position: Option<&Position>| position.map_or(0, Position::line);
         let mut reader = csv::Reader::from_reader(text);
         let header = reader.headers().map_err(|error| Cause::Csv(error).at_line(path, 1))?;
@@ -63,7 +63,7 @@ impl Table {
     }
 
     /// Returns the metric columns of a settings table: those with an interval, and the totals over all runs.
-    pub(crate) fn metrics(&self) -> Vec<String> {
+    pub fn metrics(&self) -> Vec<String> {
         let pairs = self.header.windows(2).filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0]));
         pairs.map(|pair| &pair[0]).chain(self.header.iter().filter(|name| is_total_column(name))).cloned().collect()
     }
@@ -103,7 +103,7 @@ impl<'a> Row<'a> {
     }
 
     /// Returns the text of each cell in order.
-    pub(crate) fn texts(&self) -> impl Iterator<Item = &'a str> {
+    pub fn texts(&self) -> impl Iterator<Item = &'a str> {
         self.cells.iter().map(unescape_formula)
     }
 
@@ -118,7 +118,7 @@ impl<'a> Row<'a> {
     }
 
     /// Parses each cell in order, yielding `None` for non-numeric cells.
-    pub(crate) fn numbers(&self) -> impl Iterator<Item = Option<f64>> {
+    pub fn numbers(&self) -> impl Iterator<Item = Option<f64>> {
         self.cells.iter().map(|cell| cell.parse().ok())
     }
 }
@@ -142,7 +142,7 @@ pub struct RunFiles {
     /// The decoded manifest. `values` is the decoded summary.
     pub origin: ManifestFile,
     pub values: SingleRunSummary,
-    pub(crate) store: Store,
+    pub store: Store,
 }
 
 /// The files of a sweep, usually in `results/<name>/sweep`.
@@ -175,12 +175,12 @@ pub struct SweepFiles {
     pub values: SweepSummary,
     /// For figures: the time window to which the `windows` table and the harms were restricted, if any.
     pub window: Option<String>,
-    pub(crate) store: Store,
+    pub store: Store,
 }
 
 impl SweepFiles {
     /// Returns the number of runs, including those in which the simulator failed.
-    pub(crate) fn run_count(&self) -> usize {
+    pub fn run_count(&self) -> usize {
         self.runs.rows.len()
     }
 }
@@ -206,14 +206,14 @@ impl Results {
         }
     }
 
-    pub(crate) fn manifest(&self) -> &ManifestFile {
+    pub fn manifest(&self) -> &ManifestFile {
         match self {
             Results::Run(run) => &run.origin,
             Results::Sweep(sweep) => &sweep.origin,
         }
     }
 
-    pub(crate) fn summary(&self) -> Summary {
+    pub fn summary(&self) -> Summary {
         match self {
             Results::Run(run) => Summary::Run(Box::new(run.values.clone())),
             Results::Sweep(sweep) => Summary::Sweep(Box::new(sweep.values.clone())),
@@ -221,12 +221,12 @@ impl Results {
     }
 
     /// Returns the build that simulated the runs.
-    pub(crate) fn build(&self) -> Build {
+    pub fn build(&self) -> Build {
         self.manifest().build()
     }
 
     /// Describes what pages and figures omit because the stored format lacks it.
-    pub(crate) fn omissions(&self) -> Option<String> {
+    pub fn omissions(&self) -> Option<String> {
         let missing = match self {
             Results::Run(_) => {
                 "a valid confidence interval for the probability of a fresh read, and each fault's failed operations \
@@ -252,7 +252,7 @@ impl Results {
         Ok(Results::from_directory(path)?)
     }
 
-    pub(crate) fn from_directory(path: &Path) -> Result<Results, StoredError> {
+    pub fn from_directory(path: &Path) -> Result<Results, StoredError> {
         let stored = StoredResults::read(path)?;
         if stored.decoded.shard.is_some() {
             return Err(Cause::IsShard.at(path));
@@ -272,7 +272,7 @@ impl Results {
         Ok(Results::from_store(&Store::Memory(files.into()), manifest.to_manifest_file(), is_sweep)?)
     }
 
-    pub(crate) fn from_store(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
+    pub fn from_store(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
         let path = store.path().unwrap_or(Path::new("")).into();
         let manifest = origin.encode();
         let summary = store.read_json(SUMMARY_FILE)?;
@@ -343,7 +343,7 @@ impl Results {
         Ok(Results::read_all(path)?)
     }
 
-    pub(crate) fn read_all(path: &Path) -> Result<Vec<Results>, StoredError> {
+    pub fn read_all(path: &Path) -> Result<Vec<Results>, StoredError> {
         if path.join(MANIFEST).is_file() {
             return Ok(vec![Results::from_directory(path)?]);
         }

@@ -14,7 +14,7 @@ use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::backfill::{Backfill, MissingData};
 use crate::campaign::runs::facts::{Fact, FactValue, RunFacts};
 
-pub(crate) enum LoadError {
+pub enum LoadError {
     Unreadable(StoredError),
     Missing(MissingData),
 }
@@ -26,7 +26,7 @@ impl From<StoredError> for LoadError {
 }
 
 /// Reads the journal in `store` into memory. `origin` is the provenance of its runs.
-pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Result<MergedRuns, LoadError> {
+pub fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Result<MergedRuns, LoadError> {
     let path = store.file_path(FINISHED);
     let backfill = Backfill::new(campaign);
     let encoder = Codec::for_campaign(campaign);

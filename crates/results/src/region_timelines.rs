@@ -16,7 +16,7 @@ const BUCKET_OPERATIONS_MIN: f64 = 20.0;
 
 /// One time bucket of a case. Each field is the worst value over all regions.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub(crate) struct WorstBucket {
+pub struct WorstBucket {
     pub from_ms: f64,
     pub to_ms: f64,
     pub phase: Option<Phase>,
@@ -27,7 +27,7 @@ pub(crate) struct WorstBucket {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Phase {
+pub enum Phase {
     Fault,
     Recovery,
 }
@@ -73,7 +73,7 @@ fn pooled_rate(buckets: &[Count], index: usize) -> f64 {
 ///
 /// # Errors
 /// Returns the name of a column in which a row lacks a number.
-pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<WorstBucket>>, &'static str> {
+pub fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<WorstBucket>>, &'static str> {
     let mut by_setting: BTreeMap<usize, BTreeMap<u64, WorstBucket>> = BTreeMap::new();
     let mut regions: BTreeMap<(usize, String), RegionCounts> = BTreeMap::new();
     for row in timelines.rows() {

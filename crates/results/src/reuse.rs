@@ -86,11 +86,7 @@ impl ReusableRuns {
 }
 
 /// Returns the digests in the readable part of a journal, by setting and seed. Empty if it does not match `expected`.
-pub(crate) fn read_digests(
-    path: &Path,
-    campaign: &Campaign,
-    expected: Option<&Provenance>,
-) -> BTreeMap<(u32, u64), u128> {
+pub fn read_digests(path: &Path, campaign: &Campaign, expected: Option<&Provenance>) -> BTreeMap<(u32, u64), u128> {
     let mut digests = BTreeMap::new();
     let add_digest = |Record { summary: kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
     // Journal errors are reported when the sweep opens it.

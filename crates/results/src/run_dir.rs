@@ -8,7 +8,7 @@ use std::fs;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-pub(crate) use super::manifest::MANIFEST;
+pub use super::manifest::MANIFEST;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
@@ -35,7 +35,7 @@ pub struct RunDir {
     /// The other build whose results were in the directory, and the path of their backup.
     backup: Option<(Build, PathBuf)>,
     /// Descriptions of the other runs that were in the directory.
-    pub(crate) losses: Vec<String>,
+    pub losses: Vec<String>,
 }
 
 /// Which existing contents of a directory may be replaced by new results.
@@ -48,7 +48,7 @@ pub enum OverwritePolicy {
 }
 
 impl OverwritePolicy {
-    pub(crate) fn permission(self) -> Permission<'static> {
+    pub fn permission(self) -> Permission<'static> {
         match self {
             OverwritePolicy::Begin => Permission::SameRuns { force_advice: FORCE },
             OverwritePolicy::Overwrite => Permission::OverwriteAll,
@@ -68,7 +68,7 @@ impl RunDir {
     }
 
     /// Like [`RunDir::prepare`], but also compares and records the data files.
-    pub(crate) fn prepare_with_provenance(
+    pub fn prepare_with_provenance(
         path: &Path,
         runs: &Provenance,
         permission: Permission<'_>,
@@ -101,7 +101,7 @@ impl RunDir {
     }
 
     /// Returns the other build whose results were in the directory, and the path of their backup.
-    pub(crate) fn backup(&self) -> Option<&(Build, PathBuf)> {
+    pub fn backup(&self) -> Option<&(Build, PathBuf)> {
         self.backup.as_ref()
     }
 
@@ -141,7 +141,7 @@ impl RunDir {
     }
 
     /// Returns the provenance of the runs being written.
-    pub(crate) fn provenance(&self) -> &Provenance {
+    pub fn provenance(&self) -> &Provenance {
         &self.runs
     }
 
@@ -196,7 +196,7 @@ impl RunDir {
     }
 
     /// Like [`RunDir::finish`], with the manifest of other results whose files have been copied here.
-    pub(crate) fn finish_like(&mut self, original: &ManifestFile) -> Result<(), OutputError> {
+    pub fn finish_like(&mut self, original: &ManifestFile) -> Result<(), OutputError> {
         let manifest = ManifestFile { files: file_list(&self.hashes()), xxh3: None, ..original.clone() };
         self.write(MANIFEST, sealed(&manifest.encode()).as_bytes())
     }
@@ -230,7 +230,7 @@ pub struct Manifest<'a> {
 
 impl Manifest<'_> {
     /// Renders the manifest file, with the provenance of `runs` and the hashes of the other files, sorted by name.
-    pub(crate) fn render(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
+    pub fn render(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
         let mut manifest = self.to_manifest_file();
         manifest.set_provenance(runs);
         manifest.files = file_list(files);

@@ -13,7 +13,7 @@ mod varying;
 pub(super) use mechanisms::{MetricColumns, metric_columns};
 pub use subset_columns::ColumnScope;
 pub(super) use topics::active_topics;
-pub(crate) use topics::hide_idle;
+pub use topics::hide_idle;
 
 use std::io;
 
@@ -43,7 +43,6 @@ const ENOUGH_DISTINGUISHING_COLUMNS: usize = 3;
 record! {
     /// One metric, with a value for each setting.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct Column {
         /// The path of a metric, or the kind of harm whose rate the column shows.
         pub of: String,
@@ -73,7 +72,6 @@ record! {
 record! {
     /// The stored form of a cell, in the unit of its metric. All fields are missing if there is no data.
     #[derive(Clone, Copy, PartialEq, Debug, Default)]
-    #[non_exhaustive]
     pub struct StoredCell {
         pub value: Option<f64> [Sparse],
         /// Whether the value is a duration that had not ended when the runs did.
@@ -110,7 +108,6 @@ record! {
 
 /// How the runs of a setting are reduced to one value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum Average {
     Median,
     Mean,
@@ -138,22 +135,22 @@ impl Average {
 
 impl Column {
     /// Returns the query that the column shows, or `None` for a harm rate.
-    pub(crate) fn query(&self) -> Option<Query> {
+    pub fn query(&self) -> Option<Query> {
         Query::as_written(&format!("{} {}", self.of, self.narrowed)).ok()
     }
 
     /// Returns whether this is the time until replicas catch up. Results before format 15 have only `recovery.time`.
-    pub(crate) fn is_recovery_time(&self) -> bool {
+    pub fn is_recovery_time(&self) -> bool {
         matches!(Metric::from_path(&self.of), Some(Metric::SyncTime | Metric::RecoveryTime))
     }
 
     /// Returns whether this is one of the recovery columns, which are added whenever the script has a fault.
-    pub(crate) fn is_about_recovery(&self) -> bool {
+    pub fn is_about_recovery(&self) -> bool {
         self.is_recovery_time() || Metric::from_path(&self.of) == Some(Metric::SyncKeysBehind)
     }
 
     /// Returns the cell of a setting. Intervals are not stored.
-    pub(crate) fn cell(&self, setting: usize) -> Cell {
+    pub fn cell(&self, setting: usize) -> Cell {
         let stored = self.cells.get(setting).copied().unwrap_or_default();
         stored.to_cell(match self.average {
             Average::Median => Statistic::Median,
@@ -164,7 +161,7 @@ impl Column {
 }
 
 impl StoredCell {
-    pub(crate) fn from_cell(cell: &Cell) -> StoredCell {
+    pub fn from_cell(cell: &Cell) -> StoredCell {
         let mut stored = StoredCell {
             value: cell.value.ok(),
             failed: cell.dominant_failure_rate(),
@@ -197,7 +194,7 @@ impl StoredCell {
         stored
     }
 
-    pub(crate) fn to_cell(self, statistic: Statistic) -> Cell {
+    pub fn to_cell(self, statistic: Statistic) -> Cell {
         let gaps = [
             (self.failed.is_some(), MissingReason::TooManyFailures),
             (self.never, MissingReason::NeverEnded),

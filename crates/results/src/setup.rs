@@ -2,6 +2,7 @@
 
 use super::overrides;
 use super::random_faults::{describe_random_faults, has_random_faults};
+use super::summary::{SingleRunSummary, SweepSummary};
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
 use crate::measure::humanize::{compact_number, pluralize, span};
@@ -16,7 +17,7 @@ use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
 record! {
     /// A human-readable description of what was simulated. Programs should read the scenario instead.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub(crate) struct Setup {
+    pub struct Setup {
         /// The store, the nodes, N, R and W, and the load.
         pub facts: Vec<String>,
         /// A sentence for each fault and command in the script.
@@ -40,16 +41,16 @@ const VARYING_LOAD: &str = "a varying load";
 
 impl Setup {
     /// Returns whether the clients' rate changes during a run.
-    pub(crate) fn has_varying_load(&self) -> bool {
+    pub fn has_varying_load(&self) -> bool {
         self.facts.iter().any(|fact| fact.contains(VARYING_LOAD))
     }
 
-    pub(crate) fn store(&self) -> Option<Store> {
+    pub fn store(&self) -> Option<Store> {
         Store::ALL.iter().copied().find(|store| self.facts.first() == Some(&store.name()))
     }
 
     /// Describes the setup shared by `specs`, which belong to the settings that ran.
-    pub(in crate::results) fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
+    pub fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
         let Some(first) = specs.first() else { return Setup::default() };
         let mut phrases_by_setting = specs.iter().map(|spec| describe_setting(spec));
         let mut shared = phrases_by_setting.next().unwrap_or_default();
@@ -87,14 +88,14 @@ impl Setup {
             has_endless_fault: specs.iter().any(|spec| Timeline::new(spec, &NameTable::of(spec)).has_endless_fault()),
             ..Setup::default()
         }
-        .with_overrides(&loaded.text, loaded.user_overrides())
+        .with_overrides(loaded.is_example, loaded.user_overrides())
     }
 
-    /// Adds the overrides that were applied to the scenario `text`.
-    pub(in crate::results) fn with_overrides(self, text: &str, applied: &[(String, String)]) -> Setup {
+    /// Adds the overrides that were applied to the scenario.
+    pub fn with_overrides(self, is_example: bool, applied: &[(String, String)]) -> Setup {
         Setup {
             overrides: overrides::labels(applied),
-            is_about_outdated: overrides::is_about_outdated(text, applied),
+            is_about_outdated: overrides::is_about_outdated(is_example, applied),
             ..self
         }
     }
@@ -223,4 +224,22 @@ fn describe_fan_out(spec: &Spec) -> String {
         Some(max) if widths().all(|keys| keys == max) => format!(" ({} per read)", pluralize(max, "key")),
         Some(max) => format!(" (up to {} per read)", pluralize(max, "key")),
     }
+}
+
+impl SingleRunSummary {
+    /// Returns the description to display, which is empty if overrides may contradict it.
+    pub fn shown_about(&self) -> &str {
+        shown_about(&self.about, self.setup.as_ref())
+    }
+}
+
+impl SweepSummary {
+    /// Returns the description to display, which is empty if overrides may contradict it.
+    pub fn shown_about(&self) -> &str {
+        shown_about(&self.about, self.setup.as_ref())
+    }
+}
+
+fn shown_about<'a>(about: &'a str, setup: Option<&Setup>) -> &'a str {
+    if setup.is_some_and(|setup| setup.is_about_outdated) { "" } else { about }
 }

@@ -9,15 +9,15 @@ use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::cluster::notice::Notice;
 use crate::encoding::Encoded;
+use crate::files::pretty;
 use crate::measure::metrics::Unit;
 use crate::measure::{MetricValue, Scope};
-use crate::results::files::pretty;
-use crate::results::summary::run_summary::build_summary;
-use crate::results::tables;
+use crate::summary::run_summary::build_summary;
+use crate::tables;
 
 /// The only run of a campaign.
 #[derive(Debug)]
-pub(crate) struct SingleRun<'a> {
+pub struct SingleRun<'a> {
     /// The scenario.
     pub campaign: &'a Campaign,
     /// Caveats about the scenario.

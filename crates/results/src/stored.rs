@@ -46,7 +46,7 @@ pub struct StoredResults {
     /// The manifest as JSON.
     pub manifest: Json,
     /// The decoded manifest.
-    pub(crate) decoded: ManifestFile,
+    pub decoded: ManifestFile,
 }
 
 impl StoredResults {
@@ -58,7 +58,7 @@ impl StoredResults {
         Ok(StoredResults::read(path)?)
     }
 
-    pub(crate) fn read(path: &Path) -> Result<StoredResults, StoredError> {
+    pub fn read(path: &Path) -> Result<StoredResults, StoredError> {
         let file = path.join(MANIFEST);
         let bytes = read_metadata_file(&file).map_err(|error| {
             unfinished::interruption_cause(path).map_or_else(|| io_error(&file)(error), |cause| cause.at(path))
@@ -94,7 +94,7 @@ impl StoredResults {
     }
 
     /// Like [`StoredResults::of`], but also requires the data files to match.
-    pub(crate) fn open_matching(path: &Path, runs: &Provenance) -> Option<StoredResults> {
+    pub fn open_matching(path: &Path, runs: &Provenance) -> Option<StoredResults> {
         StoredResults::read(path).ok().filter(|stored| is_intact_match(runs, stored))
     }
 
@@ -106,7 +106,7 @@ impl StoredResults {
         Ok(self.verify_file(name)?)
     }
 
-    pub(crate) fn verify_file(&self, name: &str) -> Result<(), StoredError> {
+    pub fn verify_file(&self, name: &str) -> Result<(), StoredError> {
         self.original_line_ending(name).map(drop)
     }
 

@@ -29,23 +29,23 @@ use crate::campaign::{Campaign, ClientLevels, Replication, Results};
 use crate::check::{ExpectationResult, Property};
 use crate::cluster::notice::Notice;
 use crate::encoding::{Encoded, Named};
+use crate::files::{OutputError, pretty};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
 use crate::measure::number::decimal;
-use crate::results::files::{OutputError, pretty};
-use crate::results::run_dir::RunDir;
-use crate::results::summary::expectation_kind::ExpectationSubject;
-use crate::results::summary::run_summary::{assumed_delays, number, value_origins};
-use crate::results::summary::{
-    AxisSummary, FailedRun, Levels, SettingSummary, SkippedSetting, SweepExpectation, SweepSummary, Value,
-    ViolatedStep, round_to_six_decimals,
-};
-use crate::results::tables::{self, CsvWriter, axes, header, of_setting, to_csv, to_strings};
+use crate::run_dir::RunDir;
 use crate::scenario::spec::{Arrival, Axis};
 use crate::scenario::sweep::original_axis_name;
 use crate::scenario::sweep::{AxisValue, points_of};
 use crate::scenario::values::quantity::AxisUnit;
 use crate::scenario::{Loaded, Setting};
+use crate::summary::expectation_kind::ExpectationSubject;
+use crate::summary::run_summary::{assumed_delays, number, value_origins};
+use crate::summary::{
+    AxisSummary, FailedRun, Levels, SettingSummary, SkippedSetting, SweepExpectation, SweepSummary, Value,
+    ViolatedStep, round_to_six_decimals,
+};
+use crate::tables::{self, CsvWriter, axes, header, of_setting, to_csv, to_strings};
 
 /// The quantiles in `latency.csv`. They are finer than for a single run, because pooled runs have more samples.
 const QUANTILES: [f64; 20] = [
@@ -102,7 +102,7 @@ impl Sweep<'_> {
         self.files_in_memory(false, true).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn files_in_memory(&self, long: bool, keeps_journal: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
+    pub fn files_in_memory(&self, long: bool, keeps_journal: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let mut files = self.summary_files()?;
         for (name, content) in self.streamed_files(long, keeps_journal) {
             let mut bytes = Vec::new();

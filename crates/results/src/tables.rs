@@ -1,5 +1,6 @@
 //! Defines the columns, row order and number formats of the CSV files of runs and sweeps.
 
+pub use dynamo_sim_data::csv_writer::{to_csv, to_strings};
 use std::borrow::Cow;
 use std::io::{self, Write};
 
@@ -32,10 +33,10 @@ use crate::scenario::{Loaded, Setting};
 
 const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-pub(crate) use crate::scenario::show::custom_figure::POOLED_PREFIX;
+pub use crate::scenario::show::custom_figure::POOLED_PREFIX;
 
 /// The suffix of the column that is 1 if a percentile's interval is approximate, and 0 if not.
-pub(crate) const APPROXIMATE_SUFFIX: &str = ".approximate";
+pub const APPROXIMATE_SUFFIX: &str = ".approximate";
 
 /// The names of the outcomes for which latencies are stored separately.
 pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
@@ -56,22 +57,6 @@ fn staleness_times(freshness: &Freshness) -> Vec<Span> {
     let decades = (0..6).scan(1_000, |unit: &mut u64, _| Some(std::mem::replace(unit, *unit * 10)));
     let steps = decades.flat_map(|unit| DECADE_STEPS.map(|step| Span(unit * step)));
     std::iter::once(Span::ZERO).chain(steps).chain([Span::from_ms(10_000)]).collect()
-}
-
-/// Encodes rows as CSV. The first row is the header.
-pub(crate) fn to_csv(rows: Vec<Vec<String>>) -> Vec<u8> {
-    let mut text = Vec::new();
-    let mut rows = rows.into_iter();
-    let mut writer = CsvWriter::new(&mut text, rows.next().unwrap_or_default());
-    for row in rows {
-        writer.write_row(row);
-    }
-    writer.finish().expect("rows of one length are written to memory");
-    text
-}
-
-pub(crate) fn to_strings(fields: &[&str]) -> Vec<String> {
-    fields.iter().map(|field| field.to_string()).collect()
 }
 
 fn format_fraction([part, total]: [u64; 2]) -> String {

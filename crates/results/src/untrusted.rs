@@ -18,12 +18,12 @@ pub(crate) fn is_file_name(name: &str) -> bool {
 }
 
 /// Strips any directories from a stored experiment name, because it becomes part of file names.
-pub(crate) fn experiment_name(stored: &str) -> &str {
+pub fn experiment_name(stored: &str) -> &str {
     stored.rsplit(['/', '\\']).next().filter(|last| is_file_name(last)).unwrap_or("scenario")
 }
 
 /// Returns whether `file` is inside `directory` after resolving symlinks.
-pub(crate) fn is_inside(file: &Path, directory: &Path) -> bool {
+pub fn is_inside(file: &Path, directory: &Path) -> bool {
     matches!((file.canonicalize(), directory.canonicalize()), (Ok(file), Ok(directory)) if file.starts_with(&directory))
 }
 
@@ -48,7 +48,7 @@ pub(super) fn reader(path: &Path) -> io::Result<Take<File>> {
 }
 
 /// Reads a finished file of at most `limit` bytes.
-pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
+pub fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
     let mut file = reader(path)?;
     let mut bytes = Vec::new();
     if file.limit() > limit as u64 {
@@ -58,7 +58,7 @@ pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
 }
 
 /// Reads a file that describes a directory, such as its manifest.
-pub(crate) fn read_metadata_file(path: &Path) -> io::Result<Vec<u8>> {
+pub fn read_metadata_file(path: &Path) -> io::Result<Vec<u8>> {
     // The manifest of a million runs has about 60 MB.
     read(path, 256 << 20)
 }

@@ -6,7 +6,7 @@
 //! on averages of runs and may have been reached too early, so they are recomputed from the journal. Before format 7
 //! the table of cases was not stored, so it is also computed from the journal.
 
-pub(crate) mod contents;
+pub mod contents;
 pub(super) mod rows;
 mod topic_metrics;
 
@@ -39,13 +39,13 @@ use crate::campaign::{Campaign, ClientLevels, Replication, Status};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::check::{PropertyResult, Verdict};
 use crate::encoding::Encoded;
-use crate::measure::metrics::{MetricOp, Stat, Unit};
-use crate::measure::{Metric, MetricValue};
-use crate::protocol::config::QuorumSettings;
-use crate::results::legacy_text::{
+use crate::legacy_text::{
     add_run_fields_from_legacy_text, add_sweep_fields_from_legacy_text, decision_from_legacy_text,
     kinds_from_legacy_text, rankings_from_legacy_text,
 };
+use crate::measure::metrics::{MetricOp, Stat, Unit};
+use crate::measure::{Metric, MetricValue};
+use crate::protocol::config::QuorumSettings;
 use crate::scenario::values::quantity::AxisUnit;
 use crate::scenario::{Draft, Loaded};
 
@@ -56,6 +56,9 @@ struct AdviceInputs {
     requirements: Vec<Requirement>,
     checks: Arc<Checks>,
 }
+
+/// Formats before 15 do not say whether their scenario is an example, whose `about` an override may contradict.
+const MAY_BE_EXAMPLE: bool = true;
 
 /// Parses the stored scenario and passes it to `f`. The `Loaded` is `None` if the scenario needs data files, which
 /// these results do not hold.
@@ -96,7 +99,7 @@ pub(super) fn upgrade_run(run: &mut RunFiles) {
     if run.origin.format() < 15 {
         topic_metrics::add_topic_metrics(&mut run.values);
         run.values.setup =
-            run.values.setup.take().map(|setup| setup.with_overrides(&run.scenario, run.origin.overrides()));
+            run.values.setup.take().map(|setup| setup.with_overrides(MAY_BE_EXAMPLE, run.origin.overrides()));
     }
     run.values.withdraw_violated_guarantees();
 }
@@ -165,7 +168,7 @@ pub(super) fn upgrade_sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 15 {
         add_keys_in_repair(sweep);
         sweep.values.setup =
-            sweep.values.setup.take().map(|setup| setup.with_overrides(&sweep.scenario, sweep.origin.overrides()));
+            sweep.values.setup.take().map(|setup| setup.with_overrides(MAY_BE_EXAMPLE, sweep.origin.overrides()));
     }
     if sweep.values.setup.is_none() {
         let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {

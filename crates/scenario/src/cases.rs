@@ -2,16 +2,16 @@
 //! from: every case must run, and a bound must hold in every case that it applies to.
 
 use super::sweep::{AxisValue, describe};
-use crate::scenario::errors::Errors;
-use crate::scenario::expectations::{matches, numbered};
-use crate::scenario::metrics;
-use crate::scenario::spec::{Expectation, Spec, Step};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::{Setting, Skipped, rules};
+use crate::errors::Errors;
+use crate::expectations::{matches, numbered};
+use crate::metrics;
+use crate::spec::{Expectation, Spec, Step};
+use crate::syntax::json::Node;
+use crate::{Setting, Skipped, rules};
 
 /// Checks whether `case` lacks something that `expectation` needs, such as its window or a fault to measure. If so,
 /// returns the field of the expectation that needs it, and the error to report if every case lacks it.
-pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str, String)> {
+pub fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str, String)> {
     if !case.has_cases() {
         return None;
     }
@@ -50,7 +50,7 @@ fn has_step(case: &Spec, predicate: fn(&Step) -> bool, name: &str) -> bool {
 
 /// Reports two errors that would otherwise pass silently: a case that was skipped as invalid, and a bound that applies
 /// to no case.
-pub(crate) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
+pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
     let Some(axis) = base.sweep.axes.iter().find(|axis| axis.cases) else { return };
     let is_same_choice = |left: &[AxisValue], right: &[AxisValue]| {
         base.sweep.axes.iter().zip(left.iter().zip(right)).all(|(axis, (left, right))| axis.cases || left == right)

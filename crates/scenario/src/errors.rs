@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 pub use dynamo_sim_data::files::SHOWN_AT_MOST;
-pub(crate) use dynamo_sim_data::suggestions::spelling_hint;
+pub use dynamo_sim_data::suggestions::spelling_hint;
 pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
 use super::syntax::json::{Node, Origin, nearest_place};
@@ -76,14 +76,14 @@ pub struct SourceMap {
     pub(super) locations: BTreeMap<u32, (usize, Origin)>,
     /// The `clients` and `chaos` sections of the nearest base file that has clients. Each is a path and its JSON text,
     /// as for `--set`.
-    pub(crate) workload: Vec<(String, String)>,
+    pub workload: Vec<(String, String)>,
     /// Warnings from merging the files.
     pub(super) notices: Vec<String>,
 }
 
 impl SourceMap {
     /// Returns the file names of the scenario and its bases.
-    pub(crate) fn file_names(&self) -> impl Iterator<Item = &str> {
+    pub fn file_names(&self) -> impl Iterator<Item = &str> {
         self.files.iter().map(|(name, _)| name.as_str())
     }
 
@@ -124,7 +124,7 @@ impl Errors {
     }
 
     /// Resolves `origin` to a file name, that file's text, and the location in it. The file may be a base.
-    pub(crate) fn locate<'a>(&'a self, origin: &'a Origin) -> (&'a str, &'a str, &'a Origin) {
+    pub fn locate<'a>(&'a self, origin: &'a Origin) -> (&'a str, &'a str, &'a Origin) {
         self.details.bases.as_ref().and_then(|bases| bases.lookup(origin)).unwrap_or((&self.file, &self.text, origin))
     }
 
@@ -144,7 +144,7 @@ impl Errors {
     }
 
     /// Returns the paths of all unknown fields.
-    pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
+    pub fn unknown_fields(&self) -> impl Iterator<Item = &str> {
         let unknown = self.details.decode_errors.iter().filter(|error| error.kind == DecodeErrorKind::UnknownField);
         unknown.map(|error| error.problem.path.as_str())
     }

@@ -308,7 +308,7 @@ fn check_failure_rates(checker: &mut ExpectationValidator<'_>, expectation: &Exp
 }
 
 /// Returns whether `window` has no effect because `metric` is measured over the whole run.
-pub(crate) fn is_window_ignored(window: &str, metric: &Metric) -> bool {
+pub fn is_window_ignored(window: &str, metric: &Metric) -> bool {
     window != "all" && metric.is_of_the_whole_run() && !metric.has_windows()
 }
 
@@ -541,7 +541,7 @@ fn check_settings(
     }
 }
 
-pub(crate) const NOT_GUARANTEED: &str = "not guaranteed in this configuration";
+pub const NOT_GUARANTEED: &str = "not guaranteed in this configuration";
 
 /// Builds the notice for a property that is asserted but not guaranteed.
 fn not_guaranteed_notice(property: &str, reasons: &str) -> Notice {

@@ -4,42 +4,47 @@
 //! (`decode`, `spec`), and cross-field rules are checked (`rules`), all before the simulation starts. This layer does
 //! not know how a run works.
 
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
+
 pub mod analysis;
 pub mod build;
-pub(crate) mod cases;
+pub mod cases;
 pub mod decode;
-pub(crate) mod defaults;
-pub(crate) mod derived_defaults;
-pub(crate) mod diagnostics;
-pub(crate) mod display;
+pub mod defaults;
+pub mod derived_defaults;
+pub mod diagnostics;
+pub mod display;
 pub mod distributions;
 pub mod errors;
-pub mod examples;
 pub mod expectations;
-pub(crate) mod extends;
+pub mod extends;
 pub mod files;
 pub mod generate;
 pub mod memory_estimate;
 pub mod metrics;
 pub mod name_table;
 pub mod overrides;
-pub(crate) mod policies;
-pub(crate) mod published_schema;
+pub mod policies;
+pub mod published_schema;
 pub mod rules;
-pub(crate) mod shorthand;
-pub(crate) mod show;
+pub mod shorthand;
+pub mod show;
 pub mod source;
 pub mod spec;
 pub mod sweep;
 pub mod syntax;
 pub mod values;
 
+use dynamo_sim_core::{check, cluster, kernel, measure, network, node, protocol, ring, version, workload};
+use dynamo_sim_data::encoding;
+use dynamo_sim_plot as plot;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use sweep::file_axes::FileAxes;
 
 pub use dynamo_sim_data::decimal;
-pub(crate) use dynamo_sim_data::{input_error, text};
+pub use dynamo_sim_data::{input_error, text};
 use serde_json::{Value as Json, json};
 
 use decode::{Decode, Definitions};
@@ -47,7 +52,7 @@ use errors::{Errors, Problem};
 use files::Files;
 
 use memory_estimate::Needs;
-pub(crate) use published_schema::published_schema;
+pub use published_schema::published_schema;
 use source::dialect::ShortFormRule;
 use source::{Source, new_errors};
 use spec::Spec;
@@ -79,31 +84,33 @@ pub struct Loaded {
     /// Combinations that were skipped because they violate a rule.
     pub skipped: Vec<Skipped>,
     /// The axis points in the file that overrides have removed, formatted like `r=1`.
-    pub(crate) dropped_points: Vec<String>,
+    pub dropped_points: Vec<String>,
     /// The source text.
     pub text: String,
+    /// Whether the text is that of a shipped example.
+    pub is_example: bool,
     /// Whether requests queue for one storage worker per node without the scenario asking for that: storage takes time,
     /// and `workers` is left at its default.
-    pub(crate) assumes_one_worker: bool,
+    pub assumes_one_worker: bool,
     /// Whether the scenario has the additions of `check` for one seed, as with `--chaos`.
-    pub(crate) has_chaos_flag: bool,
-    pub(crate) show_config: show::ShowConfig,
+    pub has_chaos_flag: bool,
+    pub show_config: show::ShowConfig,
     overrides: Overrides,
 }
 
 impl Loaded {
     /// Returns the text that results store as `scenario.json`. It has the same hash as the source text.
-    pub(crate) fn stored_text(&self) -> String {
+    pub fn stored_text(&self) -> String {
         syntax::hashing::without_addresses(&self.text)
     }
 
     /// Returns whether the expectations come from `--require` rather than from the file.
-    pub(crate) fn has_required_bounds(&self) -> bool {
+    pub fn has_required_bounds(&self) -> bool {
         self.overrides.replaces_expectations
     }
 
     /// Returns the fields of `cluster` that the file sets explicitly, excluding store defaults and other defaults.
-    pub(crate) fn explicit_cluster_fields(&self) -> Vec<String> {
+    pub fn explicit_cluster_fields(&self) -> Vec<String> {
         let Ok(Some(jsonc_parser::JsonValue::Object(mut file))) =
             jsonc_parser::parse_to_value(&self.text, &Default::default())
         else {
@@ -113,22 +120,22 @@ impl Loaded {
     }
 
     /// Returns the path and value of each user-supplied override, in order. Overrides of `show` are excluded.
-    pub(crate) fn user_overrides(&self) -> &[(String, String)] {
+    pub fn user_overrides(&self) -> &[(String, String)] {
         &self.overrides.user_supplied
     }
 
     /// Returns whether any overrides were applied, other than those of `show`.
-    pub(crate) fn is_overridden(&self) -> bool {
+    pub fn is_overridden(&self) -> bool {
         self.overrides != Overrides::default()
     }
 
     /// Returns whether `stored` is the hash that this or an earlier release computes for the text and overrides.
-    pub(crate) fn has_hash(&self, stored: u128) -> bool {
+    pub fn has_hash(&self, stored: u128) -> bool {
         stored == self.hash || self.legacy_hashes().any(|hash| hash == stored)
     }
 
     /// Returns the hashes that earlier releases may have computed for the text and overrides.
-    pub(crate) fn legacy_hashes(&self) -> impl Iterator<Item = u128> + use<> {
+    pub fn legacy_hashes(&self) -> impl Iterator<Item = u128> + use<> {
         self.overrides.legacy_hashes(&self.text).into_iter()
     }
 }
@@ -239,7 +246,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Like [`Loaded::has_hash`], but does not read data files.
-    pub(crate) fn has_hash(&self, stored: u128) -> bool {
+    pub fn has_hash(&self, stored: u128) -> bool {
         self.overrides.hash(&self.compact_text) == stored
             || self.overrides.legacy_hashes(self.source.text()).contains(&stored)
     }
@@ -250,8 +257,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns whether two paths refer to the same field, regardless of spelling.
-    #[cfg(feature = "cli")]
-    pub(crate) fn is_same_path(&self, left: &str, right: &str) -> bool {
+    pub fn is_same_path(&self, left: &str, right: &str) -> bool {
         let [left, right] = [left, right].map(|path| shorthand::normalize::normalize_path(path, &self.schema));
         syntax::path_lookup::canonical_path(&self.tree, &left)
             == syntax::path_lookup::canonical_path(&self.tree, &right)
@@ -272,19 +278,19 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the store selected by the `store` field.
-    pub(crate) fn store(&self) -> Option<defaults::stores::Store> {
+    pub fn store(&self) -> Option<defaults::stores::Store> {
         defaults::stores::Store::from_tree(&self.tree)
     }
 
     /// Formats the scenario as JSON text, with overrides applied and `store` replaced by that store's defaults.
-    pub(crate) fn to_expanded_text(&self) -> String {
+    pub fn to_expanded_text(&self) -> String {
         display::pretty_print::format_pretty(
             &defaults::stores::apply_store_defaults(&self.tree).as_ref().unwrap_or(&self.tree).to_json(),
         )
     }
 
     /// Returns the scenario as JSON, with overrides applied and spelling normalized.
-    pub(crate) fn to_json(&self) -> Json {
+    pub fn to_json(&self) -> Json {
         self.tree.to_json()
     }
 
@@ -334,7 +340,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Decodes the scenario without applying its axes or reading its data files. Returns `None` if decoding fails.
-    pub(crate) fn decode_base(&self) -> Option<Spec> {
+    pub fn decode_base(&self) -> Option<Spec> {
         decode_with_defaults(&self.tree, self.source).map(|(spec, _)| spec)
     }
 
@@ -427,6 +433,7 @@ impl<'a> Draft<'a> {
             dropped_points,
             text,
             assumes_one_worker,
+            is_example: source.is_example(),
             has_chaos_flag: false,
             show_config: shown,
             overrides,

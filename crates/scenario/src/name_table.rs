@@ -108,7 +108,7 @@ impl NameTable {
     }
 
     /// Recomputes the fields that depend on the script.
-    pub(crate) fn with_script(mut self, spec: &Spec) -> NameTable {
+    pub fn with_script(mut self, spec: &Spec) -> NameTable {
         self.changes_replication = false;
         self.scripted.clear();
         for step in &spec.script {
@@ -223,7 +223,7 @@ impl NameTable {
     }
 
     /// Returns the number of initial members in `region` that store data.
-    pub(crate) fn data_nodes_in(&self, region: &str) -> usize {
+    pub fn data_nodes_in(&self, region: &str) -> usize {
         self.nodes.iter().filter(|node| node.member && node.capacity > 0.0 && node.region == region).count()
     }
 
@@ -344,10 +344,8 @@ mod tests {
     fn selector_is_union_of_terms() {
         let name_table = name_table(r#""nodes": ["A", "B", { "name": "C", "count": 2, "rack": "cold" }]"#);
         let nodes = |parts: &[&str]| {
-            let parts = parts
-                .iter()
-                .map(|part| crate::scenario::values::names::parse_select(part).expect("a selector"))
-                .collect();
+            let parts =
+                parts.iter().map(|part| crate::values::names::parse_select(part).expect("a selector")).collect();
             name_table
                 .nodes_of(&Selector(parts))
                 .map(|nodes| nodes.into_iter().map(|index| name_table.nodes[index].name.as_str()).collect::<Vec<_>>())

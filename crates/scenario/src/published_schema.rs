@@ -5,9 +5,9 @@
 use serde_json::{Map, Value as Json, json};
 
 /// Returns the schema for editors and validators.
-pub(crate) fn published_schema() -> Json {
-    let mut schema = crate::scenario::schema();
-    crate::scenario::shorthand::short_forms::add_to_schema(&mut schema["$defs"]);
+pub fn published_schema() -> Json {
+    let mut schema = crate::schema();
+    crate::shorthand::short_forms::add_to_schema(&mut schema["$defs"]);
     for (name, definition) in schema["$defs"].as_object_mut().into_iter().flatten() {
         // A selector written as a list is decoded as one value, so its items cannot be `null`.
         if name != "Selector" {

@@ -13,7 +13,7 @@ use crate::protocol::operation::Outcome;
 
 impl Trace<'_> {
     /// Enables critical path lines after each successful operation.
-    pub(crate) fn enable_critical_paths(&mut self) {
+    pub fn enable_critical_paths(&mut self) {
         self.critical_paths = Some(CriticalPaths::new(self.names.config));
     }
 

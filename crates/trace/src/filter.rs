@@ -114,35 +114,35 @@ pub(super) struct LineTags {
 }
 
 impl LineTags {
-    pub fn new(kind: Kind, event: &'static str) -> LineTags {
+    pub(crate) fn new(kind: Kind, event: &'static str) -> LineTags {
         LineTags { kind, event, detail: false, global: false, keys: SmallVec::new(), nodes: SmallVec::new(), op: None }
     }
 
-    pub fn detail(self, detail: bool) -> LineTags {
+    pub(crate) fn detail(self, detail: bool) -> LineTags {
         LineTags { detail, ..self }
     }
 
-    pub fn global(self) -> LineTags {
+    pub(crate) fn global(self) -> LineTags {
         LineTags { global: true, ..self }
     }
 
-    pub fn node(mut self, node: NodeId) -> LineTags {
+    pub(crate) fn node(mut self, node: NodeId) -> LineTags {
         self.nodes.push(node);
         self
     }
 
-    pub fn key(mut self, key: KeyId) -> LineTags {
+    pub(crate) fn key(mut self, key: KeyId) -> LineTags {
         self.keys.push(key);
         self
     }
 
-    pub fn op(self, op: Option<OpId>) -> LineTags {
+    pub(crate) fn op(self, op: Option<OpId>) -> LineTags {
         LineTags { op: op.map(parent_op), ..self }
     }
 }
 
 impl ResolvedFilter {
-    pub fn new(filter: &TraceFilter, config: &RunConfig) -> Result<ResolvedFilter, InputError> {
+    pub(crate) fn new(filter: &TraceFilter, config: &RunConfig) -> Result<ResolvedFilter, InputError> {
         let names = TraceFormatter { config };
         Ok(ResolvedFilter {
             keys: filter.keys.iter().map(|name| names.parse_key(name)).collect::<Result<_, _>>()?,
@@ -152,17 +152,17 @@ impl ResolvedFilter {
         })
     }
 
-    pub fn selects_nodes(&self) -> bool {
+    pub(crate) fn selects_nodes(&self) -> bool {
         !self.nodes.is_empty()
     }
 
     /// Returns the selected keys, or `None` if all keys are selected.
-    pub fn keys(&self) -> Option<BTreeSet<KeyId>> {
+    pub(crate) fn keys(&self) -> Option<BTreeSet<KeyId>> {
         if self.keys.is_empty() { None } else { Some(self.keys.iter().copied().collect()) }
     }
 
     /// Returns whether a line with these tags is shown.
-    pub fn matches(&self, now: SimTime, tags: &LineTags, recent: &RecentOps) -> bool {
+    pub(crate) fn matches(&self, now: SimTime, tags: &LineTags, recent: &RecentOps) -> bool {
         self.options.from.is_none_or(|from| now >= from)
             && self.options.to.is_none_or(|to| now <= to)
             && self.matches_kind(tags)
@@ -180,12 +180,12 @@ impl ResolvedFilter {
         is_selected && (*all || !tags.detail)
     }
 
-    pub fn selects_key(&self, key: KeyId) -> bool {
+    pub(crate) fn selects_key(&self, key: KeyId) -> bool {
         self.keys.is_empty() || self.keys.contains(&key)
     }
 
     /// Returns whether lines of this kind are shown at all.
-    pub fn shows_kind(&self, kind: Kind) -> bool {
+    pub(crate) fn shows_kind(&self, kind: Kind) -> bool {
         self.matches_kind(&LineTags::new(kind, ""))
     }
 

@@ -4,24 +4,32 @@
 //! does not grow with the run: it keeps only the latest operations, the latest writes of each key, each node's view of
 //! the membership, and the messages queued at paused nodes.
 //!
-//! `recording` stores a whole run instead, for `diagram` and `exports`. `explain` finds out why a write is missing,
-//! and `diagnosis` which faults that needs and which change prevents it.
+//! `recording` stores a whole run instead, for `diagram` and `exports`. `explain` finds out why a write is missing.
+//! This crate does not search, and does not know how results are stored.
+
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
 
 mod critical_path;
 mod detail_events;
-pub(crate) mod diagnosis;
-pub(crate) mod diagram;
-pub(crate) mod explain;
-pub(crate) mod exports;
+pub mod diagram;
+pub mod explain;
+pub mod exports;
 mod filter;
 mod line;
 mod losses;
 mod messages;
 mod node_events;
 mod recent_ops;
-pub(crate) mod recording;
+pub mod recording;
 mod selection;
 mod steps;
+
+use dynamo_sim_campaign as campaign;
+use dynamo_sim_core::{
+    check, cluster, kernel, measure, network, node, protocol, ring, staleness, store, version, workload,
+};
+use dynamo_sim_plot as plot;
+use dynamo_sim_scenario as scenario;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -29,8 +37,8 @@ use serde_json::{Value as Json, json};
 
 pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
-pub(crate) use losses::Loss;
-pub(crate) use selection::HighlightFilter;
+pub use losses::Loss;
+pub use selection::HighlightFilter;
 
 use crate::campaign::runs::simulate::EVENTS_PER_POLL;
 use crate::cluster::Simulation;
@@ -66,10 +74,10 @@ pub struct Trace<'a> {
     filter: ResolvedFilter,
     /// If the trace shows highlights, such as stale reads, the keys of those operations. Only these keys need to be
     /// observed.
-    pub(crate) highlight_keys: Option<BTreeSet<KeyId>>,
+    pub highlight_keys: Option<BTreeSet<KeyId>>,
     /// The lost writes and copies that an earlier recording of this run found, in chronological order. Each is removed
     /// when its line is emitted.
-    pub(crate) losses: VecDeque<Loss>,
+    pub losses: VecDeque<Loss>,
     style: Style,
     /// Whether related events are merged into one line. With `all` or JSON output, each event gets its own line.
     merges_lines: bool,
@@ -113,7 +121,7 @@ struct SuspicionBatch {
 }
 
 /// Returns the lowercase name of an operation kind.
-pub(crate) fn op_kind_name(kind: OpKind) -> &'static str {
+pub fn op_kind_name(kind: OpKind) -> &'static str {
     match kind {
         OpKind::Get => "get",
         OpKind::Put => "put",

@@ -64,7 +64,7 @@ pub(super) struct ColumnWidths {
 }
 
 impl Line {
-    pub fn render(self, style: Style, widths: ColumnWidths) -> String {
+    pub(crate) fn render(self, style: Style, widths: ColumnWidths) -> String {
         match style {
             Style::Text => format_trace_line(
                 self.at,

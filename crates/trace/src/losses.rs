@@ -18,7 +18,7 @@ use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The loss of an acknowledged write, or of one of its copies.
 #[derive(Clone, Debug)]
-pub(crate) struct Loss {
+pub struct Loss {
     at: SimTime,
     /// The node that loses its copy, or `None` for the loss of the write itself.
     node: Option<NodeId>,

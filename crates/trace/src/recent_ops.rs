@@ -31,7 +31,7 @@ struct OpInfo {
 
 impl RecentOps {
     /// Records the start of an operation, with its step if it is scripted.
-    pub fn record_start(&mut self, op: OpId, key: KeyId, step: Option<u32>) {
+    pub(crate) fn record_start(&mut self, op: OpId, key: KeyId, step: Option<u32>) {
         let op = parent_op(op);
         if self.ops.contains_key(&op) {
             return;
@@ -45,28 +45,28 @@ impl RecentOps {
         self.order.push_back(op);
     }
 
-    pub fn key(&self, op: OpId) -> Option<KeyId> {
+    pub(crate) fn key(&self, op: OpId) -> Option<KeyId> {
         self.ops.get(&parent_op(op)).map(|op| op.key)
     }
 
     /// Records that an operation, or this part of it, is a get.
-    pub fn record_read(&mut self, part: OpId) {
+    pub(crate) fn record_read(&mut self, part: OpId) {
         if let Some(op) = self.ops.get_mut(&parent_op(part)) {
             op.read = Some(part);
         }
     }
 
     /// Returns the key of an operation or of a part of an update, but only if it is a get.
-    pub fn read_key(&self, part: OpId) -> Option<KeyId> {
+    pub(crate) fn read_key(&self, part: OpId) -> Option<KeyId> {
         self.ops.get(&parent_op(part)).filter(|op| op.read == Some(part)).map(|op| op.key)
     }
 
-    pub fn step(&self, op: OpId) -> Option<u32> {
+    pub(crate) fn step(&self, op: OpId) -> Option<u32> {
         self.ops.get(&parent_op(op)).and_then(|op| op.step)
     }
 
     /// Records that a node has stored the operation's write.
-    pub fn record_stored(&mut self, op: OpId, node: NodeId) {
+    pub(crate) fn record_stored(&mut self, op: OpId, node: NodeId) {
         if let Some(op) = self.ops.get_mut(&parent_op(op))
             && !op.stored_on.contains(&node)
         {
@@ -75,7 +75,7 @@ impl RecentOps {
     }
 
     /// Returns whether `node` has stored the operation's write, or `true` if the operation has been evicted.
-    pub fn may_be_stored(&self, op: OpId, node: NodeId) -> bool {
+    pub(crate) fn may_be_stored(&self, op: OpId, node: NodeId) -> bool {
         self.ops.get(&parent_op(op)).is_none_or(|op| op.stored_on.contains(&node))
     }
 }

@@ -11,8 +11,8 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
+use crate::recording::{Highlight, HighlightKind, Message, Operation, Recording, record_highlights};
 use crate::scenario::input_error::InputError;
-use crate::trace::recording::{Highlight, HighlightKind, Message, Operation, Recording, record_highlights};
 use dynamo_sim_data::narration::formatting::join_truncated;
 use dynamo_sim_data::narration::names::TraceFormatter;
 use dynamo_sim_data::narration::notable_keys::{NotableCriteria, find_notable_keys};
@@ -23,7 +23,7 @@ impl TraceFilter {
     ///
     /// # Errors
     /// Fails if the filter names a key, node or operation that does not exist in the run.
-    pub(crate) fn select_messages(&self, recording: &Recording, config: &RunConfig) -> Result<Vec<u32>, InputError> {
+    pub fn select_messages(&self, recording: &Recording, config: &RunConfig) -> Result<Vec<u32>, InputError> {
         let filter = ResolvedFilter::new(self, config)?;
         let mut recent = RecentOps::default();
         let mut operations = recording.operations.iter().peekable();
@@ -47,11 +47,7 @@ impl TraceFilter {
     ///
     /// # Errors
     /// Fails if the filter names a key, node or operation that does not exist in the run.
-    pub(crate) fn select_operations(
-        &self,
-        recording: &Recording,
-        config: &RunConfig,
-    ) -> Result<BTreeSet<u32>, InputError> {
+    pub fn select_operations(&self, recording: &Recording, config: &RunConfig) -> Result<BTreeSet<u32>, InputError> {
         let filter = ResolvedFilter::new(self, config)?;
         let is_selected = |operation: &Operation| {
             let mut recent = RecentOps::default();
@@ -68,7 +64,7 @@ impl TraceFilter {
     ///
     /// # Errors
     /// Fails if the filter names a key, node or operation that does not exist in the run.
-    pub(crate) fn record_matching_highlights(
+    pub fn record_matching_highlights(
         &self,
         highlight_filter: &HighlightFilter,
         config: &RunConfig,
@@ -96,7 +92,7 @@ impl TraceFilter {
     ///
     /// # Errors
     /// Fails if the filter names a key, node or operation that does not exist in the run.
-    pub(crate) fn select_highlights(
+    pub fn select_highlights(
         &mut self,
         highlight_filter: &HighlightFilter,
         recording: &Recording,
@@ -134,7 +130,7 @@ impl TraceFilter {
 }
 
 /// The highlights that a filter was narrowed to.
-pub(crate) struct SelectedHighlights {
+pub struct SelectedHighlights {
     pub description: String,
     pub keys: BTreeSet<KeyId>,
     pub losses: Vec<Loss>,
@@ -163,7 +159,7 @@ fn describe_highlights(highlights: &[Highlight], recording: &Recording, names: T
 
 /// Specifies which highlights to search a run for.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct HighlightFilter {
+pub struct HighlightFilter {
     pub kinds: Vec<HighlightKind>,
     /// The number of slowest operations to find.
     pub slowest_count: usize,

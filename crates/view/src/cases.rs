@@ -6,10 +6,10 @@ mod notes;
 pub(super) use headline::headline;
 
 use crate::measure::humanize::{pluralize, round_significant, with_commas};
+use crate::numbers::format_bytes;
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SweepSummary;
 use crate::scenario::text::escape_control_chars;
-use crate::view::numbers::format_bytes;
 
 /// A rate based on fewer failures or stale reads than this is mostly noise.
 const MIN_RELIABLE_EVENTS: u64 = 100;
@@ -47,7 +47,7 @@ struct NamedRow<'a> {
 
 impl CaseSheet {
     /// Builds a sheet of at most `max_rows` rows. Returns `None` if the sweep has no cases.
-    pub fn from_sweep(sweep: &SweepSummary, selection: CaseSelection, max_rows: usize) -> Option<CaseSheet> {
+    pub(crate) fn from_sweep(sweep: &SweepSummary, selection: CaseSelection, max_rows: usize) -> Option<CaseSheet> {
         let is_selected = |table: &&CaseTable| {
             let best = sweep.answer.as_ref().map_or(&[][..], |answer| &answer.best);
             selection != CaseSelection::WorstOfRecommended || table.rows.iter().any(|row| best.contains(&row.setting))

@@ -32,7 +32,7 @@ pub(super) struct Caveats {
 }
 
 impl Caveats {
-    pub fn from_run(run: &SingleRunSummary) -> Caveats {
+    pub(crate) fn from_run(run: &SingleRunSummary) -> Caveats {
         let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
         let assumed =
             if has_latencies { assumption_notices(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
@@ -49,7 +49,7 @@ impl Caveats {
         Caveats { omissions: describe_omissions(&run.left_out), assumptions: assumed, ..caveats }
     }
 
-    pub fn from_sweep(sweep: &SweepSummary) -> Caveats {
+    pub(crate) fn from_sweep(sweep: &SweepSummary) -> Caveats {
         // The setup line already shows the number of seeds.
         let seed_warnings: Vec<_> =
             sweep.settings.iter().filter_map(|setting| few_seeds_warning(setting.runs)).collect();
@@ -114,7 +114,7 @@ impl Caveats {
 
     /// Returns all caveats that affect the conclusions.
     #[cfg(feature = "cli")]
-    pub fn significant(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn significant(&self) -> impl Iterator<Item = &String> {
         [&self.omissions, &self.critical, &self.warnings, &self.limitations].into_iter().flatten()
     }
 }

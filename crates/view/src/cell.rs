@@ -16,8 +16,8 @@ pub(super) const GUARANTEED: usize = 1;
 /// Legend text for the guaranteed zeros in a table.
 #[cfg(feature = "cli")]
 pub(super) mod legend {
-    pub const GUARANTEED_CELL: &str = super::ZERO_LABELS[super::GUARANTEED];
-    pub const NEVER: &str = "never: cannot occur with this configuration";
+    pub(crate) const GUARANTEED_CELL: &str = super::ZERO_LABELS[super::GUARANTEED];
+    pub(crate) const NEVER: &str = "never: cannot occur with this configuration";
 }
 
 /// Values agree if the largest is at most this multiple of the smallest.

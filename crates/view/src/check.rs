@@ -5,7 +5,7 @@ mod scope;
 mod summary;
 
 use crate::campaign::nines::refers_to_nines;
-use crate::trace::diagnosis::Diagnosis;
+use crate::search::diagnosis::Diagnosis;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
@@ -15,19 +15,19 @@ use super::check_format::{
 };
 use super::outcome_tables::DetailLevel;
 use crate::campaign::Status;
-use crate::campaign::check::{
-    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
-};
 use crate::campaign::harms::Denominator;
 use crate::campaign::harms::refutation::wrong_rule_message;
 use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
-use crate::check::expectation::{Expectation, Subject};
-use crate::check::{Property, Verdict};
 use crate::kernel::time::Span;
 use crate::measure::humanize::{capitalize, pluralize, precise_percent, truncated_list, with_commas};
 use crate::results::command::assignments;
 use crate::scenario::decode::Decode;
 use crate::scenario::generate::swarm::{FaultKind, PinnedField, Remedy};
+use crate::search::check::{
+    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
+};
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::check::{Property, Verdict};
 pub(super) use scope::describe_pinned_fields;
 
 /// The width of the text output, in columns.
@@ -47,7 +47,7 @@ const NON_HARM_PROPERTIES: [Property; 6] = [
 pub(crate) type ViolationCommand<'a> = &'a dyn Fn(&Failure, &Violation) -> Option<String>;
 
 /// The input to all report formats of a check.
-pub(crate) struct Report<'a> {
+pub struct Report<'a> {
     pub name: &'a str,
     pub is_built_in: bool,
     /// Whether random faults were added because the scenario has none.
@@ -83,6 +83,7 @@ pub(super) fn status_symbol(status: Status) -> char {
         Status::Passed => '✓',
         Status::Inconclusive => '?',
         Status::Violated | Status::Failed => '✗',
+        _ => unreachable!("every variant is listed"),
     }
 }
 
@@ -255,7 +256,7 @@ impl Report<'_> {
         named.flatten().collect()
     }
 
-    pub(in crate::view) fn explanation_lines(&self) -> Vec<String> {
+    pub(crate) fn explanation_lines(&self) -> Vec<String> {
         let failing_runs = self.seeds.violations().first().map_or(0, |(_, runs)| runs.len());
         self.diagnosis.map_or_else(Vec::new, |diagnosis| diagnosis::lines(diagnosis, failing_runs))
     }

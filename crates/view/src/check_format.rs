@@ -5,12 +5,12 @@ use std::fmt::Write;
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::check::{Failure, Outcome, Row, Seeds, Violation};
 use crate::campaign::verdicts::decision::ExpectationDecision;
-use crate::check::Property;
 use crate::measure::humanize::{occurrences, pluralize};
 use crate::results::summary::run_summary::verdict_to_bool;
 use crate::scenario::syntax::json::Node;
+use crate::search::check::{Failure, Outcome, Row, Seeds, Violation};
+use dynamo_sim_core::check::Property;
 
 /// Formats one line for each failing run of the most recently added seed. `replay` is the command to reproduce it.
 pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
@@ -28,7 +28,7 @@ fn failure_line(replay: &str, failure: &Failure) -> String {
 
 /// Summarizes an interrupted check: the first failing runs, and the seeds that remain up to `last`. `replay` returns
 /// the command that reproduces a seed.
-pub(crate) fn interrupted_summary(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -> String {
+pub fn interrupted_summary(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -> String {
     const SHOWN: usize = 3;
     let shown = seeds.failures.iter().take(SHOWN);
     let failures =

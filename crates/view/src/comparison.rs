@@ -1,13 +1,13 @@
 //! Formats a comparison of two sets of results, for the terminal and the CI reports.
 
 use super::cell::{NO_DATA, ZERO_LABELS, cell_text, remarks_suffix, zero_label_index};
-use crate::check::Property;
+use crate::compare::{Change, ChangeVerdict, Changes};
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas};
 use crate::measure::metrics::Unit;
-use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::results::lookup::{Statistic, ZeroMeaning};
 use crate::results::settings_table::StoredCell;
+use dynamo_sim_core::check::Property;
 
 /// Formats the overall verdict of a comparison.
 pub(super) fn comparison_verdict(changes: &Changes) -> String {

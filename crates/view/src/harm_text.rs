@@ -75,26 +75,26 @@ pub(super) struct AffectedRuns {
 
 impl AffectedRuns {
     /// Returns `None` if the harm occurred in all runs, or is not known to have occurred in any.
-    pub fn new(affected: usize, total: usize) -> Option<AffectedRuns> {
+    pub(crate) fn new(affected: usize, total: usize) -> Option<AffectedRuns> {
         (1..total).contains(&affected).then_some(AffectedRuns { affected, total })
     }
 
     /// Looks up how many of a setting's runs had a harm other than lost writes, stale reads and failed operations.
-    pub fn from_harm(setting: &SettingSummary, kind: CheckHarmKind) -> Option<AffectedRuns> {
+    pub(crate) fn from_harm(setting: &SettingSummary, kind: CheckHarmKind) -> Option<AffectedRuns> {
         AffectedRuns::new(*setting.runs_with_other_harms.get(kind.key())?, setting.runs)
     }
 
     /// Formats the count as in `in 6 of 12 runs`.
-    pub fn phrase(self) -> String {
+    pub(crate) fn phrase(self) -> String {
         format!("in {} of {}", with_commas(self.affected as u64), pluralize(self.total, "run"))
     }
 
     /// Formats the count as in `(6/12)`, to follow the number in a cell.
-    pub fn cell_suffix(self) -> String {
+    pub(crate) fn cell_suffix(self) -> String {
         format!("({}/{})", self.affected, self.total)
     }
 
-    pub fn legend(self) -> String {
+    pub(crate) fn legend(self) -> String {
         format!("{}: {}", self.cell_suffix(), self.phrase())
     }
 }

@@ -1,7 +1,7 @@
 //! Formats the findings of `import` for the terminal.
 
 use super::terminal::{BOLD, RESET, write_paragraph};
-use crate::import::{Finding, Findings};
+use dynamo_sim_import::{Finding, Findings};
 
 /// Formats the findings by category, one per line: subject, text, and source in parentheses.
 pub fn text(findings: &Findings, width: usize) -> String {
@@ -17,7 +17,7 @@ pub fn text(findings: &Findings, width: usize) -> String {
     let mut out = String::new();
     for (title, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
         out += &format!("{BOLD}{title}{RESET}\n");
-        for Finding { subject, text, source } in list {
+        for Finding { subject, text, source, .. } in list {
             write_paragraph(
                 &mut out,
                 &format!("  {subject:<subject_width$}  "),

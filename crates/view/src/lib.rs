@@ -2,37 +2,49 @@
 //!
 //! All views of a run or a sweep are built only from its stored results, so they cannot disagree.
 
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
+
 mod cases;
 mod caveats;
 mod cell;
-pub(crate) mod check;
+pub mod check;
 pub mod check_format;
-pub(crate) mod ci;
+pub mod ci;
+pub mod compare;
 mod comparison;
-pub(crate) mod exhaustive;
+pub mod exhaustive;
 pub mod figures;
-pub(crate) mod fit;
+pub mod fit;
 mod harm_text;
 mod html;
 #[cfg(feature = "cli")]
-pub(crate) mod import;
+pub mod import;
 mod metric_columns;
-pub(crate) mod nines;
+pub mod nines;
 mod numbers;
-pub(crate) mod omissions;
+pub mod omissions;
 mod outcome_tables;
-pub(crate) mod page;
+pub mod page;
 mod percentile;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;
 mod replicas;
 mod scope_labels;
-pub(crate) mod table_files;
+pub mod table_files;
 mod tail;
 #[cfg(feature = "cli")]
-pub(crate) mod terminal;
+pub mod terminal;
 mod topics;
+
+use dynamo_sim_campaign as campaign;
+use dynamo_sim_core::{cluster, kernel, measure, network, node, protocol, ring, version, workload};
+use dynamo_sim_data::encoding;
+use dynamo_sim_plot as plot;
+use dynamo_sim_results as results;
+use dynamo_sim_scenario as scenario;
+use dynamo_sim_search as search;
+use dynamo_sim_trace as trace;
 
 /// Formats a notice that latencies depend on the assumed delays in `paths`, naming at most `max_listed` of them.
 /// Returns `None` if there are none.

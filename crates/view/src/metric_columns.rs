@@ -3,12 +3,12 @@
 use super::cell::{are_close, cells_agree};
 use super::percentile::Percentile;
 use super::replicas::load_ends_in_fault;
-use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
 use crate::results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SweepSummary;
+use dynamo_sim_core::check::expectation::Query;
 
 /// The maximum number of metrics that get a column although nobody named them.
 const UNNAMED_MAX: usize = 3;

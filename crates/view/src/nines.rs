@@ -4,10 +4,10 @@ use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
 use crate::campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
-use crate::check::ExpectationResult;
 use crate::encoding::round_for_storage;
 use crate::measure::metrics::RiskKind;
 use crate::results::tables::{self, to_strings};
+use dynamo_sim_core::check::ExpectationResult;
 
 /// Returns the name of the scenario file that shows a setting's most likely data loss.
 pub fn loss_scenario_file_name(row: &SettingRisks) -> String {

@@ -8,9 +8,14 @@ const MAX_LISTED_SETTINGS: usize = 6;
 /// The maximum number of user-excluded items listed in one sentence.
 const MAX_LISTED_EXCLUSIONS: usize = 3;
 
-impl Omission {
+/// Puts an omission into words.
+pub trait Explanation {
     /// Formats the explanation that follows the name of the omitted item.
-    pub(in crate::view) fn explanation(&self) -> String {
+    fn explanation(&self) -> String;
+}
+
+impl Explanation for Omission {
+    fn explanation(&self) -> String {
         match (self.excuse, &self.settings[..]) {
             (OmissionKind::InvalidSetting, _) => format!("skipped: {}", self.because),
             (_, []) => format!("not evaluated because {}", self.because),
@@ -26,7 +31,7 @@ impl Omission {
 }
 
 /// Formats one sentence per reason, and a single sentence for all invalid combinations.
-pub(crate) fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
+pub fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
     let (invalid, others): (Vec<_>, Vec<_>) =
         omissions.into_iter().partition(|omission| omission.excuse == OmissionKind::InvalidSetting);
     let mut by_predicate: Vec<((String, OmissionKind), Vec<&str>)> = Vec::new();
@@ -55,7 +60,7 @@ pub(crate) fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omi
 }
 
 /// Formats the qualifier appended to a passing verdict, as in `; 2 expectations not evaluated`.
-pub(in crate::view) fn passed_verdict_suffix(omissions: &[Omission]) -> String {
+pub(crate) fn passed_verdict_suffix(omissions: &[Omission]) -> String {
     let unexcused = omissions.iter().filter(|omission| omission.excuse <= OmissionKind::Unsupported);
     let (complete, partial): (Vec<_>, Vec<_>) = unexcused.partition(|omission| omission.settings.is_empty());
     let partial = std::collections::BTreeSet::from_iter(partial.iter().map(|omission| &omission.what));
@@ -65,7 +70,7 @@ pub(in crate::view) fn passed_verdict_suffix(omissions: &[Omission]) -> String {
 }
 
 /// Returns the reason to report if a command is inconclusive only because of its omissions.
-pub(in crate::view) fn inconclusive_reason(omissions: &[Omission]) -> Option<&'static str> {
+pub(crate) fn inconclusive_reason(omissions: &[Omission]) -> Option<&'static str> {
     match omissions.iter().map(|omission| omission.excuse).min()? {
         OmissionKind::Unexcused => Some("a requested check was not evaluated"),
         OmissionKind::Unsupported => Some("none of the scenario's expectations was evaluated"),

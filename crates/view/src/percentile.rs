@@ -66,7 +66,7 @@ pub(super) struct Percentile<'a> {
 impl<'a> Percentile<'a> {
     /// Parses a metric path such as `get.latency.p99`. The percentile is taken to be that of one run or of all runs
     /// pooled, as in a bound, and never a median of runs. Returns `None` for other metrics.
-    pub fn from_metric_path(path: &'a str) -> Option<Percentile<'a>> {
+    pub(crate) fn from_metric_path(path: &'a str) -> Option<Percentile<'a>> {
         let [op, kind @ ("latency" | "latency_ok"), stat] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return None;
         };
@@ -75,7 +75,7 @@ impl<'a> Percentile<'a> {
     }
 
     /// Parses the name of a column of `summary.csv` or `windows.csv`.
-    pub fn from_csv_column(column: &'a str) -> Option<Percentile<'a>> {
+    pub(crate) fn from_csv_column(column: &'a str) -> Option<Percentile<'a>> {
         let pooled = column.strip_prefix(POOLED_PREFIX);
         Some(Percentile {
             is_median_of_runs: pooled.is_none(),
@@ -84,7 +84,7 @@ impl<'a> Percentile<'a> {
     }
 
     /// Returns the percentile shown in a column of the settings table.
-    pub fn from_table_column(column: &'a Column) -> Option<Percentile<'a>> {
+    pub(crate) fn from_table_column(column: &'a Column) -> Option<Percentile<'a>> {
         Some(Percentile {
             is_median_of_runs: column.average == Average::Median,
             ..Percentile::from_metric_path(&column.of)?
@@ -92,26 +92,26 @@ impl<'a> Percentile<'a> {
     }
 
     /// Returns the plain percentile, followed by its fallbacks for results that do not store it.
-    pub fn with_fallbacks(op: &'a str, digits: &'a str) -> [Percentile<'a>; 4] {
+    pub(crate) fn with_fallbacks(op: &'a str, digits: &'a str) -> [Percentile<'a>; 4] {
         [(false, false), (true, false), (false, true), (true, true)].map(|(has_failures, is_median_of_runs)| {
             Percentile { op, digits, includes_failures: has_failures, is_median_of_runs }
         })
     }
 
     /// Returns the name of this percentile's column in `summary.csv` and `windows.csv`.
-    pub fn column_name(self) -> String {
+    pub(crate) fn column_name(self) -> String {
         let prefix = if self.is_median_of_runs { "" } else { POOLED_PREFIX };
         format!("{prefix}{}.latency{}.p{}_ms", self.op, if self.includes_failures { "" } else { "_ok" }, self.digits)
     }
 
     /// Returns a label such as `P99 of gets with failures, median of runs`, where `suffix` is ` of gets`.
-    pub fn label(self, suffix: &str) -> String {
+    pub(crate) fn label(self, suffix: &str) -> String {
         let parts = self.label_lines(suffix);
         format!("{} {}", parts[0], parts[1..].join(", ")).trim_end().into()
     }
 
     /// Returns the label split into lines, for a narrow heading.
-    pub fn label_lines(self, suffix: &str) -> Vec<String> {
+    pub(crate) fn label_lines(self, suffix: &str) -> Vec<String> {
         let qualifiers =
             [self.includes_failures.then_some(WITH_FAILURES), self.is_median_of_runs.then_some("median of runs")];
         let name = format!("P{}{suffix}", percentile_from_digits(self.digits));

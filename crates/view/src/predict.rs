@@ -7,7 +7,6 @@ use serde_json::{Value as Json, json};
 
 use super::numbers::percentile_from_digits;
 use super::terminal::{self, DIM, RESET, Title, new_table, render_table, write_paragraph};
-use crate::campaign::predict::{Numbers, PredictionOptions, Row};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::humanize;
@@ -18,6 +17,7 @@ use crate::measure::number::{decimal, plain};
 use crate::results::summary::run_summary::number;
 use crate::results::tables::{self, to_strings};
 use crate::scenario::sweep::disambiguate_name;
+use crate::search::predict::{Numbers, PredictionOptions, Row};
 
 /// Returns the four metrics shown for each step of the ladder.
 fn headline_metrics() -> [Metric; 4] {

@@ -1,11 +1,11 @@
 //! Describes the scope of a measurement: its time window and its clients.
 
-use crate::check::expectation::QueryFilter;
 use crate::measure::humanize::with_unit;
 use crate::results::settings_table::{Column, ColumnScope};
+use dynamo_sim_core::check::expectation::QueryFilter;
 
 /// Describes a window, for use within a sentence.
-pub fn describe_window(window: &str) -> String {
+pub(crate) fn describe_window(window: &str) -> String {
     match window {
         "all" => "in the whole run".into(),
         "before" => "before any fault".into(),

@@ -2,7 +2,7 @@
 
 mod latex;
 
-pub(crate) use latex::latex;
+pub use latex::latex;
 
 use super::ci::markdown::escape_inline;
 use crate::measure::humanize::round_significant;
@@ -12,7 +12,7 @@ use crate::results::tables::APPROXIMATE_SUFFIX;
 
 /// Returns the CSV header and records. Each value takes three columns (value, low, high), and rates are fractions.
 /// At the end, each value with an approximate interval in some row has a column that says in which.
-pub(crate) fn csv_records(table: &Table) -> Vec<Vec<String>> {
+pub fn csv_records(table: &Table) -> Vec<Vec<String>> {
     let has_settings = table.rows.iter().any(|row| row.setting.is_some());
     let mut header = Vec::new();
     if has_settings {
@@ -69,7 +69,7 @@ pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
 }
 
 /// Formats the table as Markdown, optionally followed by its caption.
-pub(crate) fn markdown(table: &Table, has_caption: bool) -> String {
+pub fn markdown(table: &Table, has_caption: bool) -> String {
     let (header, rows) = markdown_lines(table);
     let mut text = format!("{header}{}\n", rows.join("\n"));
     if has_caption {

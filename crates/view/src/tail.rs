@@ -56,7 +56,11 @@ pub(super) fn band_name(band: &LatencyBand) -> String {
 /// Returns the true name of a band that holds far more than its nominal share, because many latencies are tied.
 pub(super) fn tied_band_name(breakdown: &LatencyBreakdown, band: &LatencyBand) -> Option<String> {
     let share = band.operations as f64 / breakdown.succeeded as f64;
-    (share > 2.0 * band.slowest).then(|| band_name(&LatencyBand { slowest: share, ..band.clone() }))
+    (share > 2.0 * band.slowest).then(|| {
+        let mut wider = band.clone();
+        wider.slowest = share;
+        band_name(&wider)
+    })
 }
 
 /// Describes a window with a leading space, or returns an empty string for the whole run.

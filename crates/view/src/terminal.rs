@@ -29,17 +29,17 @@ use std::fmt::Write;
 use comfy_table::{CellAlignment, Table, presets};
 use unicode_width::UnicodeWidthStr;
 
-use crate::check::Verdict;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::script::ScriptLine;
 pub use comparison::render_comparison;
+use dynamo_sim_core::check::Verdict;
 pub use nines::render_nines;
-pub(crate) use reproduction::{Replays, Reproduction};
+pub use reproduction::{Replays, Reproduction};
 pub(super) use run::render_run_outcomes;
 pub use run::{render_replay_verdict, render_run};
 pub use sweep::render_sweep;
 pub(super) use sweep::render_sweep_outcomes;
-pub(crate) use topic::TopicView;
+pub use topic::TopicView;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
 pub(super) const DIM: &str = "\u{1b}[2m";
@@ -197,7 +197,7 @@ fn verdict_symbol(verdict: Verdict) -> (&'static str, &'static str) {
 }
 
 /// Writes warnings about the requested checks that have no verdict.
-pub(crate) fn write_omissions(out: &mut String, omissions: &[Omission], width: usize) {
+pub fn write_omissions(out: &mut String, omissions: &[Omission], width: usize) {
     let prefix = format!("  {YELLOW}!{RESET} ");
     for text in &super::omissions::describe_omissions(omissions) {
         write_paragraph(out, &prefix, 4, &escape_control_chars(text), width, "");

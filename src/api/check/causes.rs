@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use crate::api::{Host, Progress, Scenario};
-use crate::campaign::check::{Check, CheckHarm, CheckHarmKind, Depth, Overrides, Seeds, Simulator};
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::result::Checks;
 use crate::check::Property;
 use crate::check::expectation::Subject;
 use crate::measure::humanize::precise_percent;
-use crate::trace::diagnosis::{Diagnosis, Examiner};
+use crate::search::check::{Check, CheckHarm, CheckHarmKind, Depth, Overrides, Seeds, Simulator};
+use crate::search::diagnosis::{Diagnosis, Examiner};
 use crate::trace::explain::WriteTracker;
 
 /// The number of failing runs whose causes are determined. Each takes one more run.
@@ -29,7 +29,7 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     let violations = seeds.violations();
     let (description, runs) = violations.first()?;
     let property = violated_property(check, description).filter(|property| WriteTracker::can_explain(*property))?;
-    let examiner = Examiner { files: scenario.sharing_source(), property, is_stopped: &|| host.is_stopped() };
+    let examiner = Examiner { files: scenario.loader(), property, is_stopped: &|| host.is_stopped() };
     let failures = Vec::from_iter(runs.iter().take(MAX_EXAMINED_RUNS).map(|(failure, _)| *failure));
     let examined = host.map(&failures, |failure| {
         let key = failure.violated_keys.get(&property).copied();

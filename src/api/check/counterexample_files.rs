@@ -80,7 +80,7 @@ impl ExhaustiveCheck {
         let mut paths = Vec::new();
         for (index, path, notice) in outputs {
             let command = format!("dynamo-sim run {}", quoted(&path.to_string_lossy()));
-            self.report.findings[index].command = Some(self.scenario.source.policies().rewrite_command(&command));
+            self.report.findings[index].command = Some(self.scenario.loader().policies().rewrite_command(&command));
             let StoryFinding { status, faults, .. } = self.report.findings[index];
             if purpose == OutputKind::Counterexample
                 && status == Status::Violated

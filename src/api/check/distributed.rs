@@ -7,9 +7,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::api::{Check, CheckOptions, Error, Host, Scenario};
 use crate::campaign::Campaign;
-use crate::campaign::check::SeedResult;
-use crate::campaign::check::wire::{Reader, Wire};
 use crate::results::provenance::{DataHashes, Provenance};
+use crate::search::check::SeedResult;
+use crate::search::check::wire::{Reader, Wire};
 
 /// The runs of a seed, one for each setting, or the reason why the seed gives no valid run.
 type SeedOutcome = Result<Vec<SeedResult>, String>;

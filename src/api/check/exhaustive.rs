@@ -4,11 +4,11 @@
 use crate::api::host::Abort;
 use crate::api::{Error, Progress, Scenario, Status};
 use crate::campaign::Campaign;
-use crate::campaign::exhaustive::{Goal, Limits, Scope, Search, SearchOutcome};
 use crate::results::files::pretty;
 use crate::scenario::generate::swarm::{Additions, PinnedField, Swarm};
 use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::combinations::axis_labels;
+use crate::search::exhaustive::{Goal, Limits, Scope, Search, SearchOutcome};
 use crate::view::ci;
 use crate::view::exhaustive::Report;
 pub use crate::view::exhaustive::StoryFinding;
@@ -94,7 +94,7 @@ impl Scenario {
         options: &ExhaustiveOptions,
     ) -> Result<ExhaustiveCheck, Error> {
         self.reject_setting_selection()?;
-        let swarm = Swarm::read(self.sharing_source(), &self.set, Additions::Chaos)?;
+        let swarm = Swarm::read(self.loader(), &self.set, Additions::Chaos)?;
         if swarm.is_built_in() {
             return Err(self.input_error(
                 "an exhaustive check requires a scenario file; without one, `check` generates random clusters, \
@@ -116,7 +116,7 @@ impl Scenario {
         for setting in &campaign.loaded.settings {
             let (_, draft) =
                 drafts.find(|(values, _)| *values == axis_labels(&setting.values)).expect("settings keep their order");
-            let scope = Scope::new(&campaign, &swarm, (setting, draft), self.sharing_source())
+            let scope = Scope::new(&campaign, &swarm, (setting, draft), self.loader())
                 .map_err(|reason| self.input_error(reason.into()))?;
             let position = (setting.number as usize, campaign.loaded.settings.len());
             let announce = |goal: &Goal, faults: u32| {

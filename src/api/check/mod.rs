@@ -14,7 +14,6 @@ use std::sync::Arc;
 
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
-use crate::campaign::check::{self, CheckHarm, Depth, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
 use crate::campaign::runs::result::Checks;
 use crate::campaign::verdicts::sampled::is_sampled;
 use crate::check::Expectation;
@@ -25,7 +24,8 @@ use crate::results::files::pretty;
 use crate::scenario::generate::swarm::{Additions, PinnedField, Swarm};
 use crate::scenario::input_error::InputError;
 use crate::scenario::syntax::json::Node;
-use crate::trace::diagnosis::Diagnosis;
+use crate::search::check::{self, CheckHarm, Depth, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
+use crate::search::diagnosis::Diagnosis;
 use crate::view::check::Report;
 use crate::view::{check_format as report, ci};
 use distributed::{Distributor, SeedWork};
@@ -128,7 +128,7 @@ impl Scenario {
     pub(super) fn run_check(&self, options: &CheckOptions, distribute: &mut Distributor<'_>) -> Result<Check, Error> {
         self.reject_setting_selection()?;
         let additions = if options.as_is { Additions::Expectation } else { Additions::Chaos };
-        let swarm = Swarm::read(self.sharing_source(), &self.set, additions)?;
+        let swarm = Swarm::read(self.loader(), &self.set, additions)?;
         let (first, last) = self.seed_bounds(swarm.own_seed())?.unwrap_or(SEEDS);
         let loaded = self.check_memory_limit(swarm.loaded(first)?)?;
         // The built-in profile generates a different cluster for each seed, so summed harms would describe no real
@@ -154,7 +154,7 @@ impl Scenario {
         let seeds = self.evaluate_seeds(&check, &simulate, additions, max_failing, distribute)?;
 
         let command = |seed| {
-            self.source.policies().rewrite_command(&command::check_command(
+            self.loader().policies().rewrite_command(&command::check_command(
                 self.cli_argument(),
                 additions,
                 &self.set,
@@ -262,7 +262,7 @@ impl Scenario {
     }
 
     fn repeat_command(&self, additions: Additions, seed: u64) -> String {
-        self.source.policies().rewrite_command(&command::of_seed(self.cli_argument(), additions, &self.set, seed))
+        self.loader().policies().rewrite_command(&command::of_seed(self.cli_argument(), additions, &self.set, seed))
     }
 }
 

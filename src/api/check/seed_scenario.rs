@@ -2,15 +2,14 @@
 
 use crate::api::scenario::derived_source::DerivedSource;
 use crate::api::{Error, Scenario, Status};
-use crate::campaign::shrink::faults::without_chaos;
 use crate::scenario::build::run_config;
 use crate::scenario::decode::Decode;
 use crate::scenario::display::pretty_print;
 use crate::scenario::spec::Spec;
+use crate::search::shrink::faults::without_chaos;
 
 impl Scenario {
     /// Returns whether `check` runs this scenario with random faults.
-    #[doc(hidden)]
     pub fn check_draws_faults(&self) -> bool {
         let loaded = self.clone().chaos(true).seed(1).load_validated();
         loaded.is_ok_and(|(loaded, _)| loaded.settings.iter().any(|setting| setting.spec.chaos.is_some()))
@@ -22,7 +21,6 @@ impl Scenario {
     /// # Errors
     ///
     /// Returns any error of [`Scenario::run`], or [`Error::Input`] if several seeds were selected.
-    #[doc(hidden)]
     pub fn run_of_check(&self) -> Result<String, Error> {
         let selection = self.clone().chaos(true).select(usize::MAX)?;
         let to_text = |spec: &Spec| pretty_print::format_pretty(&spec.encode());
@@ -46,7 +44,8 @@ impl Scenario {
     }
 
     fn fails_with_text(&self, text: &str) -> Result<bool, Error> {
-        let source = DerivedSource { name: self.source.name().into(), text: text.into(), parent: self.source.clone() };
-        Scenario::from_source(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
+        let source =
+            DerivedSource { name: self.loader().name().into(), text: text.into(), parent: self.shared_source() };
+        Scenario::from_loader(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
     }
 }

@@ -16,7 +16,6 @@ use crate::plot::table::Table;
 use crate::plot::{Caption, Drawing, RenderOptions};
 use crate::results::provenance::DataHashes;
 use crate::results::summary::SettingSummary;
-use crate::scenario::show::layout;
 pub use crate::scenario::show::layout::Layout;
 use crate::view::figures::{self};
 use crate::view::page::render_report;
@@ -115,18 +114,6 @@ pub enum FigureChoice {
     },
 }
 
-impl Layout {
-    /// Parses a length such as `84mm`, and returns it in pixels.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`Error::Input`] if the text is not a number with `mm`, `cm`, `in`, `pt` or `px`, or if the length is
-    /// not between 1 and 10,000 pixels.
-    pub fn length(text: &str) -> Result<f64, Error> {
-        layout::parse_length(text).map_err(Error::input)
-    }
-}
-
 impl Figure {
     /// Wraps a drawing that does not belong to a sweep.
     pub(super) fn from_drawing(drawing: Drawing) -> Figure {
@@ -158,7 +145,6 @@ impl Figure {
     }
 
     /// Returns the name and style index of each line, for tests.
-    #[doc(hidden)]
     pub fn styles(&self) -> Vec<(String, usize)> {
         self.drawing.clone().styles_mut().into_iter().map(|(name, style)| (name.into(), *style)).collect()
     }

@@ -18,7 +18,7 @@ pub(in crate::api) struct Location {
 }
 
 impl Location {
-    pub fn paths(&self, file_name: &str) -> Vec<PathBuf> {
+    pub(crate) fn paths(&self, file_name: &str) -> Vec<PathBuf> {
         self.prefixes.iter().map(|prefix| self.directory.join(format!("{prefix}{file_name}"))).collect()
     }
 }

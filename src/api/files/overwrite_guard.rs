@@ -222,7 +222,7 @@ impl Scenario {
     /// Returns the paths of the base scenarios and the data files.
     fn dependency_paths(&self, loaded: &Loaded) -> Vec<PathBuf> {
         let mut files = Vec::new();
-        if let Some(Ok(bases)) = self.source.bases() {
+        if let Some(Ok(bases)) = self.loader().bases() {
             files.extend(bases.file_names().skip(1).map(PathBuf::from));
         }
         if let Some(file) = &self.file {

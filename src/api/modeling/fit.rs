@@ -15,10 +15,6 @@ use crate::api::{
     ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Progress, Scenario,
 };
 use crate::campaign::advice::axes::{BEST_FIT_LABEL, FIT_AXIS, is_fit_axis};
-use crate::campaign::fit::{
-    Batch, Delay, Driver, FitError, FitLimits, FitResult, Latencies, MAX_SERIES, Problem, StopReason,
-    background_stalls, skip_unsent_updates,
-};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::exp_m1;
 use crate::measure::humanize::pluralize;
@@ -32,6 +28,10 @@ use crate::scenario::generate::rewrite::rewrite_with_overrides;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Arrival, Spec, ValueOrigin};
 use crate::scenario::values::scalars::parse_rate;
+use crate::search::fit::{
+    Batch, Delay, Driver, FitError, FitLimits, FitResult, Latencies, MAX_SERIES, Problem, StopReason,
+    background_stalls, skip_unsent_updates,
+};
 use crate::view;
 
 /// Measured end-to-end latencies of requests.
@@ -202,7 +202,7 @@ impl Scenario {
         (path, figure): (Option<&Path>, Option<&Path>),
         overwrite: bool,
     ) -> Result<(Calibration, CalibrationFiles), Error> {
-        let stem = self.source.stem();
+        let stem = self.loader().stem();
         let path = match path {
             Some(_) if options.free.is_empty() => {
                 return Err(Error::input("--out requires --free, because otherwise no fitted scenario is written"));
@@ -481,7 +481,7 @@ impl Calibration {
     ///
     /// Returns [`Error::Scenario`] if the scenario cannot be read with these overrides.
     pub fn scenario_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
-        Ok(rewrite_with_overrides(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
+        Ok(rewrite_with_overrides(self.scenario.loader(), &self.scenario.set, files_in)?)
     }
 
     /// Returns the scenario with an extra first axis, `fit`, which has a point for each equally good fit. Sweeping it
@@ -505,7 +505,7 @@ impl Calibration {
     /// Returns [`Error::Scenario`] if the scenario cannot be read with these overrides.
     pub fn range_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
         let scenario = self.scenario.clone().overrides(self.axes_override());
-        Ok(rewrite_with_overrides(scenario.sharing_source(), &scenario.set, files_in)?)
+        Ok(rewrite_with_overrides(scenario.loader(), &scenario.set, files_in)?)
     }
 
     fn axes_override(&self) -> Option<(String, String)> {

@@ -58,7 +58,7 @@ impl Import {
 
     /// Returns the imported scenario, which is valid and is named `cluster`.
     pub fn scenario(&self) -> Scenario {
-        Scenario::from_source(Memory::new("cluster.json", &self.0.text))
+        Scenario::from_loader(Memory::new("cluster.json", &self.0.text))
     }
 
     /// Returns the imported scenario as the text of a file.

@@ -6,9 +6,9 @@ use std::cell::Cell;
 use crate::api::run::trace::to_sim_time;
 use crate::api::{Error, Scenario};
 use crate::campaign::Campaign;
-use crate::campaign::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
+use crate::search::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
 
 /// The runs that a prediction is compared with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -127,7 +127,7 @@ impl Scenario {
 
         // The callback can only fail with a string, so the typed error of an aborted run is kept here.
         let aborted = Cell::new(None);
-        let rows = predict_settings(self.sharing_source(), &campaign, &resolved, comparison, &|configs, checks| {
+        let rows = predict_settings(self.loader(), &campaign, &resolved, comparison, &|configs, checks| {
             let runs = host.map(configs, |(setting, config)| host.simulate(config, *setting, checks, false, None));
             runs.into_iter().collect::<Result<_, _>>().map_err(|abort| {
                 aborted.set(Some(Error::from(abort)));

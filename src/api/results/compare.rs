@@ -3,11 +3,8 @@
 use super::stored_source::StoredSource;
 use crate::api::{Changes, Error, Results};
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::encoding::Encoded;
-use crate::results::compare::ComparisonSide;
-use crate::results::files::pretty;
 use crate::results::journal::FINISHED;
-use crate::view::ci;
+use crate::view::compare::ComparisonSide;
 
 /// Options for [`Results::compare_with`].
 #[derive(Clone, Copy, Debug)]
@@ -79,34 +76,5 @@ impl Results {
         let mut changes = Changes::from_sides([&old, &new], options.tolerance).map_err(Error::input)?;
         changes.left_out.extend(missing);
         Ok(changes)
-    }
-}
-
-impl Changes {
-    /// Returns the comparison as the command line prints it, `width` columns wide, with ANSI styles.
-    #[cfg(feature = "cli")]
-    pub fn text(&self, width: usize) -> String {
-        crate::view::terminal::render_comparison(self, crate::view::terminal::Verbosity::Summary, width)
-    }
-
-    /// Returns the comparison with all rows and replay commands, as `--details` prints it.
-    #[cfg(feature = "cli")]
-    pub fn details(&self, width: usize) -> String {
-        crate::view::terminal::render_comparison(self, crate::view::terminal::Verbosity::Details, width)
-    }
-
-    /// Returns all fields, the status and the statement as JSON.
-    pub fn json(&self) -> String {
-        pretty(&self.encode())
-    }
-
-    /// Returns a Markdown report for a pull request, with the verdict first.
-    pub fn markdown(&self) -> String {
-        ci::changes::markdown(self)
-    }
-
-    /// Returns a JUnit XML report for CI systems, with a test case for each row.
-    pub fn junit(&self) -> String {
-        ci::changes::suite(self).to_xml()
     }
 }

@@ -122,7 +122,7 @@ impl Results {
     /// Returns a warning if `given`, which was read from the `scenario.json` of these results, lacks options or data
     /// files that the stored runs used.
     pub(crate) fn missing_options_note(&self, given: &Scenario) -> Option<String> {
-        let policies = given.sharing_source().policies();
+        let policies = given.source().policies();
         let unset = self
             .manifest
             .overrides()
@@ -139,7 +139,7 @@ impl Results {
             options += " --chaos";
         }
         let data = self.manifest.data.iter().flatten().flat_map(|files| files.keys());
-        let missing = data.filter(|file| given.sharing_source().file(file).is_err()).map(String::as_str);
+        let missing = data.filter(|file| given.loader().file(file).is_err()).map(String::as_str);
         let omitted: Vec<&str> = [options.trim()].into_iter().filter(|text| !text.is_empty()).chain(missing).collect();
         if omitted.is_empty() {
             return None;

@@ -2,8 +2,6 @@
 
 use crate::api::{Error, Job, Results, Scenario};
 use crate::measure::Metric;
-use crate::results::compare::drift::Drift;
-use crate::results::compare::file_diff::FileDiff;
 use crate::results::journal;
 use crate::results::legacy_text::rankings_from_legacy_text;
 use crate::results::manifest::REEVALUATED_MARKER;
@@ -11,6 +9,8 @@ use crate::results::provenance::Build;
 use crate::results::summary::Summary;
 use crate::scenario::show::entry::ShowEntry;
 use crate::scenario::text::escape_control_chars;
+use crate::view::compare::drift::Drift;
+use crate::view::compare::file_diff::FileDiff;
 use crate::view::terminal::Reproduction;
 
 impl Results {

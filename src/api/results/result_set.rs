@@ -23,7 +23,7 @@ pub(crate) struct ResultSet {
 impl ResultSet {
     /// Opens the results in `path`, or all results below it if it has none of its own. Skips `other` if it is below
     /// `path`.
-    pub fn open(path: &Path, other: Option<&Path>) -> Result<ResultSet, Error> {
+    pub(crate) fn open(path: &Path, other: Option<&Path>) -> Result<ResultSet, Error> {
         let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
         let other =
             other.map(canonical).filter(|other| other.starts_with(canonical(path)) && *other != canonical(path));
@@ -65,7 +65,7 @@ impl ResultSet {
     /// Adds any results below `ROOT/NAME`, where `NAME` is the scenario's name. If one command ran with `--out results`
     /// and a later one without, the newer results are in `results/NAME`, nested inside the ones that they may
     /// supersede.
-    pub fn add_later_results(&mut self) -> Result<(), Error> {
+    pub(crate) fn add_later_results(&mut self) -> Result<(), Error> {
         let [only] = &self.finished[..] else { return Ok(()) };
         let default_folder = self.root.join(only.name());
         if only.path() != Some(&self.root) || !default_folder.is_dir() {
@@ -82,7 +82,7 @@ impl ResultSet {
     }
 
     /// Drops the results that the last suite run with `--force` did not regenerate.
-    pub fn drop_outdated(&mut self) {
+    pub(crate) fn drop_outdated(&mut self) {
         for results in std::mem::take(&mut self.finished) {
             let path = results.path().unwrap_or(&self.root);
             if SuiteFolder(&self.root).result_status(path, results.name()) == ResultStatus::Outdated {
@@ -98,7 +98,7 @@ impl ResultSet {
     }
 
     /// Pairs these results with those of `new` for comparison.
-    pub fn pairings_with(&self, new: &ResultSet) -> Vec<Pairing> {
+    pub(crate) fn pairings_with(&self, new: &ResultSet) -> Vec<Pairing> {
         pair_results(&self.candidates(), &new.candidates())
     }
 
@@ -113,31 +113,31 @@ impl ResultSet {
     }
 
     /// Describes the directory and the names of its scenarios, for a message.
-    pub fn describe_contents(&self) -> String {
+    pub(crate) fn describe_contents(&self) -> String {
         let names = BTreeSet::from_iter(self.finished.iter().map(Results::name));
         format!("{} contains {}", self.root.display(), Vec::from_iter(names).join(", "))
     }
 
     /// Returns the omissions that make a verdict inconclusive.
-    pub fn unfinished(&self) -> impl Iterator<Item = &Omission> {
+    pub(crate) fn unfinished(&self) -> impl Iterator<Item = &Omission> {
         self.omissions.iter().filter(|omission| omission.excuse == OmissionKind::Unexcused)
     }
 
     /// Formats the omissions for the terminal.
-    pub fn warnings(&self, width: usize) -> String {
+    pub(crate) fn warnings(&self, width: usize) -> String {
         let mut out = String::new();
         terminal::write_omissions(&mut out, &self.omissions, width);
         out
     }
 
     /// Returns the list of results to replay, without verdicts yet.
-    pub fn replays(&self) -> Replays {
+    pub(crate) fn replays(&self) -> Replays {
         let name = |results: &Results| results.path().map_or(String::new(), |path| path.display().to_string());
         Replays::new(self.finished.iter().map(name).collect(), self.omissions.clone())
     }
 
     /// Returns whether this is a single result directory rather than a suite.
-    pub fn is_single(&self) -> bool {
+    pub(crate) fn is_single(&self) -> bool {
         let [only] = &self.finished[..] else { return false };
         self.unfinished().all(|omission| only.path() == Some(Path::new(&omission.what)))
     }

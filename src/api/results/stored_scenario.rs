@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::stored_source::StoredSource;
 use crate::api::{Error, Policies, Results, Scenario};
 use crate::kernel::digest::ContextHash;
-#[cfg(feature = "cli")]
-use crate::results::compare::drift::main_metrics;
 use crate::results::provenance::Build;
 use crate::results::reader::{Results as Tables, Row};
 use crate::scenario::Loaded;
 use crate::scenario::generate::swarm;
+#[cfg(feature = "cli")]
+use crate::view::compare::drift::main_metrics;
 
 /// The values of the [`main_metrics`], by setting and seed.
 #[cfg(feature = "cli")]
@@ -33,7 +33,7 @@ pub(in crate::api) struct StoredRuns {
 
 impl StoredRuns {
     /// Returns the seeds that a setting was run with, in order.
-    pub fn seeds(&self, setting: u32) -> impl Iterator<Item = u64> {
+    pub(crate) fn seeds(&self, setting: u32) -> impl Iterator<Item = u64> {
         self.digests.range((setting, 0)..=(setting, u64::MAX)).map(|((_, seed), _)| *seed)
     }
 }
@@ -68,7 +68,7 @@ impl Results {
         let provenance = self.manifest.provenance();
         let (first, last) = provenance.header.seeds;
         let restore = |source: &StoredSource| {
-            let scenario = Scenario::from_source(source.clone()).policies(policies);
+            let scenario = Scenario::from_loader(source.clone()).policies(policies);
             scenario.overrides(self.manifest.overrides().to_vec()).seeds(first..=last)
         };
         // The caller sets its memory limit later.

@@ -6,11 +6,11 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use crate::api::files::input_file::data_file_hash;
-use crate::api::{Error, Results, Scenario, Source};
+use crate::api::{Error, Results, Scenario};
 use crate::results::provenance::DataHashes;
 use crate::results::{data_copies, untrusted};
 use crate::scenario::files::MAX_COPY_BYTES;
-use crate::scenario::source::Dialect;
+use crate::scenario::source::{Dialect, Source};
 use crate::scenario::syntax::hashing;
 
 #[derive(Clone)]
@@ -30,7 +30,7 @@ pub(in crate::api) struct StoredSource {
 }
 
 impl StoredSource {
-    pub fn from_results(results: &Results) -> Result<StoredSource, Error> {
+    pub(crate) fn from_results(results: &Results) -> Result<StoredSource, Error> {
         let directory = results.path().unwrap_or(Path::new("")).to_path_buf();
         let hashes = results.data_hashes();
         let mut copies = BTreeMap::new();
@@ -61,7 +61,7 @@ impl StoredSource {
         })
     }
 
-    pub fn with_name(self, name: &str) -> StoredSource {
+    pub(crate) fn with_name(self, name: &str) -> StoredSource {
         StoredSource { name: name.into(), ..self }
     }
 

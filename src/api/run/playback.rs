@@ -93,7 +93,7 @@ impl Scenario {
         let counted = if measures_visibility { &settings[..] } else { &[] };
         if measures_visibility {
             let runs = COUNTED_SEEDS * counted.len() as u64;
-            host.notify(&format!("{}: simulating {runs} runs to count their stale reads", self.source.name()));
+            host.notify(&format!("{}: simulating {runs} runs to count their stale reads", self.loader().name()));
         }
         let runs = host.map(&seeds, |seed| simulate_seed(campaign, settings, *seed, &opening)).into_iter();
         let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|error| self.input_error(error.into()))?;
@@ -104,7 +104,7 @@ impl Scenario {
             settings.iter().position(|index| loaded.settings[*index].spec.cluster == loaded.base.cluster).unwrap_or(0);
         let page = PlaybackPage {
             name: &loaded.name,
-            about: loaded.display_about(),
+            about: crate::results::overrides::display_about(loaded),
             seeds: &seeds,
             settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
             initial_setting: match runs.first() {
@@ -138,7 +138,6 @@ impl Scenario {
     /// # Errors
     ///
     /// See [`playback_of_first`](Scenario::playback_of_first).
-    #[doc(hidden)]
     pub fn playback_from(&self, first: usize, max_settings: usize) -> Result<(String, usize), Error> {
         let campaign = self.build_campaign()?;
         let settings: Vec<_> = (first.min(campaign.loaded.settings.len() - 1)..campaign.loaded.settings.len())
@@ -156,7 +155,6 @@ impl Scenario {
     /// # Errors
     ///
     /// Returns any error of [`Scenario::trace`], or [`Error::Input`] if the run cannot be recorded.
-    #[doc(hidden)]
     pub fn playback_data(&self) -> Result<String, Error> {
         let selection = self.select(1)?;
         let run = record_run(&selection.config, Default::default(), &InitialView::default());
@@ -169,7 +167,6 @@ impl Scenario {
     /// # Errors
     ///
     /// See [`Scenario::trace`].
-    #[doc(hidden)]
     pub fn mechanism_data(&self) -> Result<String, Error> {
         Ok(playback::record_mechanisms(&self.select(1)?.config).to_string())
     }
@@ -210,7 +207,7 @@ impl Results {
         }
         let page = PlaybackPage {
             name: self.name(),
-            about: selection.campaign.loaded.display_about(),
+            about: crate::results::overrides::display_about(&selection.campaign.loaded),
             seeds: &[summary.seed],
             settings: vec![&selection.setting().values[..]],
             initial_setting: 0,

@@ -13,11 +13,11 @@ use crate::kernel::digest::ContextHash;
 use crate::measure::humanize::truncated_list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
-use crate::results::compare::drift::{Drift, main_metrics};
-#[cfg(feature = "cli")]
 use crate::results::summary::run_summary::build_summary;
 #[cfg(feature = "cli")]
 use crate::scenario::Loaded;
+#[cfg(feature = "cli")]
+use crate::view::compare::drift::{Drift, main_metrics};
 #[cfg(feature = "cli")]
 use crate::view::terminal;
 
@@ -172,5 +172,5 @@ impl Replay {
 
 #[cfg(feature = "cli")]
 pub(in crate::api) fn title<'a>(loaded: &'a Loaded, notices: &'a [String], width: usize) -> terminal::Title<'a> {
-    terminal::Title { name: &loaded.name, about: loaded.display_about(), notices, width }
+    terminal::Title { name: &loaded.name, about: crate::results::overrides::display_about(loaded), notices, width }
 }

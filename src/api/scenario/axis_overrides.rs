@@ -22,7 +22,7 @@ impl Scenario {
         if only.is_empty() {
             return Ok((self, None));
         }
-        let draft = Draft::read(self.sharing_source(), &self.set)?;
+        let draft = Draft::read(self.loader(), &self.set)?;
         let loaded = draft.understand()?;
         let file = draft.to_json();
         let only = normalize_filters(&loaded, only);
@@ -73,7 +73,7 @@ impl Scenario {
         if requested.is_empty() {
             return Ok((self, None));
         }
-        let draft = Draft::read(self.sharing_source(), &self.set)?;
+        let draft = Draft::read(self.loader(), &self.set)?;
         let file_axes = match draft.decode_base() {
             Some(base) => base.sweep.axes,
             None => draft.understand()?.base.sweep.axes,

@@ -1,13 +1,13 @@
 //! The built-in example scenarios, embedded from `scenarios/`.
 
-use super::source::Memory;
+use crate::scenario::source::Memory;
 
 /// A file's stem (its name without `.json`) and text.
 type ExampleFile = (&'static str, &'static str);
 
 macro_rules! by_purpose {
     ($($purpose:literal: $($stem:literal)*;)*) => {
-        &[$(($purpose, &[$(($stem, include_str!(concat!("../../scenarios/", $stem, ".json")))),*])),*]
+        &[$(($purpose, &[$(($stem, include_str!(concat!("../../../scenarios/", $stem, ".json")))),*])),*]
     };
 }
 
@@ -48,7 +48,7 @@ const CATEGORIES: &[(&str, &[ExampleFile])] = by_purpose! {
 };
 
 /// The data files that examples reference.
-const DATA_FILES: &[(&str, &str)] = &[("trace-replay.csv", include_str!("../../scenarios/trace-replay.csv"))];
+const DATA_FILES: &[(&str, &str)] = &[("trace-replay.csv", include_str!("../../../scenarios/trace-replay.csv"))];
 
 fn files() -> impl Iterator<Item = &'static ExampleFile> {
     CATEGORIES.iter().flat_map(|(_, files)| *files)
@@ -62,26 +62,26 @@ fn example_name(stem: &str) -> &str {
 }
 
 /// Returns the names of all examples, in alphabetical order.
-pub fn names() -> impl Iterator<Item = &'static str> + Clone {
+pub(crate) fn names() -> impl Iterator<Item = &'static str> + Clone {
     let mut names: Vec<_> = stems().map(example_name).collect();
     names.sort_unstable();
     names.into_iter()
 }
 
 /// Returns the file stems of all examples, which [`find`] also accepts.
-pub fn stems() -> impl Iterator<Item = &'static str> {
+pub(crate) fn stems() -> impl Iterator<Item = &'static str> {
     files().map(|(stem, _)| *stem)
 }
 
 /// Returns each category with the names of its examples, starting with the introductory ones.
-pub fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+pub(crate) fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
     CATEGORIES.iter().map(|(purpose, files)| (*purpose, files.iter().map(|(stem, _)| example_name(stem)).collect()))
 }
 
 /// Returns the earlier version of the built-in example `source` whose content is `text`. Returns `None` if `source` is
 /// not an example, or if no release shipped that text for it.
-pub(crate) fn find_earlier_version(source: &dyn super::Source, text: String) -> Option<Memory> {
-    let hash = super::syntax::hashing::hash_data_file;
+pub(crate) fn find_earlier_version(source: &dyn crate::scenario::source::Source, text: String) -> Option<Memory> {
+    let hash = crate::scenario::syntax::hashing::hash_data_file;
     let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;
     let line = format!("{stem} {:032x}", hash(&text));
     include_str!("earlier_examples.txt").lines().find(|entry| *entry == line)?;
@@ -96,12 +96,17 @@ pub(crate) fn is_example(text: &str) -> bool {
 }
 
 /// Looks up an example by name or file stem.
-pub fn find(name: &str) -> Option<Memory> {
+pub(crate) fn find(name: &str) -> Option<Memory> {
     let (_, text) = files().find(|(stem, _)| *stem == name || example_name(stem) == name)?;
     let mut example = Memory::new(name, text);
     let needed = DATA_FILES.iter().filter(|(file, _)| text.contains(&format!("\"{file}\"")));
     example.files = needed.map(|(file, text)| (file.to_string(), text.as_bytes().to_vec())).collect();
     Some(example)
+}
+
+/// Returns the source of the built-in profile.
+pub(crate) fn profile() -> Memory {
+    Memory::new(crate::scenario::generate::swarm::BUILT_IN, include_str!("../../../scenarios/check.json"))
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ impl Scenario {
     /// scenario refers to this scenario's data files. Data files of stored results are not at their original paths, so
     /// they are copied beside it.
     pub(in crate::api) fn derived_files(&self, path: &Path, json: &str) -> Vec<NewFile> {
-        let source_dir = absolute_parent(Path::new(self.source.name()))
+        let source_dir = absolute_parent(Path::new(self.loader().name()))
             .filter(|source_dir| Some(source_dir) != absolute_parent(path).as_ref());
         let mut copies = BTreeMap::new();
         let json = with_files_renamed(json, |file| {
@@ -25,7 +25,7 @@ impl Scenario {
             }
             // If there is no such data file, leave the value alone: it may be a policy's parameter that is also called
             // `file`.
-            let Ok(bytes) = self.source.file(file) else { return file.into() };
+            let Ok(bytes) = self.loader().file(file) else { return file.into() };
             let name = data_copies::copy_name(file, &data_file_hash(&bytes).unwrap_or_default());
             copies.insert(path.with_file_name(&name), bytes);
             name

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::api::{Policies, Source};
+use crate::scenario::policies::PolicySet;
+use crate::scenario::source::Source;
 
 /// A generated scenario text that shares the data files and policies of the scenario it was derived from.
 pub(in crate::api) struct DerivedSource {
@@ -18,7 +19,7 @@ impl Source for DerivedSource {
     fn text(&self) -> &str {
         &self.text
     }
-    fn policies(&self) -> Policies {
+    fn policies(&self) -> PolicySet {
         self.parent.policies()
     }
     fn parsed_files(&self) -> Option<&crate::scenario::source::ParseCache> {

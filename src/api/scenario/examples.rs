@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use super::catalog::{categories, find, names, stems};
 use crate::api::sweep::plan::check_writable;
-use crate::api::{Error, Policies, Scenario, Source};
+use crate::api::{Error, Policies, Scenario};
 use crate::results::files::{NewFile, sorted_entries, write_batch};
 use crate::scenario::Draft;
 use crate::scenario::errors::{nearest, suggestion};
-use crate::scenario::examples::{categories, find, names, stems};
 use crate::scenario::generate::swarm::BUILT_IN;
 use crate::scenario::source::Memory;
 
@@ -43,7 +43,7 @@ impl Scenario {
     ///
     /// Returns [`Error::Input`] if there is no such example.
     pub fn example(name: &str) -> Result<Scenario, Error> {
-        find_example(name).map(Scenario::from_source)
+        find_example(name).map(Scenario::from_loader)
     }
 
     /// Returns whether an example names a data file.
@@ -60,7 +60,7 @@ impl Scenario {
     pub fn open(name: &str) -> Result<Scenario, Error> {
         let path = Path::new(name);
         match find(name) {
-            Some(example) if !path.is_file() => Ok(Scenario::from_source(example)),
+            Some(example) if !path.is_file() => Ok(Scenario::from_loader(example)),
             _ if name == BUILT_IN => Ok(Scenario::profile()),
             _ if path.exists() => Scenario::load(path),
             _ => Scenario::load(path).map_err(|error| Error::input(format!("{error}{}", suggest_similar(path)))),
@@ -105,7 +105,7 @@ impl Scenario {
     /// - [`Error::Output`] if a file cannot be written, or exists and `overwrite` is `false`.
     pub fn save_example(name: &str, path: &Path, overwrite: bool) -> Result<Vec<PathBuf>, Error> {
         let example = find_example(name)?;
-        let mut files = vec![(path.to_path_buf(), example.text().as_bytes())];
+        let mut files = vec![(path.to_path_buf(), example.text.as_bytes())];
         files.extend(example.files.iter().map(|(file, bytes)| (path.with_file_name(file), bytes.as_slice())));
         if path.as_os_str() == "-" || files[1..].iter().any(|(other, _)| other == path) {
             return Err(Error::input(format!("--out: {} cannot be used as the scenario's file name", path.display())));
@@ -126,7 +126,7 @@ fn find_example(name: &str) -> Result<Memory, Error> {
 }
 
 fn listing(name: &str, scenario: Result<Scenario, Error>) -> Listing {
-    let loaded = scenario.ok().and_then(|scenario| crate::scenario::load(scenario.sharing_source(), &[]).ok());
+    let loaded = scenario.ok().and_then(|scenario| crate::scenario::load(scenario.loader(), &[]).ok());
     let about = loaded.map_or("(invalid; run `dynamo-sim validate` for details)".into(), |loaded| loaded.about);
     Listing { name: name.into(), about }
 }

@@ -3,21 +3,23 @@
 
 #[cfg(feature = "cli")]
 pub(super) mod axis_overrides;
+pub(super) mod catalog;
 pub(super) mod derived_files;
 pub(super) mod derived_source;
 pub(super) mod examples;
 pub(super) mod selection;
 #[cfg(feature = "cli")]
 pub(super) mod sla;
+pub(super) mod source;
 
 use crate::campaign::verdicts::checklist::Omission;
 use std::fmt::{self, Display};
-use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
 
+use self::source::{SharedSource, UserSource};
 use super::results::stored_scenario::StoredRuns;
 use super::sweep::choose::SweepGoal;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
@@ -27,7 +29,8 @@ use crate::scenario::generate::swarm;
 use crate::scenario::memory_estimate;
 use crate::scenario::shorthand::short_forms::expand_path;
 use crate::scenario::show::entry::ShowEntry;
-use crate::scenario::source::{CachingSource, Disk};
+use crate::scenario::source::dialect::{Dialect, InDialect};
+use crate::scenario::source::{self as loader, CachingSource, Disk};
 use crate::scenario::syntax::json::MAX_BYTES;
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded};
@@ -57,10 +60,7 @@ const STDIN_NAME: &str = "<stdin>";
 /// ```
 #[derive(Clone)]
 pub struct Scenario {
-    pub(super) source: Arc<dyn Source + Send>,
-    /// `source` without its cache of parsed data files, which makes it safe to hand to callers (see `sharing_source`).
-    /// Use `with_source` to replace both fields together.
-    pub(super) plain_source: Arc<dyn Source + Send>,
+    pub(super) source: SharedSource,
     /// The overrides as (path, value) pairs, in the order in which they apply.
     pub(super) set: Vec<(String, String)>,
     pub(super) seeds: Option<Seeds>,
@@ -99,7 +99,7 @@ impl Scenario {
     /// Its content is validated later.
     pub fn load(path: impl AsRef<Path>) -> Result<Scenario, Error> {
         let source = Disk::open(&path.as_ref().to_string_lossy()).map_err(Error::input)?;
-        Ok(Scenario { file: Some(path.as_ref().into()), ..Scenario::from_source(source) })
+        Ok(Scenario { file: Some(path.as_ref().into()), ..Scenario::from_loader(source) })
     }
 
     /// Creates a scenario from JSON text, which may contain comments. Data files are relative to the working directory.
@@ -121,7 +121,7 @@ impl Scenario {
     pub fn from_bytes(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Scenario, Error> {
         let source = Disk::of(name, bytes, directory).map_err(Error::input)?;
         let file = Path::new(name).file_name();
-        Ok(Scenario { file: file.map(|name| directory.join(name)), ..Scenario::from_source(source) })
+        Ok(Scenario { file: file.map(|name| directory.join(name)), ..Scenario::from_loader(source) })
     }
 
     /// Reads a scenario from a stream. Error messages call it `<stdin>`, and suggested commands call it `-`.
@@ -138,16 +138,20 @@ impl Scenario {
     /// Returns the built-in profile for [`check`](Scenario::check), in which each seed also randomises the cluster's
     /// configuration.
     pub fn profile() -> Scenario {
-        Scenario::from_source(swarm::built_in())
+        Scenario::from_loader(catalog::profile())
     }
 
     /// Creates a scenario whose text and data files come from a custom [`Source`].
     pub fn from_source(source: impl Source + Send + 'static) -> Scenario {
-        let source =
-            Arc::new(CachingSource::new(source.policies(), scenario::extends::resolve_extends(Arc::new(source))));
+        Scenario::from_loader(UserSource(source))
+    }
+
+    pub(super) fn from_loader(source: impl loader::Source + Send + 'static) -> Scenario {
+        let policies = source.policies();
+        let merged = scenario::extends::resolve_extends(Arc::new(source));
+        let is_example = catalog::is_example(merged.text());
         Scenario {
-            plain_source: Arc::new(CachingSource::uncached(source.clone())),
-            source,
+            source: SharedSource(Arc::new(CachingSource::new(merged, policies, is_example))),
             set: Vec::new(),
             seeds: None,
             chaos: false,
@@ -167,24 +171,36 @@ impl Scenario {
 
     /// Registers the policies that the scenario may refer to, replacing any registered before.
     pub fn policies(self, policies: &Policies) -> Scenario {
-        let source = Arc::new(CachingSource::new(policies.clone(), Arc::clone(&self.source)));
+        let source = CachingSource::new(self.shared_source(), policies.0.clone(), self.loader().is_example());
+        self.with_source(Arc::new(source))
+    }
+
+    /// Interprets overrides and axes as an earlier release did, for a scenario that was stored with that release.
+    pub fn of_release(self, major: u32, minor: u32) -> Scenario {
+        self.in_dialect(Dialect::from_release(&[major, minor]))
+    }
+
+    pub(super) fn in_dialect(self, dialect: Dialect) -> Scenario {
+        let source = Scenario::from_loader(InDialect { source: self.shared_source(), dialect }).shared_source();
         self.with_source(source)
     }
 
-    pub(super) fn with_source(self, source: Arc<dyn Source + Send>) -> Scenario {
-        Scenario { plain_source: Arc::new(CachingSource::uncached(Arc::clone(&source))), source, ..self }
+    pub(super) fn with_source(self, source: Arc<dyn loader::Source + Send>) -> Scenario {
+        Scenario { source: SharedSource(source), ..self }
     }
 
     /// Returns the source of the scenario's name, text and data files.
     pub fn source(&self) -> &dyn Source {
-        &*self.plain_source
+        &self.source
     }
 
-    /// Returns the source that caches parsed data files, so that all runs share them. A distribution built from it
-    /// holds only the index of its samples, which is valid only while those samples are alive. So never hand this
-    /// source, or a configuration built from it, to a user of the API.
-    pub(super) fn sharing_source(&self) -> &dyn Source {
-        &*self.source
+    /// Returns the source as the loader reads it. It caches parsed data files, so that all runs share them.
+    pub(super) fn loader(&self) -> &dyn loader::Source {
+        &*self.source.0
+    }
+
+    pub(super) fn shared_source(&self) -> Arc<dyn loader::Source + Send> {
+        Arc::clone(&self.source.0)
     }
 
     /// Overrides a field, as `--set` does. The value is parsed as JSON, or else taken as a string, such as `5s`.
@@ -206,7 +222,7 @@ impl Scenario {
     /// ```
     pub fn set(self, path: &str, value: impl Display) -> Result<Scenario, Error> {
         let scenario = self.overrides([(path.into(), value.to_string())]);
-        match Draft::read(scenario.sharing_source(), &scenario.set)?.understand() {
+        match Draft::read(scenario.loader(), &scenario.set)?.understand() {
             Err(errors) if errors.unknown_fields().any(|field| expand_path(path).starts_with(field)) => {
                 Err(errors.into())
             }
@@ -330,7 +346,7 @@ impl Scenario {
         if let Some((_, name)) = self.set.iter().rfind(|(path, _)| path == "name") {
             return name.replace(['"', '/'], "");
         }
-        let mut scanner = jsonc_parser::Scanner::new(self.source.text(), &Default::default());
+        let mut scanner = jsonc_parser::Scanner::new(self.loader().text(), &Default::default());
         let mut depth = 0;
         let mut is_name = false;
         let mut is_value = false;
@@ -346,17 +362,17 @@ impl Scenario {
             }
             is_value = token == Token::Colon;
         }
-        self.source.stem().into()
+        self.loader().stem().into()
     }
 
     /// Returns the command-line argument that names this scenario.
     pub(super) fn cli_argument(&self) -> &str {
-        if self.source.name() == STDIN_NAME { "-" } else { self.source.name() }
+        if self.loader().name() == STDIN_NAME { "-" } else { self.loader().name() }
     }
 
     /// Creates an [`Error::Input`] that names this scenario's file.
     pub(super) fn input_error(&self, reason: String) -> Error {
-        Error::for_file(self.source.name())(reason)
+        Error::for_file(self.loader().name())(reason)
     }
 
     /// Returns the first and last requested seed. A count of seeds starts at `default_seed`, the scenario's seed.
@@ -382,12 +398,12 @@ impl Scenario {
                 }
                 None => None,
             };
-            let source = self.sharing_source();
+            let source = self.loader();
             let swarm = swarm::Swarm::read_for(self.fault_generator, source, &self.set, swarm::Additions::Chaos)?;
             let (loaded, seed) = swarm.load_seed(seed)?;
             (loaded, Some((seed, seed)))
         } else {
-            let loaded = scenario::load(self.sharing_source(), &self.set)?;
+            let loaded = scenario::load(self.loader(), &self.set)?;
             let seeds = self.seed_bounds(loaded.base.seed.0)?;
             (loaded, seeds)
         };
@@ -436,25 +452,7 @@ pub(super) fn show_error(name: &str) -> impl Fn(scenario::input_error::InputErro
 
 impl fmt::Debug for Scenario {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = self.source.name();
+        let name = self.loader().name();
         f.debug_struct("Scenario").field("name", &name).field("set", &self.set).finish_non_exhaustive()
-    }
-}
-
-impl From<u64> for Seeds {
-    fn from(count: u64) -> Seeds {
-        Seeds::Count(count)
-    }
-}
-
-impl From<RangeInclusive<u64>> for Seeds {
-    fn from(range: RangeInclusive<u64>) -> Seeds {
-        Seeds::Range(*range.start(), *range.end())
-    }
-}
-
-impl From<Range<u64>> for Seeds {
-    fn from(range: Range<u64>) -> Seeds {
-        if range.is_empty() { Seeds::Count(0) } else { Seeds::Range(range.start, range.end - 1) }
     }
 }

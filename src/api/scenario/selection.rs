@@ -24,7 +24,7 @@ pub(in crate::api) struct Selection {
 }
 
 impl Selection {
-    pub fn setting(&self) -> &Setting {
+    pub(crate) fn setting(&self) -> &Setting {
         &self.campaign.loaded.settings[self.settings[0]]
     }
 }
@@ -49,7 +49,7 @@ impl Scenario {
 
     pub(in crate::api) fn ambiguous_setting_error(&self, settings: &[Setting], matching: &[usize]) -> Error {
         Error::SeveralSettings {
-            file: self.source.name().into(),
+            file: self.loader().name().into(),
             count: matching.len(),
             reason: choices(settings, matching),
         }
@@ -134,7 +134,7 @@ mod tests {
             "clients": [{ "name": "u", "arrival": { "open": { "rate": "10/s" } } }] }"#;
         let mut source = Memory::new("a.json", text);
         source.files.insert("d".into(), "2ms\n3ms\n7ms\n".into());
-        let scenario = Scenario::from_source(source);
+        let scenario = Scenario::from_loader(source);
         let first = scenario.select(1).unwrap().config;
         let Dist::Samples(samples) = &first.node.storage.read else { panic!("expected samples") };
         let drills = scenario.drills(&["node-down=1s"]).unwrap().scenario().clone();

@@ -4,11 +4,11 @@
 use serde_json::Value as Json;
 
 use crate::api::{Error, Scenario};
-use crate::campaign::exhaustive::is_sla;
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use crate::campaign::verdicts::expect::expectations;
 use crate::check::expectation::Expectation;
 use crate::scenario::{Draft, Loaded};
+use crate::search::exhaustive::is_sla;
 
 impl Scenario {
     fn parse_expectations(&self, loaded: &Loaded) -> Result<Vec<Expectation>, Error> {
@@ -17,7 +17,7 @@ impl Scenario {
 
     /// Removes the SLA limits. This overrides `expect`, so the commands that repeat the runs omit them too.
     pub(crate) fn without_sla(mut self) -> Result<Scenario, Error> {
-        let file = Draft::read(self.sharing_source(), &self.set)?.to_json();
+        let file = Draft::read(self.loader(), &self.set)?.to_json();
         let expectations = self.parse_expectations(&self.load_validated()?.0)?;
         let mut kept = Vec::new();
         for (index, expectation) in expectations.iter().enumerate() {

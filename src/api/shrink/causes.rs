@@ -1,14 +1,14 @@
 //! Makes `shrink` keep the violation that `check` explains, and tests that the result has the same fix.
 
 use crate::api::Scenario;
-use crate::campaign::check::Overrides;
 use crate::campaign::harms::ruled_out_by;
-use crate::campaign::shrink::{Case, Target, Verdict};
 use crate::check::Property;
 use crate::measure::Metric;
 use crate::scenario::source::Edited;
 use crate::scenario::spec::Spec;
-use crate::trace::diagnosis::Examiner;
+use crate::search::check::Overrides;
+use crate::search::diagnosis::Examiner;
+use crate::search::shrink::{Case, Target, Verdict};
 use crate::trace::explain::WriteTracker;
 
 /// The script from which shrinking starts.
@@ -37,7 +37,7 @@ impl Scenario {
             Target::Step(_) => return None,
         };
         let is_stopped = &|| self.host.is_stopped();
-        let examiner = Examiner { files: self.sharing_source(), property, is_stopped };
+        let examiner = Examiner { files: self.loader(), property, is_stopped };
         let config = examiner.config(start).filter(|_| WriteTracker::can_explain(property))?;
         let violation = examiner.examine(&config, None)?;
         let explanation = violation.explanation.as_ref()?;
@@ -46,7 +46,7 @@ impl Scenario {
         let spec = spec.filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
         let mechanism = explanation.cause.mechanism;
         case.has_same_cause = Some(Box::new(move |config, end| {
-            let examiner = Examiner { files: self.sharing_source(), property, is_stopped: &|| self.host.is_stopped() };
+            let examiner = Examiner { files: self.loader(), property, is_stopped: &|| self.host.is_stopped() };
             examiner.has_mechanism(config, end, mechanism)
         }));
         let cure = examiner.find_cure((start, &violation), replay.as_ref(), &|| &[], changed);
@@ -62,9 +62,8 @@ impl Scenario {
         }
         let cure = original.cure.as_ref()?;
         let text = shrunk.to_string();
-        let loaded =
-            crate::scenario::load(&Edited { name: "shrunk.json", text: &text, of: self.sharing_source() }, cure);
-        let examiner = Examiner { files: self.sharing_source(), property, is_stopped: &|| self.host.is_stopped() };
+        let loaded = crate::scenario::load(&Edited { name: "shrunk.json", text: &text, of: self.loader() }, cure);
+        let examiner = Examiner { files: self.loader(), property, is_stopped: &|| self.host.is_stopped() };
         let config = examiner.config(&loaded.ok()?.settings.first()?.spec)?;
         examiner.examine(&config, None)?;
         let changes = Vec::from_iter(cure.iter().map(|(path, value)| format!("{path}={value}")));

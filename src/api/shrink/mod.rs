@@ -16,10 +16,6 @@ use serde_json::Value as Json;
 use super::scenario::derived_source::DerivedSource;
 use super::sweep::plan::check_writable;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat};
-use crate::campaign::check::Overrides;
-use crate::campaign::exhaustive::is_sla;
-use crate::campaign::shrink::search::{Verdict, judge_by};
-use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
 use crate::check::Expectation;
 use crate::measure::humanize::pluralize;
 use crate::results::files::{NewFile, mark_provisional, write_batch};
@@ -27,6 +23,10 @@ use crate::scenario::decode::Decode;
 use crate::scenario::generate::rewrite::with_files_renamed;
 use crate::scenario::spec::Spec;
 use crate::scenario::values::scalars::duration_text;
+use crate::search::check::Overrides;
+use crate::search::exhaustive::is_sla;
+use crate::search::shrink::search::{Verdict, judge_by};
+use crate::search::shrink::{self, Case, ShrinkResult, Size, script};
 
 /// Options for [`Scenario::shrink_with`].
 #[derive(Clone, Copy, Debug)]
@@ -189,9 +189,9 @@ impl Scenario {
         let source = DerivedSource {
             name: path.display().to_string(),
             text: counterexample.json(),
-            parent: self.source.clone(),
+            parent: self.shared_source(),
         };
-        let shrunk = Scenario::from_source(source).max_memory(self.max_memory);
+        let shrunk = Scenario::from_loader(source).max_memory(self.max_memory);
         let svg = match counterexample.result.after.operations {
             operations if operations > MAX_DIAGRAM_OPERATIONS => {
                 Err(format!("too many operations to draw ({operations})"))
@@ -217,7 +217,7 @@ impl Scenario {
         let seed = selection.seed;
         let (target, start) = self.violation_to_shrink(&selection.setting().spec.single(seed), options)?;
         let is_stopped = || host.is_stopped();
-        let case = Case::new(self.sharing_source(), target, &start).expect("it was found broken");
+        let case = Case::new(self.loader(), target, &start).expect("it was found broken");
         let mut case = case.with_stop_check(&is_stopped);
         case.is_regression_test = options.as_test;
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
@@ -250,7 +250,7 @@ impl Scenario {
         let hint = if may_lack_chaos { "; if `check` reported this seed, add --chaos" } else { "" };
         // An SLA is rarely meant to hold under the random faults of `check`.
         let is_last_resort = |expectation: &Expectation| self.chaos && is_sla(expectation);
-        let reason = match shrink::find_violation(self.sharing_source(), spec, options.property, &is_last_resort) {
+        let reason = match shrink::find_violation(self.loader(), spec, options.property, &is_last_resort) {
             Ok(Some(violation)) => return Ok(violation),
             Ok(None) => shrink::no_violation_message(options.property) + hint,
             Err(reason) => reason,

@@ -9,8 +9,6 @@ use serde_json::{Value as Json, json};
 use crate::api::files::overwrite_guard::is_same_path;
 use crate::api::scenario::derived_source::DerivedSource;
 use crate::api::{Error, Scenario, Status};
-use crate::campaign::exhaustive::PROBING_CLIENT;
-use crate::campaign::shrink::requests::original_group_name;
 use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::Decode;
 use crate::scenario::display::pretty_print;
@@ -19,6 +17,8 @@ use crate::scenario::generate::rewrite::with_files_renamed;
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::{Draft, Setting};
+use crate::search::exhaustive::PROBING_CLIENT;
+use crate::search::shrink::requests::original_group_name;
 
 /// The fields of the user's file that describe the cluster rather than an experiment.
 const CLUSTER_FIELDS: [&str; 5] = ["version", "store", "cluster", "addresses", "untested"];
@@ -33,13 +33,13 @@ impl Scenario {
     /// Returns the file that this scenario was loaded from, if it still exists with the same text.
     pub(in crate::api) fn source_file(&self) -> Option<&Path> {
         let has_same_text =
-            |path: &&Path| Scenario::load(path).is_ok_and(|loaded| loaded.source.text() == self.source.text());
+            |path: &&Path| Scenario::load(path).is_ok_and(|loaded| loaded.loader().text() == self.loader().text());
         self.file.as_deref().filter(|path| path.is_file()).filter(has_same_text)
     }
 
     /// Fails if a test would overwrite a file that it extends.
     pub(in crate::api) fn check_not_base(&self, path: &Path, is_test: bool) -> Result<(), Error> {
-        let bases = self.source.bases().into_iter().flatten().flat_map(|bases| bases.file_names()).map(Path::new);
+        let bases = self.loader().bases().into_iter().flatten().flat_map(|bases| bases.file_names()).map(Path::new);
         if self.file.as_deref().into_iter().chain(bases).any(|base| is_test && is_same_path(base, path)) {
             Err(Error::for_file(&path.to_string_lossy())(
                 "cannot be overwritten because the test extends it; choose another name",
@@ -51,7 +51,7 @@ impl Scenario {
 
     /// Returns the user's file with the overrides and the axis values of `setting`.
     pub(super) fn draft_of(&self, setting: &Setting) -> Option<Draft<'_>> {
-        let draft = Draft::read(self.sharing_source(), &self.set).ok()?;
+        let draft = Draft::read(self.loader(), &self.set).ok()?;
         Some(draft.combinations().find(|(values, _)| *values == axis_labels(&setting.values))?.1)
     }
 
@@ -81,7 +81,7 @@ impl Scenario {
         groups: &BTreeMap<String, String>,
     ) -> Option<RegressionTest> {
         let mut target: Json = serde_json::from_str(counterexample).ok()?;
-        let original = Draft::read(self.sharing_source(), &self.set).ok()?.to_json();
+        let original = Draft::read(self.loader(), &self.set).ok()?.to_json();
         for field in CLUSTER_FIELDS.into_iter().filter(|field| original.get(field).is_some()) {
             target.as_object_mut()?.entry(field).or_insert_with(|| original[field].clone());
         }
@@ -92,7 +92,7 @@ impl Scenario {
     /// or if the test does not fail.
     fn build_test(&self, target: &Json, group_of: &dyn Fn(&str) -> Option<String>) -> Option<RegressionTest> {
         let base = self.source_file()?;
-        let original = Draft::read(self.sharing_source(), &[]).ok()?.to_json();
+        let original = Draft::read(self.loader(), &[]).ok()?.to_json();
         let mut file = json!({ "version": original["version"], "extends": base.file_name()?.to_str()? });
         file["about"] = target["about"].clone();
         mark_as_test(&mut file);
@@ -118,8 +118,8 @@ impl Scenario {
 
     /// Creates a scenario from `text` that shares this scenario's data files, policies and memory limit.
     pub(in crate::api) fn derive(&self, text: &str) -> Scenario {
-        let source = DerivedSource { name: "test.json".into(), text: text.into(), parent: self.source.clone() };
-        Scenario::from_source(source).max_memory(self.max_memory)
+        let source = DerivedSource { name: "test.json".into(), text: text.into(), parent: self.shared_source() };
+        Scenario::from_loader(source).max_memory(self.max_memory)
     }
 
     /// Returns whether the run of the scenario derived from `text` violates an expectation.
@@ -150,7 +150,7 @@ pub(super) fn apply_changes(target: &mut Json, [before, after]: [&Json; 2], kept
 
 impl RegressionTest {
     /// Returns the test as the text of a file in `directory`.
-    pub fn text_in(&self, directory: &Path) -> String {
+    pub(crate) fn text_in(&self, directory: &Path) -> String {
         let folder = relative_path(directory, self.base.parent().unwrap_or(Path::new("")));
         let relocate = |name: &str| if Path::new(name).has_root() { name.into() } else { format!("{folder}{name}") };
         let mut file = self.file.clone();

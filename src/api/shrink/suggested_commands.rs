@@ -5,17 +5,17 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use crate::api::{Check, ExhaustiveCheck, ExhaustiveOptions, Property, Scenario};
-use crate::campaign::check::{Failure, Violation};
 use crate::check::Expectation;
 use crate::results::command::{assignments, quoted, shrink_command};
 use crate::scenario::Draft;
 use crate::scenario::extends::regression;
 use crate::scenario::generate::swarm::Additions;
+use crate::search::check::{Failure, Violation};
 
 impl Scenario {
     /// Returns whether the scenario is a generated regression test.
     pub(crate) fn is_regression_test(&self) -> bool {
-        Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says(regression::FIELD))
+        Draft::read(self.loader(), &self.set).is_ok_and(|draft| draft.says(regression::FIELD))
     }
 
     /// Returns the directory of the scenario's file, where a pattern such as `scenarios/*.json` will also find its
@@ -43,7 +43,7 @@ impl Check {
                 options += &format!(" --property {}", property.name());
             }
         } else {
-            let file = Draft::read(scenario.sharing_source(), &overrides).ok()?.to_json();
+            let file = Draft::read(scenario.loader(), &overrides).ok()?.to_json();
             let expect = self.only_expectation(&file["expect"], violation);
             if !expect[0]["versus"]["where"].is_null() {
                 return None;
@@ -55,7 +55,7 @@ impl Check {
         }
 
         let command = shrink_command(scenario.cli_argument(), self.additions, &overrides, failure.seed);
-        Some(scenario.source.policies().rewrite_command(&(command + &options)))
+        Some(scenario.loader().policies().rewrite_command(&(command + &options)))
     }
 
     /// Reduces the list `expect` to the violated expectation. The result is empty if a step's expectation was violated.
@@ -94,6 +94,6 @@ impl ExhaustiveCheck {
         let folder = scenario.test_folder().to_string_lossy();
         let folder = if folder.is_empty() { "." } else { &folder };
         command += &format!("{} --test -o {}", assignments(&scenario.set), quoted(folder));
-        scenario.source.policies().rewrite_command(&command)
+        scenario.loader().policies().rewrite_command(&command)
     }
 }

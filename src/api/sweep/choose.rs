@@ -64,8 +64,8 @@ impl Scenario {
 
     /// Lists the scenario's own expectations as omissions. The list is empty if the scenario is invalid with them.
     fn replaced_expectations(&self) -> Vec<Omission> {
-        let has_any = Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says("expect"));
-        let loaded = if has_any { load(self.sharing_source(), &self.set).ok() } else { None };
+        let has_any = Draft::read(self.loader(), &self.set).is_ok_and(|draft| draft.says("expect"));
+        let loaded = if has_any { load(self.loader(), &self.set).ok() } else { None };
         let replaced = loaded.and_then(|loaded| expectations(&loaded).ok()).unwrap_or_default();
         replaced
             .iter()

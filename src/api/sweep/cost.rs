@@ -49,7 +49,7 @@ fn work_units(config: &RunConfig, until: SimTime) -> f64 {
 }
 
 impl Cost {
-    pub fn estimate(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, Error> {
+    pub(crate) fn estimate(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, Error> {
         let campaign = &plan.campaign;
         let start = clock();
         let mut runs = vec![0.0; campaign.loaded.settings.len()];

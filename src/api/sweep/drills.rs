@@ -82,7 +82,7 @@ impl Scenario {
         let scenario = Scenario { set: other_overrides, ..self.clone() };
         let (loaded, _) = scenario.load_validated()?;
         scenario.require_steady_load(&loaded)?;
-        let file = Draft::read(scenario.sharing_source(), &scenario.set)?.to_json();
+        let file = Draft::read(scenario.loader(), &scenario.set)?.to_json();
         let fault_free = scenario.fault_free_campaign(file.clone())?;
         let (config, _) = fault_free.config(0, fault_free.seeds.0).map_err(|reason| self.input_error(reason))?;
         let subject = DrillContext::new(
@@ -127,7 +127,7 @@ impl Scenario {
 
     /// Returns a scenario with a new text and no overrides, which keeps the data files, policies, seeds and limits.
     fn with_text(&self, name: String, text: String) -> Scenario {
-        let source = Arc::new(DerivedSource { name, text, parent: Arc::clone(&self.source) });
+        let source = Arc::new(DerivedSource { name, text, parent: self.shared_source() });
         Scenario { set: Vec::new(), ..self.clone() }.with_source(source)
     }
 
@@ -137,7 +137,7 @@ impl Scenario {
         file["warmup"] = "1s".into();
         file["duration"] = "4s".into();
         file["settle"] = "0s".into();
-        self.with_text(self.source.name().into(), file.to_string()).build_campaign()
+        self.with_text(self.loader().name().into(), file.to_string()).build_campaign()
     }
 
     /// Returns the operations per second of each client group. The rate of closed-loop clients depends on latency, so
@@ -227,7 +227,7 @@ impl Drills {
     ///
     /// Returns [`Error::Scenario`] if the generated scenario cannot be read with its overrides.
     pub fn json(&self, files_in: Option<&Path>) -> Result<String, Error> {
-        Ok(rewrite_with_overrides(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
+        Ok(rewrite_with_overrides(self.scenario.loader(), &self.scenario.set, files_in)?)
     }
 
     /// Estimates the CPU seconds for one seed by timing the start of the first drill. `clock` returns the seconds since

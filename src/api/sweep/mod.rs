@@ -18,6 +18,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use super::files::overwrite_guard::is_same_path;
+use super::scenario::catalog;
 use super::{Coverage, Destination, Error, Existing, Job, Plan, Results, Scenario, Status, SweepWriter};
 use crate::api::sweep::stored_extras::StoredExtras;
 use crate::api::sweep::writer::Simulator;
@@ -32,8 +33,7 @@ use crate::results::ongoing::{self, OpenSweep, QUARANTINED_JOURNAL};
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::{RunDir, StoredResults};
 use crate::results::{journal, sweep, untrusted};
-use crate::scenario::examples;
-use crate::scenario::source::dialect::{Dialect, InDialect};
+use crate::scenario::source::dialect::Dialect;
 
 /// A finished sweep. Dereferences to its [`Results`].
 ///
@@ -258,8 +258,7 @@ impl Plan {
         let origins: Vec<Provenance> = shards.iter().filter_map(|shard| read_shard_provenance(shard)).collect();
         let dialect = origins.first().map_or(Dialect::CURRENT, |origin| origin.build().dialect());
         if dialect != Dialect::CURRENT {
-            let source = Scenario::from_source(InDialect { source: Arc::clone(&plan.scenario.source), dialect }).source;
-            plan = plan.scenario.clone().with_source(source).validate()?;
+            plan = plan.scenario.clone().in_dialect(dialect).validate()?;
         }
         let mut extras = StoredExtras::read(&plan, &destination);
         extras.recorded.retain(|name| origins.iter().all(|origin| origin.has_recorded(name)));
@@ -281,18 +280,18 @@ impl Plan {
     /// Returns a plan for the shards' stored scenario, if this scenario is a built-in example that has changed since an
     /// earlier version wrote the shards.
     fn plan_for_earlier_example(&self, shards: &[PathBuf]) -> Option<Plan> {
-        let source = self.scenario.sharing_source();
+        let source = self.scenario.loader();
         let first = shards.first()?;
         let stored = StoredResults::read(first).ok().filter(|stored| stored.verify_file("scenario.json").is_ok())?;
         let hash = u128::from_str_radix(&stored.decoded.scenario_hash, 16).ok()?;
         let text = String::from_utf8(untrusted::read(&first.join("scenario.json"), Scenario::MAX_BYTES).ok()?).ok()?;
-        let example = examples::find_earlier_version(source, text)?;
+        let example = catalog::find_earlier_version(source, text)?;
         if self.campaign.loaded.has_hash(hash) {
             return None;
         }
         self.scenario
             .clone()
-            .with_source(Scenario::from_source(example).policies(&source.policies()).source)
+            .with_source(Scenario::from_loader(example).policies(&self.scenario.source().policies()).shared_source())
             .validate()
             .ok()
     }

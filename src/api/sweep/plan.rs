@@ -80,7 +80,7 @@ impl Scenario {
     ///
     /// Returns [`Error::Scenario`] if the text is not JSON, or if the path of an override cannot be followed.
     pub fn expanded(&self) -> Result<String, Error> {
-        Ok(crate::scenario::Draft::read(self.sharing_source(), &self.set)?.to_expanded_text())
+        Ok(crate::scenario::Draft::read(self.loader(), &self.set)?.to_expanded_text())
     }
 }
 
@@ -227,7 +227,7 @@ impl Plan {
 
     /// Creates an [`Error::Stored`] that names the scenario's file.
     pub(in crate::api) fn stored_error(&self, reason: String) -> Error {
-        Error::Stored { file: Some(self.scenario.source.name().into()), reason }
+        Error::Stored { file: Some(self.scenario.loader().name().into()), reason }
     }
 }
 

@@ -23,7 +23,7 @@ pub(in crate::api) struct StoredExtras {
 impl StoredExtras {
     /// Returns the extras of the results in `destination`, if they are of the plan's scenario and build and may not
     /// simply be overwritten.
-    pub fn read(plan: &Plan, destination: &Destination) -> StoredExtras {
+    pub(crate) fn read(plan: &Plan, destination: &Destination) -> StoredExtras {
         let Some(manifest) = read_matching_manifest(plan, destination) else { return StoredExtras::default() };
         let mut recorded = manifest.recorded;
         // An interrupted sweep can continue only with what its finished runs have recorded.

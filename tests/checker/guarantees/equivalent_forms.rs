@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim::Scenario;
-use dynamo_sim::check::Property;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
 use super::generator::{self, one_in, pick};

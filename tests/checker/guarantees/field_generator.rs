@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
+use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
 use serde_json::{Value as Json, json};
 
 use super::generator::{RandomOption, apply_random_options, one_in, pick};
@@ -20,7 +20,7 @@ type Section = (String, Json);
 
 /// For each field and keyword that the profile of `check` generates, up to 30 example sections that contain it.
 static PROFILE_SECTIONS: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
-    let (source, mut by_word) = (built_in(), BTreeMap::<String, Vec<Section>>::new());
+    let (source, mut by_word) = (crate::common::profile_source(), BTreeMap::<String, Vec<Section>>::new());
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
     for seed in 1..=SEEDS {
         let mut file = json!({});

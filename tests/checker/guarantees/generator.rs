@@ -1,7 +1,7 @@
 //! Generates random scenarios that have many guarantees and come close to violating them: strong quorums, few keys and
 //! sessions, timeouts inside the tail of the delays, and a few other options. Most have no fault.
 
-use dynamo_sim::check::Property;
+use dynamo_sim_core::check::Property;
 use serde_json::{Value as Json, json};
 
 use crate::protocol::metamorphic::generator::{CaseRng, STORES};

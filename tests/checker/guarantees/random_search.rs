@@ -2,21 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::campaign::runs::facts::{Fact, FactValue};
-use dynamo_sim::campaign::runs::late_writes::LateWrite;
-use dynamo_sim::campaign::{Campaign, RunResult, RunSummaries, simulate};
-use dynamo_sim::check::assumptions::{Guarantee, ViolatedPrecondition};
-use dynamo_sim::check::{Property, PropertyResult, Verdict};
-use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::spec::{Action, Spec, Versioning};
-use dynamo_sim::scenario::{Loaded, load};
+use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
+use dynamo_sim_campaign::runs::late_writes::LateWrite;
+use dynamo_sim_campaign::{Campaign, RunResult, RunSummaries, simulate};
+use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
+use dynamo_sim_core::check::{Property, PropertyResult, Verdict};
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::spec::{Action, Spec, Versioning};
+use dynamo_sim_scenario::{Loaded, load};
 
 use super::{field_generator, generator};
 use crate::commands::check::random_scenarios::{assert_covers_schema, collect_value_paths};
 use crate::common::{entries, load_file, root, search_size, write};
 use crate::protocol::metamorphic::generator::CaseRng;
-use dynamo_sim::kernel::time::Span;
-use dynamo_sim::measure::Metric;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 const IMPLIED_BY_LINEARIZABILITY: [Property; 3] =

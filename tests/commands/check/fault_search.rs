@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::cluster::config::{Action, Fault, RunConfig, StepTrigger};
-use dynamo_sim::network::PartitionSpec;
-use dynamo_sim::protocol::disk::DiskFate;
-use dynamo_sim::scenario::generate::swarm;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, StepTrigger};
+use dynamo_sim_core::network::PartitionSpec;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_scenario::generate::swarm;
+use dynamo_sim_scenario::source::Memory;
 
 use crate::common::{build_run_config, config};
 
@@ -103,7 +103,8 @@ fn given_presence_selects_same_runs_as_without_check() {
 #[test]
 fn only_check_isolates_racks_and_only_without_given_shapes() {
     let rack_cuts = |runs: Vec<Vec<TimedFault>>| {
-        let racks: Vec<_> = [0, 3, 6].map(|first| dynamo_sim::network::EndpointSet::of_nodes(first..first + 3)).into();
+        let racks: Vec<_> =
+            [0, 3, 6].map(|first| dynamo_sim_core::network::EndpointSet::of_nodes(first..first + 3)).into();
         let isolates_rack =
             |cut: &PartitionSpec| matches!(cut, PartitionSpec::Between(sides) if racks.contains(&sides[0]));
         runs.concat().iter().filter(|(.., fault)| matches!(fault, Fault::Cut(cuts) if isolates_rack(&cuts[0]))).count()

@@ -27,9 +27,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_sim::scenario::generate::swarm::{self, Additions, Swarm};
-use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::{Host, Progress, Scenario};
+use dynamo_sim_scenario::generate::swarm::{self, Additions, Swarm};
+use dynamo_sim_scenario::source::Memory;
 use serde_json::Value as Json;
 
 use crate::common::{
@@ -261,7 +261,7 @@ fn invalid_usage_is_rejected() {
 #[test]
 fn default_profile_matches_file_and_injects_every_fault_class() {
     let file = read("scenarios/check.json");
-    let source = swarm::built_in();
+    let source = crate::common::profile_source();
     assert_eq!(source.text, file);
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"));
     let drawn: Vec<_> = (1..=60).flat_map(|seed| swarm.drawn(seed)).collect();

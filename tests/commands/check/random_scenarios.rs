@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::scenario::generate::swarm::{Additions, Swarm, built_in};
-use dynamo_sim::scenario::schema;
+use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_scenario::schema;
 use serde_json::Value as Json;
 
 pub const SEEDS: u64 = 3_000;
@@ -197,7 +197,7 @@ pub fn collect_value_paths(value: &Json, path: &str, paths: &mut BTreeSet<String
 }
 
 fn generated_paths() -> BTreeSet<String> {
-    let source = built_in();
+    let source = crate::common::profile_source();
     let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
     let mut paths = BTreeSet::new();
     collect_value_paths(&serde_json::from_str(include_str!("../../../scenarios/check.json")).unwrap(), "", &mut paths);

@@ -1,8 +1,8 @@
 //! Tests the verdict of `compare` for each metric, by making only that metric worse in stored results.
 
-use dynamo_sim::measure::Metric;
-use dynamo_sim::measure::metrics::{Direction, Unit};
 use dynamo_sim::{Results, Status};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{Direction, Unit};
 
 use crate::common::{Folder, copy, edit_sealed_manifest, folder, replace_result_file};
 

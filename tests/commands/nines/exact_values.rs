@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use dynamo_sim::kernel::math;
-use dynamo_sim::measure::models::cut_sets::ln_survival_probability;
 use dynamo_sim::{Nines, Scenario};
+use dynamo_sim_core::kernel::math;
+use dynamo_sim_core::measure::models::cut_sets::ln_survival_probability;
 use serde_json::{Value as Json, json};
 
 use crate::common::{assert_golden, read};

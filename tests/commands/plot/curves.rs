@@ -1,8 +1,8 @@
 //! Tests the points and confidence bands of the timeline and the throughput-latency curve.
 
-use dynamo_sim::plot::figure::Figure;
-use dynamo_sim::results::reader::Results;
-use dynamo_sim::view::figures;
+use dynamo_sim_plot::figure::Figure;
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_view::figures;
 
 use crate::common::{Folder, SHOP, folder};
 

@@ -1,8 +1,8 @@
 //! Tests what a design review needs from a sweep: the cost of replicas, limits, named designs and honest intervals.
 
-use dynamo_sim::plot::Drawing;
-use dynamo_sim::plot::facets::{Facets, LineKind};
-use dynamo_sim::plot::figure::Scale;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::facets::{Facets, LineKind};
+use dynamo_sim_plot::figure::Scale;
 use serde_json::{Value as Json, json};
 
 use super::trade_offs::{drawings, number, run_sweep};

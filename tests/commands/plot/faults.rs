@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::plot::Sheet;
+use dynamo_sim_plot::Sheet;
 use serde_json::{Value as Json, json};
 
 use super::label_overlap::{assert_legible, label_defects};

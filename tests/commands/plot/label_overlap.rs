@@ -1,6 +1,6 @@
 //! Tests that no label in a figure overlaps another, leaves the sheet or is truncated.
 
-use dynamo_sim::plot::{Align, Canvas, CanvasPoint, Color, Dashes, Drawing, Sheet, width};
+use dynamo_sim_plot::{Align, Canvas, CanvasPoint, Color, Dashes, Drawing, Sheet, width};
 use serde_json::json;
 
 use super::trade_offs::{drawings, fixture, run_sweep};

@@ -3,12 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use dynamo_sim::plot;
-use dynamo_sim::plot::Sheet;
-use dynamo_sim::plot::figure::{Figure, Point, Scale, Series, SeriesStyle};
-use dynamo_sim::results::reader::Results;
-use dynamo_sim::results::run_dir::sealed;
-use dynamo_sim::view::figures;
+use dynamo_sim_plot::figure::{Figure, Point, Scale, Series, SeriesStyle};
+use dynamo_sim_plot::{self as plot, Sheet};
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_results::run_dir::sealed;
+use dynamo_sim_view::figures;
 use serde_json::json;
 
 use crate::common::{self, DISKS, assert_one_with_terms, assert_terms, folder, replace_result_file, text};

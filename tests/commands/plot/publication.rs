@@ -155,7 +155,7 @@ fn tiny_fractions_are_written_as_powers_of_ten() {
     folder.run_ok("plot s --figure trade-off-get --y-axis log,1e-15..1 --text -o tiny.svg");
     let svg = folder.read("tiny.svg");
     assert!(svg.contains(">10⁻¹²<") && svg.contains(">1<") && !svg.contains("0.0000"));
-    assert!("×⁻⁰¹²³⁴⁵⁶⁷⁸⁹".chars().all(dynamo_sim::plot::has_glyph));
+    assert!("×⁻⁰¹²³⁴⁵⁶⁷⁸⁹".chars().all(dynamo_sim_plot::has_glyph));
 }
 
 #[test]

@@ -4,11 +4,11 @@
 
 use std::process::Command;
 
-use dynamo_sim::plot::Drawing;
-use dynamo_sim::plot::figure::{Figure, Scale, SeriesStyle};
-use dynamo_sim::plot::scorecard::{Scorecard, Verdict};
-use dynamo_sim::results::reader::Results;
-use dynamo_sim::view::figures::{against, drawings};
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::figure::{Figure, Scale, SeriesStyle};
+use dynamo_sim_plot::scorecard::{Scorecard, Verdict};
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_view::figures::{against, drawings};
 use serde_json::{Value as Json, json};
 
 use crate::common::{

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::plot::Drawing;
-use dynamo_sim::plot::facets::Facets;
-use dynamo_sim::plot::figure::Scale;
-use dynamo_sim::plot::grids::Grids;
-use dynamo_sim::results::reader::Results;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::facets::Facets;
+use dynamo_sim_plot::figure::Scale;
+use dynamo_sim_plot::grids::Grids;
+use dynamo_sim_results::reader::Results;
 use serde_json::{Value as Json, json};
 
 use super::label_overlap::assert_legible;
@@ -27,7 +27,7 @@ pub fn run_sweep(scenario: &Json) -> Folder {
 }
 
 pub fn drawings(folder: &Folder) -> Vec<Drawing> {
-    dynamo_sim::view::figures::drawings(&Results::read(&folder.join("out")).expect("they were written"))
+    dynamo_sim_view::figures::drawings(&Results::read(&folder.join("out")).expect("they were written"))
 }
 
 pub fn number(row: &BTreeMap<String, String>, column: &str) -> f64 {
@@ -166,7 +166,7 @@ fn latency_distribution_matches_exponential_delay() {
         let tail = points.iter().filter(|point| number(point, "y") < 0.1);
         assert!(tail.count() > 40, "{file} has more than a few quantiles");
         for point in &points {
-            let slower = dynamo_sim::kernel::math::exp(-number(point, "x"));
+            let slower = dynamo_sim_core::kernel::math::exp(-number(point, "x"));
             // Four standard errors of a count among 10,000 reads.
             assert!((number(point, "y") - slower).abs() < 4.0 * (slower / 1e4).sqrt(), "{point:?}: {slower}");
         }

@@ -16,15 +16,15 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Output;
 
-use dynamo_sim::campaign::Campaign;
-use dynamo_sim::campaign::aggregate::{Record, Rows};
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::{Record, Rows};
 #[cfg(unix)]
-use dynamo_sim::campaign::statistics::MedianInterval;
-use dynamo_sim::campaign::statistics::{median_interval, paired};
-use dynamo_sim::results::journal::{self, Codec, DamagePolicy, Journal, Shelf};
-use dynamo_sim::results::provenance::Header;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_campaign::statistics::MedianInterval;
+use dynamo_sim_campaign::statistics::{median_interval, paired};
+use dynamo_sim_results::journal::{self, Codec, DamagePolicy, Journal, Shelf};
+use dynamo_sim_results::provenance::Header;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 
 use crate::common::{Folder, Process, assert_same_files, entries, folder, text, wait_until};
 

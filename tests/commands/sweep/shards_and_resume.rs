@@ -1,7 +1,7 @@
 //! Tests that a sweep gives the same results in every mode: in memory, on disk, from shards, resumed and replayed.
 
-use dynamo_sim::measure::Metric;
 use dynamo_sim::{Coverage, Destination, Existing, Results, Scenario, Shard};
+use dynamo_sim_core::measure::Metric;
 
 use crate::common::{TestRng, combined_output, copy, copy_fixtures, folder, one_line, root, search_size};
 

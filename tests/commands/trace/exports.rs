@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::check::linear::HistoryVerdict;
 use dynamo_sim::history::judge::{KeyReport, judge};
 use dynamo_sim::history::{self, History};
+use dynamo_sim_core::check::linear::HistoryVerdict;
 use serde_json::Value as Json;
 
 use crate::common::{self, assert_one_with_terms, assert_terms, folder, run_in_root};

@@ -10,8 +10,8 @@ mod lost_writes;
 
 use std::io::{BufRead, BufReader};
 
-use dynamo_sim::cluster;
-use dynamo_sim::trace::{Lines, Style, Trace, TraceFilter};
+use dynamo_sim_core::cluster;
+use dynamo_sim_trace::{Lines, Style, Trace, TraceFilter};
 use serde_json::Value as Json;
 
 use crate::common::{

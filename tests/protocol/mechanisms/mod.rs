@@ -11,13 +11,13 @@ mod hinted_handoff;
 mod membership;
 mod replica_selection;
 
-use dynamo_sim::cluster;
-use dynamo_sim::cluster::observation::Observer;
-use dynamo_sim::cluster::outcome::RunOutcome;
-use dynamo_sim::measure::{Recorder, RunMetrics, Scope};
-use dynamo_sim::protocol::stats::Stats;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::metrics;
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::measure::{Recorder, RunMetrics, Scope};
+use dynamo_sim_core::protocol::stats::Stats;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::metrics;
 
 use crate::common::{OverrideList, assert_terms, load_text};
 

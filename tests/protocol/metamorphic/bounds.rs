@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::ids::NodeId;
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::measure::Scope;
-use dynamo_sim::network::Leg;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::Scope;
+use dynamo_sim_core::network::Leg;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, cases, push};

@@ -1,10 +1,10 @@
 //! Tests that a cluster tolerates the faults it is designed for. The auditor cannot check this, because it accepts any
 //! failure that has a cause.
 
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::ids::NodeId;
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::protocol::node_event::NodeEvent;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, STORES, cases};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::campaign::{Checks, simulate, verdicts::expect::expectations};
-use dynamo_sim::check::PropertyResult;
+use dynamo_sim_campaign::{Checks, simulate, verdicts::expect::expectations};
+use dynamo_sim_core::check::PropertyResult;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, cases, push};

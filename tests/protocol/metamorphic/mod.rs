@@ -19,10 +19,10 @@ mod vector_clocks;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::campaign::runs::simulate::simulate_observed;
-use dynamo_sim::cluster::observation::Observer;
-use dynamo_sim::measure::{RunMetrics, Scope};
-use dynamo_sim::scenario::metrics;
+use dynamo_sim_campaign::runs::simulate::simulate_observed;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::measure::{RunMetrics, Scope};
+use dynamo_sim_scenario::metrics;
 use serde_json::Value as Json;
 
 use crate::common::{OverrideList, config};

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use dynamo_sim::campaign::runs::sampling_error::{SamplingErrorGroup, imprecise_quantities};
-use dynamo_sim::kernel::ids::GroupId;
-use dynamo_sim::measure::{RunMetrics, Scope};
-use dynamo_sim::scenario::metrics;
+use dynamo_sim_campaign::runs::sampling_error::{SamplingErrorGroup, imprecise_quantities};
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::measure::{RunMetrics, Scope};
+use dynamo_sim_scenario::metrics;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, STORES, push};

@@ -1,9 +1,9 @@
 //! Tests that a metric has the same value as a timeline bucket or a window, and as a stored slice or an expectation.
 
-use dynamo_sim::campaign::runs::names::scope;
-use dynamo_sim::campaign::{Campaign, simulate};
-use dynamo_sim::measure::Metric;
 use dynamo_sim::{Query, Results, Scenario};
+use dynamo_sim_campaign::runs::names::scope;
+use dynamo_sim_campaign::{Campaign, simulate};
+use dynamo_sim_core::measure::Metric;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, cases, push};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::kernel::ids::{ActorId, NodeId};
 use dynamo_sim::version::{Clock, Order};
+use dynamo_sim_core::kernel::ids::{ActorId, NodeId};
 
 use super::generator::cases;
 

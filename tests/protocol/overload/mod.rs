@@ -4,8 +4,8 @@ mod closed_forms;
 mod coordinators;
 mod replica_selection;
 
-use dynamo_sim::campaign::simulate;
-use dynamo_sim::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_campaign::simulate;
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
 use serde_json::{Value as Json, json};
 
 use crate::common::{OverrideList, config};

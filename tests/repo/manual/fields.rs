@@ -57,7 +57,7 @@ fn collect_fields<'a>(schema: &'a Value, path: &str, found: &mut Vec<(String, &'
 
 #[test]
 fn every_schema_field_is_documented() {
-    let (schema, text) = (dynamo_sim::scenario::schema(), reference_text());
+    let (schema, text) = (dynamo_sim_scenario::schema(), reference_text());
     let definitions = &schema["$defs"];
     let documented: Vec<&Value> = rows(&text).iter().flat_map(|row| described_fields(definitions, row)).collect();
     let mut fields = Vec::new();
@@ -73,7 +73,7 @@ fn every_schema_field_is_documented() {
 
 #[test]
 fn documented_fields_exist_with_correct_defaults() {
-    let (schema, text) = (dynamo_sim::scenario::schema(), reference_text());
+    let (schema, text) = (dynamo_sim_scenario::schema(), reference_text());
     let mut wrong = Vec::new();
     for row in rows(&text) {
         let fields = described_fields(&schema["$defs"], &row);

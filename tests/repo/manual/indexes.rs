@@ -1,6 +1,6 @@
 //! Checks that the index of each large folder lists all of its entries.
 
-use dynamo_sim::scenario::examples;
+use dynamo_sim::Scenario;
 
 use super::read_page;
 use crate::common::{assert_golden, entries, read_json, root};
@@ -28,8 +28,8 @@ fn folder_index_lists_every_entry() {
 fn example_index_lists_purposes_and_descriptions() {
     let old = read_page("scenarios/README.md");
     let mut index = old[..old.find("\n## ").unwrap_or(old.len())].to_string();
-    let mut stems = examples::stems();
-    for (purpose, names) in examples::categories() {
+    let mut stems = Scenario::example_files();
+    for (purpose, names) in Scenario::examples_by_purpose() {
         index += &format!("\n## {purpose}\n\n| file | what it shows |\n|---|---|\n");
         for stem in stems.by_ref().take(names.len()) {
             let scenario = read_json(format!("scenarios/{stem}.json"));

@@ -8,9 +8,9 @@
 
 use std::path::PathBuf;
 
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 
 mod console_blocks;
 mod course;
@@ -217,7 +217,7 @@ fn reference_covers_every_schema_field_and_enum_value() {
     // An expectation may also name one of the simulator's self-checks.
     let reference = reference_text() + &read_page("docs/methods/self-checks.md");
     let mut words = std::collections::BTreeSet::new();
-    collect_vocabulary(&dynamo_sim::scenario::schema(), &mut words);
+    collect_vocabulary(&dynamo_sim_scenario::schema(), &mut words);
     assert!(words.len() > 200, "the schema has a vocabulary: {}", words.len());
     let known: std::collections::BTreeSet<&str> =
         reference.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '$').collect();

@@ -5,11 +5,11 @@ mod output;
 mod random_scenarios;
 mod storage;
 
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::cluster::critical_path::{CriticalPaths, Segment};
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::critical_path::{CriticalPaths, Segment};
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::operation::Outcome;
 
 use crate::common::{Folder, folder};
 
@@ -61,7 +61,7 @@ impl Observer for PathCollector {
 /// that observing does not change the digest.
 fn checked_paths(config: &RunConfig) -> Vec<Vec<Segment>> {
     let mut collector = PathCollector { finder: CriticalPaths::new(config), paths: Vec::new() };
-    let digest = dynamo_sim::cluster::run(config, &mut [&mut collector]).digest;
-    assert_eq!(digest, dynamo_sim::cluster::run(config, &mut []).digest);
+    let digest = dynamo_sim_core::cluster::run(config, &mut [&mut collector]).digest;
+    assert_eq!(digest, dynamo_sim_core::cluster::run(config, &mut []).digest);
     collector.paths
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::scenario::generate::swarm;
 use dynamo_sim::{LatencyComponent, Scenario};
+use dynamo_sim_scenario::generate::swarm;
 
 use super::checked_paths;
 use crate::common::{build_run_config, search_size};
@@ -13,7 +13,7 @@ use crate::common::{build_run_config, search_size};
 fn components_sum_to_every_latency() {
     let mut seen = BTreeSet::new();
     for seed in 1..=search_size(20, 300) {
-        let (loaded, _) = swarm::load(&swarm::built_in(), &[], Some(seed)).unwrap();
+        let (loaded, _) = swarm::load(&crate::common::profile_source(), &[], Some(seed)).unwrap();
         let paths = checked_paths(&build_run_config(&loaded, 0, seed));
         seen.extend(paths.iter().flatten().map(|segment| segment.component));
     }

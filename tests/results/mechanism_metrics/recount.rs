@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::measure::humanize::{compact_number, duration_ms, precise_percent, with_commas};
+use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, precise_percent, with_commas};
 use serde_json::Value as Json;
 
 use super::{inputs, topic_line};

@@ -1,6 +1,6 @@
 //! Tests that the metrics of repair and of the other mechanisms measure what their labels say.
 
-use dynamo_sim::measure::humanize::{compact_number, precise_percent, with_commas};
+use dynamo_sim_core::measure::humanize::{compact_number, precise_percent, with_commas};
 use serde_json::Value as Json;
 
 use super::{column_values, number_before, page_data, topic_line};

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::measure::Metric;
-use dynamo_sim::measure::metrics::Unit;
 use dynamo_sim::{Scenario, Status};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::Unit;
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::ids::{KeyId, OpId};
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::node::message::Message;
-use dynamo_sim::protocol::node_event::NodeEvent;
-use dynamo_sim::protocol::operation::operation_of;
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::workload::OpKind;
 
 use crate::common::{Folder, config, folder, read, root};
 
 /// Runs a scenario with `observer`, then repeats the run on the command line and returns its metrics.
 fn metrics(text: &str, seed: u64, observer: &mut dyn Observer) -> serde_json::Value {
-    dynamo_sim::cluster::run(&config(text, &[], seed), &mut [observer]);
+    dynamo_sim_core::cluster::run(&config(text, &[], seed), &mut [observer]);
     let folder: Folder = folder(&[("s.json", text)]);
     folder.run_ok(&format!("run s.json --seed {seed} -o out"));
     folder.json("out/summary.json")["metrics"].clone()

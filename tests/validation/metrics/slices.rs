@@ -1,11 +1,11 @@
 //! Checks on random scenarios that each metric of a slice (window, client group, operation kind or step) is consistent
 //! with its value for the whole run.
 
-use dynamo_sim::check::checker::{Checker, CheckerOptions};
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::kernel::ids::GroupId;
-use dynamo_sim::measure::metrics::{FilterDimension, GaugeStat, Kind, MetricOp, Stat};
-use dynamo_sim::measure::{Metric, MetricValue, Recorder, RunMetrics, Scope};
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::measure::metrics::{FilterDimension, GaugeStat, Kind, MetricOp, Stat};
+use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, RunMetrics, Scope};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
@@ -53,7 +53,7 @@ fn measure(config: &RunConfig) -> RunMetrics {
     let (mut recorder, mut judge) =
         (Recorder::new(config).with_gauges(&levels), Checker::new(config, CheckerOptions::default()));
     judge.measure_levels(&levels);
-    let end = dynamo_sim::cluster::run(config, &mut [&mut recorder, &mut judge]);
+    let end = dynamo_sim_core::cluster::run(config, &mut [&mut recorder, &mut judge]);
     recorder.finish(config, &end, Some(judge.finish().1))
 }
 

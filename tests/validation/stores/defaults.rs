@@ -1,7 +1,7 @@
 //! Tests the `"store"` presets: their defaults are pinned, scenarios can override them, and invalid settings are
 //! rejected.
 
-use dynamo_sim::scenario::spec::Store;
+use dynamo_sim_scenario::spec::Store;
 
 use super::*;
 use crate::common::{DID_YOU_MEAN, assert_golden, assert_terms, folder};
@@ -22,7 +22,7 @@ fn expand(scenario: &Json) -> Json {
 
 #[test]
 fn defaults_match_golden_and_expansion_gives_same_run() {
-    use dynamo_sim::scenario::decode::Decode;
+    use dynamo_sim_scenario::decode::Decode;
     let mut pinned = String::new();
     for store in Store::ALL {
         let scenario = small_scenario(store.encode());

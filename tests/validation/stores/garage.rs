@@ -3,10 +3,10 @@
 
 use std::fmt::Write;
 
-use dynamo_sim::cluster::config::RunConfig;
-use dynamo_sim::kernel::ids::GroupId;
-use dynamo_sim::protocol::operation::Outcome;
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
 
 use super::*;
 use crate::common::{assert_golden, read, read_json};

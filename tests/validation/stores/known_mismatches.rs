@@ -1,8 +1,8 @@
 //! Tests the store presets in operational scenarios: known mismatches, ports of the stores' own test suites, and the
 //! remaining modelling gaps.
 
-use dynamo_sim::cluster::notice::texts;
-use dynamo_sim::scenario::spec::Store;
+use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_scenario::spec::Store;
 
 use super::*;
 use crate::common::{assert_golden, assert_terms, count_with_terms, read, read_json};

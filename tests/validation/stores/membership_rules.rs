@@ -1,6 +1,6 @@
 //! Tests the rules by which Cassandra and ScyllaDB join, decommission, remove and replace nodes.
 
-use dynamo_sim::protocol::membership_rules::Command;
+use dynamo_sim_core::protocol::membership_rules::Command;
 
 use crate::common::{Invocation, assert_golden, read, run_text, scenario_text};
 

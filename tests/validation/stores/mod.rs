@@ -25,14 +25,15 @@ mod seed_nodes;
 mod source_rules;
 mod vnodes;
 
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::cluster::outcome::RunOutcome;
-use dynamo_sim::kernel::ids::Endpoint;
-use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::network::Leg;
-use dynamo_sim::protocol::stats::Stats;
-use dynamo_sim::{Scenario, Status, cluster};
+use dynamo_sim::{Scenario, Status};
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::ids::Endpoint;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::Leg;
 use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::protocol::stats::Stats;
 use serde_json::{Value as Json, json};
 
 use crate::common::{config, folder, json_files};

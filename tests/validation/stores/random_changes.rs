@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use dynamo_sim::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim::kernel::time::Span;
-use dynamo_sim::network::PartitionSpec;
-use dynamo_sim::protocol::admin::Admin;
-use dynamo_sim::protocol::operation::Outcome;
 use dynamo_sim::ring::Placement;
-use dynamo_sim::workload::OpKind;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::PartitionSpec;
 use dynamo_sim_core::node::outputs::Input;
+use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
 
 use super::*;
 use crate::common::{TestRng, search_size};

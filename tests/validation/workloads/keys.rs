@@ -1,7 +1,7 @@
 //! Tests the scrambled Zipfian key distribution against YCSB's.
 
-use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::time::SimTime;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::time::SimTime;
 
 use super::*;
 use crate::common::config;
@@ -30,7 +30,7 @@ fn hottest_keys_and_their_frequencies_match_ycsb() {
         let keys = format!(r#"{{ "zipf": {{ "count": {count}, "exponent": {exponent} }} }}"#);
         let set = [("clients.u.keys", keys.as_str()), ("clients.u.scrambled", "true"), (RATE, "5000/s")];
         let mut counts = KeyCounts(vec![0.0; count as usize]);
-        dynamo_sim::cluster::run(&config(IDEAL, &set, 1), &mut [&mut counts]);
+        dynamo_sim_core::cluster::run(&config(IDEAL, &set, 1), &mut [&mut counts]);
         let operations: f64 = counts.0.iter().sum();
         for (hash, weight) in hashes.into_iter().zip([1.0, second]) {
             let (seen, expected) =

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::common::load_text;
-use dynamo_sim::cluster::notice::texts;
+use dynamo_sim_core::cluster::notice::texts;
 
 fn assert_reproduces(name: &str) {
     let sweep = load_scenario(&format!("scenarios/published/{name}.json")).sweep().unwrap();

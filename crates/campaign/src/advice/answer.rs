@@ -14,11 +14,11 @@ use super::evidence::Evidence;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::sequential_test::SequentialTest;
-use crate::campaign::harms::total::few_seeds_warning;
-use crate::campaign::runs::status::Status;
-use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::encoding::record;
+use crate::harms::total::few_seeds_warning;
 use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, truncated_list, with_commas};
+use crate::runs::status::Status;
+use crate::statistics::estimate::MIN_SEEDS;
 
 record! {
     /// The settings of a sweep, evaluated against its bounds.
@@ -44,10 +44,12 @@ record! {
         /// fault.
         pub warnings: Vec<String> [Defaulted],
         /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
-        pub(crate) needs_more_seeds: bool [Sparse],
+        #[doc(hidden)]
+        pub needs_more_seeds: bool [Sparse],
         /// The best-ranked setting whose values are within the bounds so far, if no setting is confirmed to meet them.
         /// `statement` names it. Since format 15.
-        pub(crate) best_so_far: Option<usize> [Sparse],
+        #[doc(hidden)]
+        pub best_so_far: Option<usize> [Sparse],
     }
 }
 
@@ -69,9 +71,11 @@ record! {
         /// One verdict for each of [`Answer::bounds`].
         pub bounds: Vec<BoundFit>,
         /// Whether `choose` spent the remaining seeds on another setting. Since format 8.
-        pub(crate) unconfirmed: bool [Sparse],
+        #[doc(hidden)]
+        pub unconfirmed: bool [Sparse],
         /// The first reason in `text`, if it has several. Since format 9.
-        pub(crate) first_reason: Option<String> [Sparse],
+        #[doc(hidden)]
+        pub first_reason: Option<String> [Sparse],
     }
 }
 
@@ -89,7 +93,8 @@ impl Answer {
     }
 
     /// Returns `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
-    pub(crate) fn status(&self) -> Status {
+    #[doc(hidden)]
+    pub fn status(&self) -> Status {
         match self.settings.first().map(|setting| setting.fit) {
             Some(Fit::Meets) => Status::Passed,
             Some(Fit::Fails) => Status::Violated,
@@ -98,12 +103,14 @@ impl Answer {
     }
 
     /// Returns whether a setting meets all bounds defined by one expectation.
-    pub(crate) fn is_met(&self, expectation: usize, setting: usize) -> bool {
+    #[doc(hidden)]
+    pub fn is_met(&self, expectation: usize, setting: usize) -> bool {
         let fits = self.fits(expectation, setting);
         !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
     }
 
-    pub(crate) fn is_violated(&self, expectation: usize, setting: usize) -> bool {
+    #[doc(hidden)]
+    pub fn is_violated(&self, expectation: usize, setting: usize) -> bool {
         self.fits(expectation, setting).contains(&Fit::Fails)
     }
 
@@ -119,7 +126,8 @@ impl Answer {
     }
 
     /// Returns whether the answer only says that there are too few seeds for a verdict.
-    pub(crate) fn has_too_few_seeds(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_too_few_seeds(&self) -> bool {
         self.status() == Status::Inconclusive
             && self.load_limits.is_empty()
             && self.settings.iter().all(|setting| setting.seeds < MIN_SEEDS)
@@ -132,7 +140,7 @@ impl Answer {
 }
 
 /// Evaluates and ranks all settings, using all their runs.
-pub(in crate::campaign) fn build_answer(
+pub(crate) fn build_answer(
     test: &SequentialTest<'_>,
     contenders: &[Contender],
     evidence: &Evidence,

@@ -15,12 +15,12 @@ use crate::scenario::{Loaded, build};
 pub const CANDIDATES_AXIS: &str = "nrw";
 
 /// The name of the axis that `fit` writes, and the label of its first point.
-pub(crate) const FIT_AXIS: &str = "fit";
-pub(crate) const BEST_FIT_LABEL: &str = "best";
+pub const FIT_AXIS: &str = "fit";
+pub const BEST_FIT_LABEL: &str = "best";
 
 /// Returns whether the `fit` command wrote this axis to list parameter sets that match the measurements equally well.
 /// Like the load, these are conditions that the user cannot choose among.
-pub(crate) fn is_fit_axis(axis: &Axis) -> bool {
+pub fn is_fit_axis(axis: &Axis) -> bool {
     axis.name.0 == FIT_AXIS && axis.points.iter().flatten().any(|point| point.label == BEST_FIT_LABEL)
 }
 
@@ -102,7 +102,7 @@ pub struct Contender {
     /// The guarantees of each client group.
     pub guarantees: Vec<QuorumGuarantees>,
     /// The spread of acknowledged writes if a policy places the replicas, and otherwise empty.
-    pub(crate) policy_write_spreads: Vec<WriteSpread>,
+    pub policy_write_spreads: Vec<WriteSpread>,
     /// The setting's position on the numeric load axis, if there is one.
     pub load_point: Option<LoadPoint>,
     /// The test case that the setting represents, if any axis has cases.
@@ -112,7 +112,6 @@ pub struct Contender {
 /// Says which test case a setting is, and which candidate it tests. A candidate is a group of settings that differ only
 /// in their test case, and it must pass all of them.
 #[derive(Clone, PartialEq, Debug, Default)]
-#[non_exhaustive]
 pub struct RequiredCase {
     /// The setting's labels on the axes that have cases.
     pub label: String,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::axes::Contender;
 
 /// Groups the setting numbers by candidate, in order. Without cases, each setting is its own candidate.
-pub(crate) fn group_by_candidate(contenders: &[Contender]) -> Vec<Vec<usize>> {
+pub fn group_by_candidate(contenders: &[Contender]) -> Vec<Vec<usize>> {
     let mut candidates = Vec::<Vec<usize>>::new();
     let mut indices = BTreeMap::new();
     for (setting, contender) in contenders.iter().enumerate() {

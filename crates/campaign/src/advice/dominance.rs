@@ -6,20 +6,20 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use crate::campaign::aggregate::Numbers;
-use crate::campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
+use crate::aggregate::Numbers;
 use crate::kernel::math::ln;
 use crate::measure::share::student_t_critical;
+use crate::statistics::estimate::{MIN_SEEDS, mean_and_error};
 
 /// The largest ratio between two values that still counts as no difference: 1.05 ignores up to 5 %.
-pub const MARGIN: f64 = 1.05;
+pub(super) const MARGIN: f64 = 1.05;
 
 /// The probability that any setting of a group is wrongly declared better than another.
 const SIGNIFICANCE_LEVEL: f64 = 0.05;
 
 /// A per-run measurement by which settings are compared. Lower is better.
 #[derive(Clone, Debug)]
-pub struct Criterion {
+pub(super) struct Criterion {
     /// The logarithms by setting, then by seed; NaN if missing.
     logs: Vec<Vec<f64>>,
     /// The mean logarithm by setting; NaN if a seed is missing.
@@ -29,7 +29,7 @@ pub struct Criterion {
 
 impl Criterion {
     /// Creates a latency criterion, in which a dominating setting must be shown not to be worse.
-    pub fn latency(times: &Numbers) -> Criterion {
+    pub(super) fn latency(times: &Numbers) -> Criterion {
         // The resolution of virtual time, so that operations that take no time compare as equal.
         const NANOSECOND: f64 = 1e-6;
         Criterion::new(times, |time, _| time.max(NANOSECOND), true)
@@ -37,13 +37,13 @@ impl Criterion {
 
     /// Creates a criterion for a latency during faults. It varies too much between seeds to be shown not to be worse, so
     /// the caller compares its pooled values, as for a harm.
-    pub fn fault_latency(times: &Numbers) -> Criterion {
+    pub(super) fn fault_latency(times: &Numbers) -> Criterion {
         Criterion { is_latency: false, ..Criterion::latency(times) }
     }
 
     /// Creates a criterion for the fraction of harmed operations. `operations` has each seed's total. One harmed
     /// operation is added to each fraction, so that zero has a logarithm.
-    pub fn harm(fractions: &Numbers, operations: &[u64]) -> Criterion {
+    pub(super) fn harm(fractions: &Numbers, operations: &[u64]) -> Criterion {
         Criterion::new(fractions, |fraction, seed| fraction + 1.0 / operations[seed].max(1) as f64, false)
     }
 
@@ -57,7 +57,7 @@ impl Criterion {
 
 /// Pairwise statistical comparisons among a group of competing settings.
 #[derive(Debug)]
-pub struct PairwiseComparison {
+pub(super) struct PairwiseComparison {
     criteria: Vec<Criterion>,
     tail: f64,
     /// Cached critical values of Student's t for "not worse" and "better", by number of seeds.
@@ -66,7 +66,7 @@ pub struct PairwiseComparison {
 
 /// A criterion in which one setting is shown to be better than another.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Advantage {
+pub(super) struct Advantage {
     /// The index of the criterion.
     pub criterion: usize,
     /// The mean over seeds of ln(worse setting's value / better setting's value).
@@ -75,7 +75,7 @@ pub struct Advantage {
 
 impl PairwiseComparison {
     /// Prepares the comparisons. `settings` is the number of competing settings.
-    pub fn new(criteria: Vec<Criterion>, settings: usize) -> PairwiseComparison {
+    pub(super) fn new(criteria: Vec<Criterion>, settings: usize) -> PairwiseComparison {
         let comparisons = settings * settings.saturating_sub(1) * criteria.len();
         PairwiseComparison {
             criteria,
@@ -85,13 +85,13 @@ impl PairwiseComparison {
     }
 
     /// Returns the sum of a setting's mean logarithms. Settings with a low score are the most likely to dominate.
-    pub fn score(&self, setting: usize) -> f64 {
+    pub(super) fn score(&self, setting: usize) -> f64 {
         self.criteria.iter().map(|criterion| criterion.means[setting]).filter(|mean| !mean.is_nan()).sum()
     }
 
     /// Returns the criteria in which `leader` is significantly better than `other`. Empty unless all latencies of
     /// `leader` are shown not to be worse.
-    pub fn advantages(&self, leader: usize, other: usize) -> Vec<Advantage> {
+    pub(super) fn advantages(&self, leader: usize, other: usize) -> Vec<Advantage> {
         let margin = ln(MARGIN);
         // The means rule out most pairs of a large sweep without examining individual seeds.
         let gap = |criterion: &Criterion| criterion.means[other] - criterion.means[leader];

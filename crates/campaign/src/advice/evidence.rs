@@ -6,19 +6,19 @@ use super::bounds::{Reading, Requirement};
 use super::latency::{self, COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
 use super::ranking::RankBy;
 use super::saturation::CapacityUse;
-use crate::campaign::aggregate::{Aggregate, Distributions, Row};
-use crate::campaign::harms::total::Harm;
-use crate::campaign::harms::{CheckHarmKind, HarmKind};
-use crate::campaign::runs::notices::recovery;
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use crate::campaign::statistics::estimate::EventCount;
-use crate::campaign::statistics::latencies::Percentile;
-use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use crate::campaign::verdicts::untested::Untested;
+use crate::aggregate::{Aggregate, Distributions, Row};
+use crate::harms::total::Harm;
+use crate::harms::{CheckHarmKind, HarmKind};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::runs::notices::recovery;
+use crate::runs::result::RunSummary;
+use crate::statistics::cell::{Cell, MissingReason, Statistic};
+use crate::statistics::estimate::EventCount;
+use crate::statistics::latencies::Percentile;
+use crate::statistics::reduction::{ReduceOptions, RunContribution, reduce};
+use crate::verdicts::untested::Untested;
 
 /// The name of the window that covers the whole run.
 pub const ALL: &str = "all";
@@ -28,8 +28,6 @@ pub const BEFORE: &str = "before";
 /// The window from the first fault to the end of the last.
 pub(super) const DURING: &str = "during";
 
-/// The windows in which settings may be compared by their normal latency.
-pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
 const MEASURED_WINDOWS: [&str; 3] = [ALL, BEFORE, DURING];
 
 /// The measurements of one run that the advice uses.
@@ -215,7 +213,8 @@ impl Evidence {
     }
 
     /// Adds a run, unless its setting is out of range.
-    pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, request: AdviceRequest<'_>) {
+    #[doc(hidden)]
+    pub fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, request: AdviceRequest<'_>) {
         let Some(runs) = self.settings.get_mut(run.setting as usize) else { return };
         let AdviceRequest { requirements, rank_by } = request;
         let read = |requirement: &Requirement| requirement.read(run, row, latencies);
@@ -272,11 +271,7 @@ impl Evidence {
 }
 
 /// Returns the pooled percentile of all clients in a window, if it was estimated and has enough operations.
-pub(crate) fn find_pooled<'a>(
-    latencies: &'a [PooledLatency],
-    window: &str,
-    metric: &Metric,
-) -> Option<&'a PooledLatency> {
+pub fn find_pooled<'a>(latencies: &'a [PooledLatency], window: &str, metric: &Metric) -> Option<&'a PooledLatency> {
     latencies.iter().find(|latency| {
         let Percentile { population, metric: measured, .. } = &latency.percentile;
         let is_match = population.window.as_deref().unwrap_or(ALL) == window && population.client.is_none();

@@ -9,21 +9,20 @@ use super::axes::Contender;
 pub use super::dominance::dominators;
 use super::dominance::{Advantage, Criterion, MARGIN, PairwiseComparison};
 use super::evidence::{
-    AdviceRequest, ComparedLatencies, DURING, Evidence, RunMeasurements, WINDOWS, fault_latencies, find_pooled,
-    percentile_label,
+    AdviceRequest, ComparedLatencies, DURING, Evidence, RunMeasurements, fault_latencies, find_pooled, percentile_label,
 };
 use super::ranking::{RankBy, Ranking};
-use crate::campaign::aggregate::{Aggregate, Numbers};
-use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::harms::{CheckHarmKind, HarmKind};
-use crate::campaign::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS, TAIL_95};
-use crate::encoding::{keyed, record};
+use crate::aggregate::{Aggregate, Numbers};
+use crate::encoding::record;
+use crate::harms::guarantees::guarantees;
+use crate::harms::{CheckHarmKind, HarmKind};
 use crate::kernel::math::exp;
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
 use crate::measure::metrics::OpClass;
 use crate::scenario::Loaded;
 use crate::scenario::name_table::NameTable;
+use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS, TAIL_95};
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.
 const MAX_DOMINATORS: usize = 10;
@@ -80,9 +79,6 @@ record! {
         pub notes: Vec<String> [Defaulted],
     }
 }
-
-// `Frontier::window` is the only `&'static str` in result files, so any such string is decoded as a window name.
-keyed!(&'static str, WINDOWS, std::convert::identity::<&str>);
 
 /// Computes the frontier of a finished sweep. Returns `None` if no two settings compete.
 ///

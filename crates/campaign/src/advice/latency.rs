@@ -2,14 +2,14 @@
 
 use std::io;
 
-use crate::campaign::aggregate::{Aggregate, Distributions};
-use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
-use crate::campaign::statistics::latencies::Percentile;
-use crate::campaign::statistics::quantile::PooledQuantile;
+use crate::aggregate::{Aggregate, Distributions};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::statistics::cell::Cell;
+use crate::statistics::estimate::{EventCount, TAIL_95};
+use crate::statistics::latencies::Percentile;
+use crate::statistics::quantile::PooledQuantile;
 
 /// A latency percentile over all runs of a setting, in milliseconds. Failed operations count as infinitely slow, so the
 /// value or an end of an interval is infinite if too many failed (over 1 % for P99).
@@ -26,14 +26,14 @@ pub struct PooledLatency {
     /// The wider interval at the confidence level that verdicts use.
     pub joint_interval: Option<(f64, f64)>,
     /// The upper end that files report if `interval` has none and the setting's queues are stable.
-    pub(crate) approximate_high: Option<f64>,
+    pub approximate_high: Option<f64>,
     /// The estimate as tables show it.
-    pub(crate) cell: Cell,
+    pub cell: Cell,
 }
 
 impl PooledLatency {
     /// Returns the estimate without an interval, from the merged distributions of all runs.
-    pub(crate) fn point_estimate(percentile: &Percentile, merged: &Distributions) -> Option<Cell> {
+    pub fn point_estimate(percentile: &Percentile, merged: &Distributions) -> Option<Cell> {
         Some(
             PooledQuantile::new(&percentile.metric, merged.ranked_latencies(percentile)?)?
                 .to_latency_cell(&percentile.metric, TAIL_95),
@@ -116,7 +116,7 @@ pub(super) fn estimate_for_setting(
     Ok(estimator.finish(tail))
 }
 
-pub(crate) const COMPARED_OPS: [OpClass; 4] = [
+pub const COMPARED_OPS: [OpClass; 4] = [
     OpClass::Single(MetricOp::Get),
     OpClass::Single(MetricOp::Put),
     OpClass::Single(MetricOp::Update),
@@ -124,4 +124,4 @@ pub(crate) const COMPARED_OPS: [OpClass; 4] = [
 ];
 
 /// The percentiles by which latencies are compared, in order of preference.
-pub(crate) const COMPARED_PERCENTILES: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
+pub const COMPARED_PERCENTILES: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];

@@ -16,7 +16,7 @@ pub struct LoadPoint {
 }
 
 /// Returns the index and unit of the numeric load axis that has the most values.
-pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
+pub(super) fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
     let numeric =
         axes.iter().enumerate().filter(|(_, axis)| Role::from_axis(axis) == Role::Load).filter_map(|(index, axis)| {
             let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();

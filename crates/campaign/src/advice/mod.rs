@@ -1,22 +1,22 @@
 //! Draws conclusions from a sweep: its harms, its Pareto frontier, the settings that meet its bounds, and the number of
 //! seeds needed.
 
-pub(crate) mod answer;
+pub mod answer;
 pub mod axes;
 pub mod bounds;
-pub(crate) mod cases;
+pub mod cases;
 mod dominance;
 pub mod evidence;
 pub mod frontier;
 pub mod latency;
 mod load_axis;
-pub(crate) mod load_limit;
-pub(crate) mod notices;
+pub mod load_limit;
+pub mod notices;
 mod outages;
-pub(crate) mod precision;
-pub(crate) mod quorum_guarantees;
-pub(crate) mod ranking;
-pub(crate) mod replication;
+pub mod precision;
+pub mod quorum_guarantees;
+pub mod ranking;
+pub mod replication;
 pub mod sampling;
 mod saturation;
 pub mod sequential_test;
@@ -33,31 +33,30 @@ use sequential_test::SequentialTest;
 
 /// The conclusions drawn from a sweep.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the terminal shows some of it"))]
 pub struct Advice {
     /// The settings with their names.
-    pub(crate) contenders: Vec<Contender>,
+    pub contenders: Vec<Contender>,
     /// The latency percentiles by which the settings are compared.
-    pub(crate) latencies: ComparedLatencies,
+    pub latencies: ComparedLatencies,
     /// The latency percentiles by which they are also compared during faults.
-    pub(crate) fault_latencies: Vec<crate::measure::Metric>,
+    pub fault_latencies: Vec<crate::measure::Metric>,
     /// The percentiles pooled over all runs, by setting.
-    pub(crate) pooled_latencies: Vec<Vec<PooledLatency>>,
+    pub pooled_latencies: Vec<Vec<PooledLatency>>,
     /// For each setting, whether its runs show no sign of a growing queue.
-    pub(crate) has_stable_queues: Vec<bool>,
+    pub has_stable_queues: Vec<bool>,
     /// The total harms, ordered by setting and then by kind.
-    pub(crate) harms: Vec<Harm>,
-    pub(crate) requirements: Vec<Requirement>,
+    pub harms: Vec<Harm>,
+    pub requirements: Vec<Requirement>,
     /// Present if there are bounds and several settings with several seeds, or if a choice or a ranking was requested.
-    pub(crate) answer: Option<Answer>,
+    pub answer: Option<Answer>,
     /// The precision that each setting reached, if a precision was requested.
-    pub(crate) precision: Option<Precision>,
-    pub(crate) sampling: Sampling,
+    pub precision: Option<Precision>,
+    pub sampling: Sampling,
 }
 
 impl Advice {
     /// Returns the recommended settings, including all their cases.
-    pub(crate) fn recommended_settings(&self) -> Vec<usize> {
+    pub fn recommended_settings(&self) -> Vec<usize> {
         let Some(answer) = &self.answer else { return Vec::new() };
         cases::group_by_candidate(&self.contenders)
             .into_iter()
@@ -67,7 +66,7 @@ impl Advice {
     }
 
     /// Builds the advice from runs whose seeds were allotted by `sampling`. `test` evaluates the bounds.
-    pub(crate) fn new(
+    pub fn new(
         contenders: Vec<Contender>,
         evidence: Evidence,
         request: AdviceRequest<'_>,

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use crate::campaign::advice::Advice;
-use crate::campaign::advice::answer::{Fit, SettingFit};
-use crate::campaign::advice::axes::{CANDIDATES_AXIS, QUORUM_PATHS};
-use crate::campaign::advice::cases::group_by_candidate;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
-use crate::campaign::runs::notices::load::{
+use crate::advice::Advice;
+use crate::advice::answer::{Fit, SettingFit};
+use crate::advice::axes::{CANDIDATES_AXIS, QUORUM_PATHS};
+use crate::advice::cases::group_by_candidate;
+use crate::aggregate::Aggregate;
+use crate::measure::Metric;
+use crate::measure::humanize::{pluralize, truncated_list};
+use crate::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
+use crate::runs::notices::load::{
     HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, describe_saturation, format_whole_percent, format_windows,
     utilization_subject,
 };
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, truncated_list};
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
 

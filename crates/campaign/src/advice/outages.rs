@@ -5,12 +5,12 @@ use std::io;
 
 use super::Advice;
 use super::bounds::Requirement;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::names::is_unnamed;
+use crate::aggregate::Aggregate;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::MetricOp;
+use crate::runs::names::is_unnamed;
 
 /// The lowest failure rate that counts as an outage. A crash alone fails only the few requests in flight.
 const MIN_FAILURE_RATE: f64 = 0.05;

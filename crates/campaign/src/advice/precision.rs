@@ -90,7 +90,8 @@ impl LatencyEstimate {
 impl SettingPrecision {
     /// Estimates the precision of a setting's headline read and write latencies, and of the latencies that have a
     /// bound.
-    pub(crate) fn new(
+    #[doc(hidden)]
+    pub fn new(
         setting: usize,
         runs: &[RunMeasurements],
         pooled: &[PooledLatency],

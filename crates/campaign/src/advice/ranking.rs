@@ -1,6 +1,6 @@
 //! Orders settings that have the same verdict: by cost, by a metric, or along an axis.
 
-use crate::campaign::statistics::cell::MissingReason;
+use crate::statistics::cell::MissingReason;
 use std::cmp::Ordering;
 
 use super::axes::Contender;
@@ -34,14 +34,14 @@ pub enum RankBy {
 
 impl RankBy {
     /// Splits `highest NAME` or `lowest NAME` into whether higher values are preferred, and the name.
-    pub(crate) fn parse_direction(text: &str) -> (Option<bool>, &str) {
+    pub fn parse_direction(text: &str) -> (Option<bool>, &str) {
         let strip =
             |(word, prefers_more): (&str, bool)| Some((Some(prefers_more), text.strip_prefix(word)?.trim_start()));
         [("highest ", true), ("lowest ", false)].into_iter().find_map(strip).unwrap_or((None, text))
     }
 
     /// Creates a ranking along the axis with this index.
-    pub(crate) fn from_axis(loaded: &Loaded, index: usize) -> RankBy {
+    pub fn from_axis(loaded: &Loaded, index: usize) -> RankBy {
         let axis = &loaded.base.sweep.axes[index];
         let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
         // These labels are not numbers, so they rank last.
@@ -91,7 +91,7 @@ impl RankBy {
         }
     }
 
-    pub(crate) fn query(&self) -> Option<&Query> {
+    pub fn query(&self) -> Option<&Query> {
         match self {
             RankBy::Metric { query, .. } => Some(query),
             RankBy::Axis { .. } => None,
@@ -120,7 +120,7 @@ fn compare_ranks(a: &(u8, f64), b: &(u8, f64)) -> Ordering {
 }
 
 impl<'a> Ranking<'a> {
-    pub fn new(contenders: &[Contender], evidence: &Evidence, by: Option<&'a RankBy>) -> Ranking<'a> {
+    pub(crate) fn new(contenders: &[Contender], evidence: &Evidence, by: Option<&'a RankBy>) -> Ranking<'a> {
         let has_gap = |gap: MissingReason, setting: usize| evidence.ranks[setting].value == Err(gap);
         let by = by.filter(|by| {
             by.query().is_none() || !(0..contenders.len()).all(|setting| has_gap(MissingReason::NoData, setting))
@@ -155,16 +155,16 @@ impl<'a> Ranking<'a> {
     }
 
     /// Returns whether the setting has too few samples to be ranked.
-    pub fn lacks_samples(&self, setting: usize) -> bool {
+    pub(crate) fn lacks_samples(&self, setting: usize) -> bool {
         self.keys[setting].lacks_samples
     }
 
-    pub fn compare(&self, a: usize, b: usize) -> Ordering {
+    pub(crate) fn compare(&self, a: usize, b: usize) -> Ordering {
         compare_ranks(&self.keys[a].rank, &self.keys[b].rank).then(self.keys[a].cost.cmp(&self.keys[b].cost))
     }
 
     /// Describes the order; empty if all settings tie.
-    pub fn describe_order(&self) -> String {
+    pub(crate) fn describe_order(&self) -> String {
         match self.by {
             Some(by) => by.describe(),
             None if self.keys.windows(2).all(|pair| pair[0] == pair[1]) => String::new(),

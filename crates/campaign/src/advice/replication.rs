@@ -9,7 +9,7 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
 /// The separator between differing client levels in a label, as in `W=1&quorum`.
-pub(crate) const LEVEL_SEPARATOR: &str = "&";
+pub const LEVEL_SEPARATOR: &str = "&";
 
 /// The effective N, R and W of a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,7 +37,7 @@ impl Replication {
     }
 
     /// Returns the N, R and W that a setting's clients use.
-    pub(crate) fn for_setting(spec: &Spec, config: &RunConfig) -> Replication {
+    pub fn for_setting(spec: &Spec, config: &RunConfig) -> Replication {
         ClientLevels::from_spec(spec).replication(config.ring.initial_members.len())
     }
 
@@ -48,7 +48,7 @@ impl Replication {
         Replication { levels: [declared.read_level, declared.write_level], ..Replication::of(config) }
     }
 
-    pub(crate) fn from_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
+    pub fn from_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
         let QuorumSettings { n, r, w, quorum, read_level, write_level, .. } = *profile;
         let levels = [read_level, write_level];
         let overlap = Overlap::from_quorums(profile, per_region);
@@ -56,13 +56,13 @@ impl Replication {
     }
 
     /// Returns the labels of R and W: level names or counts.
-    pub(crate) fn labels(&self) -> [String; 2] {
+    pub fn labels(&self) -> [String; 2] {
         [quorums::level_label(self.r.into(), self.levels[0]), quorums::level_label(self.w.into(), self.levels[1])]
     }
 }
 
 /// Formats N as operators write it: `3 per region` if several regions have the same number of replicas.
-pub(crate) fn replica_count_label(n: u8, per_region: &[u32]) -> String {
+pub fn replica_count_label(n: u8, per_region: &[u32]) -> String {
     match per_region {
         [first, _, ..]
             if per_region.iter().all(|count| count == first) && per_region.iter().sum::<u32>() == u32::from(n) =>
@@ -80,7 +80,7 @@ pub(super) fn reads_and_writes(group: &ClientGroup) -> [bool; 2] {
 
 /// The levels at which a setting's client groups read and write. The cluster's default levels count only if a group
 /// inherits them, or if no group reads or writes.
-pub(crate) struct ClientLevels {
+pub struct ClientLevels {
     /// The largest N of any group.
     n: u8,
     /// Sloppy if any group uses a sloppy quorum.

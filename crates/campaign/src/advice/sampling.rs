@@ -3,7 +3,7 @@
 //! Seeds are added in rounds, and a setting is evaluated only when its round is complete. The runs of a sweep therefore
 //! depend on neither the number of jobs nor interruptions.
 
-use crate::campaign::statistics::estimate::MIN_SEEDS;
+use crate::statistics::estimate::MIN_SEEDS;
 
 /// The number of seeds added between interim analyses. With fewer, a streak of similar runs would stop the sweep too
 /// often.

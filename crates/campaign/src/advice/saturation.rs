@@ -1,12 +1,12 @@
 //! Detects settings whose queues have not reached a steady state, so that their runs do not represent longer ones.
 
 use super::evidence::RunMeasurements;
-use crate::campaign::aggregate::Row;
-use crate::campaign::runs::backlog::Backlog;
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::notices::load::{HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, format_whole_percent};
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::estimate::{MIN_SEEDS, mean};
+use crate::aggregate::Row;
+use crate::runs::backlog::Backlog;
+use crate::runs::facts::RunFacts;
+use crate::runs::notices::load::{HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, format_whole_percent};
+use crate::runs::result::RunSummary;
+use crate::statistics::estimate::{MIN_SEEDS, mean};
 
 /// The probability of reporting growth for queues that are in a steady state.
 const FALSE_POSITIVE_RATE: f64 = 0.001;
@@ -25,7 +25,7 @@ pub(super) struct CapacityUse {
 }
 
 impl CapacityUse {
-    pub fn from_run(run: &RunSummary, row: &Row) -> CapacityUse {
+    pub(super) fn from_run(run: &RunSummary, row: &Row) -> CapacityUse {
         let growth = match run.backlog() {
             // Closed-loop clients keep a cluster busy without any queue growing.
             Backlog::ClosedLoop => return CapacityUse::default(),

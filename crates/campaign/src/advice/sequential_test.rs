@@ -4,12 +4,12 @@ use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, format
 use super::evidence::RunMeasurements;
 use super::latency::PooledLatency;
 use super::saturation::{high_utilization_note, non_steady_state_reason};
-use crate::campaign::statistics::estimate::{MIN_SEEDS, TAIL_95};
-use crate::campaign::verdicts::bound_rule;
-use crate::campaign::verdicts::untested::Untested;
 use crate::check::Verdict;
 use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
 use crate::measure::metrics::FilterDimension;
+use crate::statistics::estimate::{MIN_SEEDS, TAIL_95};
+use crate::verdicts::bound_rule;
+use crate::verdicts::untested::Untested;
 
 /// A value of at least this fraction of its limit is described as close to the limit.
 const CLOSE_TO_LIMIT: f64 = 0.9;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population, RankedLatencies};
 use crate::measure::buckets::SparseHistogram;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::tail::TailSums;
+use crate::statistics::latencies::{LatencyPool, Percentile, Population, RankedLatencies};
 
 /// The latency and freshness distributions of one run, or their sum over the runs of a setting.
 #[derive(Clone, Debug, Default)]
@@ -52,7 +52,7 @@ impl Distributions {
     }
 
     /// Returns the latencies that a percentile covers, or `None` if there are none or they were not stored.
-    pub(crate) fn ranked_latencies(&self, percentile: &Percentile) -> Option<RankedLatencies<'_>> {
+    pub fn ranked_latencies(&self, percentile: &Percentile) -> Option<RankedLatencies<'_>> {
         static NONE: SparseHistogram = SparseHistogram { cells: Vec::new(), count: 0, min: 0, max: 0 };
         let population = &percentile.population;
         let kind = percentile.population.class().index();

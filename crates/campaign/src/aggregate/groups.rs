@@ -1,25 +1,24 @@
 //! Counts each client group's outcomes in a run, because totals would hide a small group whose operations all fail.
 
-use crate::campaign::runs::names::scope;
 use crate::check::expectation::QueryFilter;
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
 use crate::measure::RunMetrics;
 use crate::measure::metrics::MetricOp;
+use crate::runs::names::scope;
 
 record! {
     /// The operation counts of one client group, not scaled up by `sample`. In a drill they cover the time during
     /// faults, and otherwise the whole run.
     #[derive(Clone, PartialEq, Eq, Debug)]
-    #[non_exhaustive]
     pub struct GroupCounts {
-        pub(crate) name: String,
-        pub(crate) window: Option<String> [Sparse],
-        pub(crate) operations: u64,
-        pub(crate) failed: u64,
+        pub name: String,
+        pub window: Option<String> [Sparse],
+        pub operations: u64,
+        pub failed: u64,
         /// The number of reads that got a response.
-        pub(crate) reads: u64,
-        pub(crate) stale: u64,
+        pub reads: u64,
+        pub stale: u64,
     }
 }
 

@@ -6,10 +6,10 @@
 //! interruption, or merged from shards.
 
 mod distributions;
-pub(crate) mod groups;
+pub mod groups;
 mod record;
-pub(crate) mod slice;
-pub(crate) mod subsets;
+pub mod slice;
+pub mod subsets;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,8 +110,8 @@ pub struct Aggregate {
     #[expect(clippy::disallowed_types, reason = "a cache of this value, and no global state")]
     column_cache: std::sync::OnceLock<RunColumns>,
     /// Whether any row has client groups. This flag and `has_notices` let callers skip reading the rows.
-    pub(crate) has_groups: bool,
-    pub(crate) has_notices: bool,
+    pub has_groups: bool,
+    pub has_notices: bool,
 }
 
 impl Aggregate {
@@ -128,7 +128,7 @@ impl Aggregate {
 
     /// Adds a run whose row of metrics stays in `rows` at `position`, to be read again on demand. Returns whether the
     /// run was new.
-    pub(crate) fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, position: u64) -> bool {
+    pub fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, position: u64) -> bool {
         self.register(record.summary, &record.row, &record.distributions, Place::There(rows, position))
     }
 
@@ -165,16 +165,16 @@ impl Aggregate {
     }
 
     /// Returns the runs, ordered by setting and then by seed.
-    pub(crate) fn summaries(&self) -> impl Iterator<Item = &RunSummary> {
+    pub fn summaries(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.values().map(|(summary, _)| &**summary)
     }
 
     /// Returns the runs of one setting, ordered by seed.
-    pub(crate) fn setting_runs(&self, setting: u32) -> impl Iterator<Item = &RunSummary> {
+    pub fn setting_runs(&self, setting: u32) -> impl Iterator<Item = &RunSummary> {
         self.runs.range((setting, 0)..=(setting, u64::MAX)).map(|(_, (summary, _))| &**summary)
     }
 
-    pub(crate) fn row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
+    pub fn row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
         match &self.runs[&(run.setting, run.seed)].1 {
             Place::Here(row) => Ok(Cow::Borrowed(row)),
             Place::There(rows, position) => rows.row(*position).map(Cow::Owned).map_err(io::Error::other),
@@ -182,14 +182,14 @@ impl Aggregate {
     }
 
     /// Returns a run's row including its subsets, extra metrics and series.
-    pub(crate) fn whole_row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
+    pub fn whole_row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
         match &self.runs[&(run.setting, run.seed)].1 {
             Place::Here(row) => Ok(Cow::Borrowed(row)),
             Place::There(rows, position) => rows.whole_row(*position).map(Cow::Owned),
         }
     }
 
-    pub(crate) fn latencies(&self, run: &RunSummary) -> io::Result<Cow<'_, Distributions>> {
+    pub fn latencies(&self, run: &RunSummary) -> io::Result<Cow<'_, Distributions>> {
         match &self.runs[&(run.setting, run.seed)].1 {
             Place::Here(_) => Ok(Cow::Borrowed(&self.latencies[&(run.setting, run.seed)])),
             Place::There(rows, position) => rows.latencies(*position).map(Cow::Owned),
@@ -217,12 +217,12 @@ impl Aggregate {
     }
 
     /// Records the names of stored columns for which this build has no metric.
-    pub(crate) fn add_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
+    pub fn add_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
         self.unknown_names.extend(names);
     }
 
     /// Returns the sorted names of the stored columns for which this build has no metric.
-    pub(crate) fn unknown_columns(&self) -> impl Iterator<Item = &str> {
+    pub fn unknown_columns(&self) -> impl Iterator<Item = &str> {
         self.unknown_names.iter().map(String::as_str)
     }
 
@@ -230,7 +230,7 @@ impl Aggregate {
     ///
     /// # Errors
     /// Fails if the run's row cannot be read.
-    pub(crate) fn unknown_numbers(&self, run: &RunSummary) -> io::Result<Vec<Option<f64>>> {
+    pub fn unknown_numbers(&self, run: &RunSummary) -> io::Result<Vec<Option<f64>>> {
         let values = match self.runs.get(&(run.setting, run.seed)) {
             Some((_, Place::There(rows, position))) if !self.unknown_names.is_empty() => rows.unknown(*position)?,
             _ => Vec::new(),
@@ -240,7 +240,7 @@ impl Aggregate {
     }
 
     /// Registers a setting, so that columns have an entry for it even if it has no run.
-    pub(crate) fn add_setting(&mut self, setting: u32) {
+    pub fn add_setting(&mut self, setting: u32) {
         self.settings.entry(setting).or_default();
     }
 
@@ -256,7 +256,7 @@ impl Aggregate {
     ///
     /// # Errors
     /// Fails if a row cannot be read.
-    pub(crate) fn for_each_run(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
+    pub fn for_each_run(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
         for (summary, location) in self.runs.values() {
             match location {
                 Place::Here(row) => visit(summary, row),
@@ -267,7 +267,7 @@ impl Aggregate {
     }
 
     /// Returns each run's journal entry, ordered by setting and then by seed. A run held in memory yields an error.
-    pub(crate) fn journal_entries(&self) -> impl Iterator<Item = io::Result<String>> {
+    pub fn journal_entries(&self) -> impl Iterator<Item = io::Result<String>> {
         self.runs.values().map(|(_, location)| match location {
             Place::Here(_) => Err(io::Error::other("the run is not stored in a journal")),
             Place::There(rows, position) => rows.text(*position),
@@ -299,7 +299,7 @@ impl Aggregate {
 
     /// Passes the column of each whole-run metric to `consume`. If all columns fit into memory, rows are read only
     /// once.
-    pub(crate) fn for_each_metric_column(
+    pub fn for_each_metric_column(
         &self,
         metrics: &[Metric],
         mut consume: impl FnMut(&Metric, Numbers),
@@ -320,7 +320,7 @@ impl Aggregate {
     }
 
     /// Assembles a single column by applying `extract` to each row.
-    pub(crate) fn column(&self, extract: impl Fn(&Row) -> Option<f64>) -> io::Result<Numbers> {
+    pub fn column(&self, extract: impl Fn(&Row) -> Option<f64>) -> io::Result<Numbers> {
         Ok(self.read_columns(1, &|row| vec![extract(row)])?.get(Some(0), self.setting_count()))
     }
 
@@ -364,7 +364,7 @@ impl Aggregate {
     }
 
     /// Returns the summaries of all runs, against which expectations are evaluated.
-    pub(crate) fn summaries_for_verdicts(&self, checks: &Checks) -> RunSummaries {
+    pub fn summaries_for_verdicts(&self, checks: &Checks) -> RunSummaries {
         let complete = |(summary, _): &(Arc<RunSummary>, Place)| {
             // If the latencies cannot be read, the bound stays inconclusive.
             match summary.facts.contains(&FactValue::NotStored).then(|| self.latencies(summary)) {

@@ -2,28 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::cell::{MissingReason, find_missing_reason};
-use crate::campaign::statistics::estimate::EventCount;
+use crate::harms::HarmKind;
+use crate::statistics::cell::{MissingReason, find_missing_reason};
+use crate::statistics::estimate::EventCount;
 use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
 use dynamo_sim_data::run_columns::{add_missing_values, metric_value, metric_values};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::subsets::{self, OperationSubset};
-use crate::campaign::runs::facts::Fact;
-use crate::campaign::runs::names::{REGION_PREFIX, scope};
-use crate::campaign::runs::notices::recovery;
-use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::campaign::runs::result::{RunResult, RunSummary};
-use crate::campaign::runs::series::{RunSeries, resolve_queries};
-use crate::campaign::runs::unfinished::{UnfinishedTime, unfinished_times};
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
+use crate::runs::facts::Fact;
+use crate::runs::names::{REGION_PREFIX, scope};
+use crate::runs::notices::recovery;
+use crate::runs::region_timeline::RegionTimeline;
+use crate::runs::result::{RunResult, RunSummary};
+use crate::runs::series::{RunSeries, resolve_queries};
+use crate::runs::unfinished::{UnfinishedTime, unfinished_times};
+use crate::statistics::latencies::{LatencyPool, Percentile, Population};
 
 /// The metrics of one run.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -62,7 +62,7 @@ pub struct Row {
 
 impl Row {
     /// Creates a row with the metrics of a run's client groups and regions, and those it was asked to record.
-    pub(crate) fn from_client_metrics(config: &RunConfig, measured: &RunMetrics) -> Row {
+    pub fn from_client_metrics(config: &RunConfig, measured: &RunMetrics) -> Row {
         let mut row = Row { series: RunSeries::from_run(config, measured).map(Box::new), ..Row::default() };
         subsets::add_clients(&mut row, config, measured);
         for (query, scope) in resolve_queries(config, &config.numbers) {
@@ -108,7 +108,7 @@ impl Row {
         }
     }
 
-    pub(crate) fn weight(&self, metric: &Metric, narrow: &QueryFilter) -> Option<f64> {
+    pub fn weight(&self, metric: &Metric, narrow: &QueryFilter) -> Option<f64> {
         let lists =
             self.weights.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         find_in_lists(lists, metric, narrow)
@@ -116,7 +116,7 @@ impl Row {
             .number()
     }
 
-    pub(crate) fn packed_samples(&self, distribution: Distribution, narrow: &QueryFilter) -> Option<&String> {
+    pub fn packed_samples(&self, distribution: Distribution, narrow: &QueryFilter) -> Option<&String> {
         find_by_query(&self.samples, &distribution.p99(), narrow)
     }
 
@@ -133,7 +133,7 @@ impl Row {
     }
 
     /// Looks up a metric for a window, clients, nodes or step among all values of the row.
-    pub(crate) fn value(&self, metric: &Metric, narrow: &QueryFilter) -> Option<MetricValue> {
+    pub fn value(&self, metric: &Metric, narrow: &QueryFilter) -> Option<MetricValue> {
         find_in_lists(self.value_lists(), metric, narrow)
             .or_else(|| find_by_query(self.requested_values(), metric, narrow).copied())
     }
@@ -145,7 +145,7 @@ impl Row {
     }
 
     /// Sets a query's value, replacing any stored one.
-    pub(crate) fn replace(&mut self, query: Query, value: MetricValue) {
+    pub fn replace(&mut self, query: Query, value: MetricValue) {
         let Query { metric, narrow } = &query;
         let windows = self.windows.iter_mut().map(|(name, values)| (Some(&*name), None, values));
         let parts =
@@ -159,7 +159,7 @@ impl Row {
     }
 
     /// Returns all values grouped by scope, without duplicates.
-    pub(crate) fn slices(&self) -> BTreeMap<QueryFilter, Values> {
+    pub fn slices(&self) -> BTreeMap<QueryFilter, Values> {
         let mut by_scope: BTreeMap<QueryFilter, Values> = BTreeMap::new();
         for (window, clients, values) in self.value_lists() {
             let narrow = QueryFilter { window: window.cloned(), client: clients.cloned(), ..QueryFilter::default() };
@@ -177,7 +177,7 @@ impl Row {
     }
 
     /// Returns the number of real operations that each simulated operation represents.
-    pub(crate) fn sample_factor(&self) -> u64 {
+    pub fn sample_factor(&self) -> u64 {
         self.number(&Metric::RunSample).map_or(1, |sample| sample as u64)
     }
 
@@ -187,7 +187,7 @@ impl Row {
     }
 
     /// Returns the counts of one harm over the whole run.
-    pub(crate) fn events(&self, kind: HarmKind) -> Option<EventCount> {
+    pub fn events(&self, kind: HarmKind) -> Option<EventCount> {
         kind.to_check_kind().events(&|metric| self.number(metric))
     }
 

@@ -5,22 +5,22 @@ use std::borrow::Cow;
 use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
 
 use super::{Distributions, Row};
-use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
-use crate::campaign::runs::unfinished;
-use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
-use crate::campaign::statistics::latencies::{Percentile, Population};
-use crate::campaign::statistics::ratio::ratio;
-use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 use crate::check::expectation::{Query, QueryFilter};
+use crate::harms::HarmKind;
+use crate::harms::total::Harm;
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
+use crate::runs::unfinished;
 use crate::scenario::show::catalog::NameCatalog;
+use crate::statistics::cell::{Cell, MissingReason, Statistic};
+use crate::statistics::estimate::{EventCount, TAIL_95};
+use crate::statistics::latencies::{Percentile, Population};
+use crate::statistics::ratio::ratio;
+use crate::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 
 #[derive(Clone, Debug)]
-pub(crate) struct MetricSlice {
+pub struct MetricSlice {
     pub query: Query,
     /// The query under which the runs store the metric.
     pub stored: Query,
@@ -35,7 +35,7 @@ pub(crate) struct MetricSlice {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SettingSlice {
+pub struct SettingSlice {
     pub runs: Vec<RunContribution>,
     /// The median from `windows.csv`, for results that lack per-run values.
     pub stored_median: Option<Cell>,

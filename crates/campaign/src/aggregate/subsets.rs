@@ -1,19 +1,18 @@
 //! Records a run's metrics per window, client group and region, so that stored results can be sliced by them.
 
 use super::{Row, Values};
-use crate::campaign::runs::names::{REGION_PREFIX, region_group_id};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::measure::{Metric, RunMetrics, Scope};
+use crate::runs::names::{REGION_PREFIX, region_group_id};
 use crate::scenario::show::catalog::MAX_STORED_REGIONS;
 
 /// A subset of a run's operations, selected by window and by clients.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-#[non_exhaustive]
 pub struct OperationSubset {
-    pub(crate) window: Option<String>,
+    pub window: Option<String>,
     /// The name of a client group, or a region's name prefixed with [`REGION_PREFIX`].
-    pub(crate) clients: Option<String>,
+    pub clients: Option<String>,
 }
 
 /// Returns whether a sweep stores per-region metrics for this configuration.
@@ -22,7 +21,7 @@ pub(crate) fn has_regions(config: &RunConfig) -> bool {
 }
 
 /// Returns the client groups and regions whose metrics are stored.
-pub(crate) fn stored_client_subsets(config: &RunConfig) -> Vec<(String, GroupId)> {
+pub fn stored_client_subsets(config: &RunConfig) -> Vec<(String, GroupId)> {
     let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };
     let groups = groups.iter().zip(0..);
     let regions = if config.region_totals && has_regions(config) { &config.region_names[..] } else { &[] };

@@ -5,7 +5,7 @@ use crate::check::Property;
 use crate::check::expectation::{Bound, BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 
 /// A harm that an expectation requires to be zero over the whole run.
-pub(crate) struct ForbiddenHarm<'a> {
+pub struct ForbiddenHarm<'a> {
     pub query: &'a Query,
     /// The property whose guarantee rules out the harm.
     pub property: Property,

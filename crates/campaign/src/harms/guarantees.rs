@@ -7,7 +7,7 @@ use crate::scenario::analysis::guarantees::Threats;
 use crate::scenario::spec::Spec;
 
 /// The properties whose violation clients can observe.
-pub(crate) const CLIENT_VISIBLE: [Property; 8] = [
+pub const CLIENT_VISIBLE: [Property; 8] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
     Property::Linearizable,
@@ -30,14 +30,15 @@ record! {
         /// The first assumption that is not met.
         pub because: String [Sparse],
         /// All assumptions that are not met. Since format 8.
-        pub(crate) reasons: Vec<Reason> [Sparse],
+        #[doc(hidden)]
+        pub reasons: Vec<Reason> [Sparse],
     }
 }
 
 record! {
     /// An assumption of a property that a scenario does not meet.
     #[derive(Clone, PartialEq, Eq, Debug)]
-    pub(crate) struct Reason {
+    pub struct Reason {
         /// A stable identifier, which does not change when `text` is reworded.
         pub kind: String,
         pub origin: Origin,
@@ -47,7 +48,7 @@ record! {
 
 /// The part of a scenario that invalidates a guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Origin {
+pub enum Origin {
     /// The cluster or its clients, even without faults.
     Configuration,
     /// The scenario's faults, perhaps together with the configuration.
@@ -72,12 +73,12 @@ impl Origin {
 }
 
 /// Returns the guarantees of a setting.
-pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
+pub fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
     guarantees_by_group(spec, &[None]).remove(0)
 }
 
 /// Returns the guarantees for each of these client groups. `None` means all clients.
-pub(crate) fn guarantees_by_group(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
+pub fn guarantees_by_group(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
     let healthy = spec.without_faults();
     let threats = spec.threats();
     let when_healthy = healthy.threats();

@@ -23,7 +23,8 @@ impl HarmKind {
     pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
 
     /// Returns this kind's entry in the catalogue of all harms.
-    pub(crate) const fn to_check_kind(self) -> CheckHarmKind {
+    #[doc(hidden)]
+    pub const fn to_check_kind(self) -> CheckHarmKind {
         match self {
             HarmKind::LostWrites => CheckHarmKind::LostWrites,
             HarmKind::StaleReads => CheckHarmKind::StaleReads,
@@ -33,7 +34,8 @@ impl HarmKind {
 
     /// Returns all kinds in the order in which grids of settings show them. The harms that depend on R and W come
     /// first, and the permanent ones last.
-    pub(crate) fn grid_order() -> Vec<HarmKind> {
+    #[doc(hidden)]
+    pub fn grid_order() -> Vec<HarmKind> {
         let mut kinds = Vec::from(HarmKind::ALL);
         kinds.sort_by_key(|kind| kind.to_check_kind().declaration().is_permanent);
         kinds
@@ -45,7 +47,8 @@ impl HarmKind {
     }
 
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
-    pub(crate) fn format_count(self, total: u64) -> String {
+    #[doc(hidden)]
+    pub fn format_count(self, total: u64) -> String {
         self.to_check_kind().format_count(total)
     }
 
@@ -57,12 +60,14 @@ impl HarmKind {
 
 impl CheckHarmKind {
     /// Returns whether the harm is a [`HarmKind`], which results report with an interval even when it is zero.
-    pub(crate) fn is_headline(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_headline(self) -> bool {
         HarmKind::ALL.iter().any(|kind| kind.to_check_kind() == self)
     }
 
     /// Returns the harms that results report only as a count, and only if they occur.
-    pub(crate) fn non_headline() -> impl Iterator<Item = CheckHarmKind> {
+    #[doc(hidden)]
+    pub fn non_headline() -> impl Iterator<Item = CheckHarmKind> {
         CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
     }
 }

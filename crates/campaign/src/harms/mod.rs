@@ -3,10 +3,10 @@
 //! Every command reads this table and counts with `CheckHarmKind::events`.
 //! A new entry is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
-pub(crate) mod forbidden;
-pub(crate) mod guarantees;
+pub mod forbidden;
+pub mod guarantees;
 mod headline;
-pub(crate) mod refutation;
+pub mod refutation;
 pub mod total;
 
 use super::statistics::estimate::EventCount;
@@ -20,10 +20,10 @@ use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYou
 pub use headline::HarmKind;
 
 /// The caveat for a count of zero stale reads. A lost write counts only once, as lost.
-pub(crate) const LOST_IS_NOT_STALE: &str = "a read that misses a lost write does not count as stale";
+pub const LOST_IS_NOT_STALE: &str = "a read that misses a lost write does not count as stale";
 
 /// One entry in the catalogue of harms.
-pub(crate) struct Declaration {
+pub struct Declaration {
     key: &'static str,
     label: &'static str,
     /// The singular and plural noun.
@@ -49,7 +49,7 @@ pub(crate) struct Declaration {
 
 /// The population that a harm affects, which is the denominator of its fraction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Denominator {
+pub enum Denominator {
     AcknowledgedWrites,
     SuccessfulReads,
     Operations,
@@ -66,9 +66,11 @@ macro_rules! harms {
         pub enum CheckHarmKind { $( $(#[doc = $doc])+ $variant, )+ }
 
         impl CheckHarmKind {
-            pub(crate) const ALL: [CheckHarmKind; [$(stringify!($variant)),+].len()] = [$(Self::$variant),+];
+            #[doc(hidden)]
+            pub const ALL: [CheckHarmKind; [$(stringify!($variant)),+].len()] = [$(Self::$variant),+];
 
-            pub(crate) const fn declaration(self) -> &'static Declaration {
+            #[doc(hidden)]
+            pub const fn declaration(self) -> &'static Declaration {
                 match self { $( Self::$variant => { static ROW: Declaration = Declaration $fields; &ROW } )+ }
             }
         }
@@ -175,15 +177,18 @@ keyed!(CheckHarmKind, CheckHarmKind::ALL, CheckHarmKind::key);
 impl CheckHarmKind {
     /// The kinds of lost write that the final state does not show. If any occurred, reports must not say that no write
     /// was lost.
-    pub(crate) const HIDDEN_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
+    #[doc(hidden)]
+    pub const HIDDEN_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
 
     /// Returns the metric that counts those events of this harm which are also counted as lost writes.
-    pub(crate) fn overlap_metric(self) -> Option<Metric> {
+    #[doc(hidden)]
+    pub fn overlap_metric(self) -> Option<Metric> {
         (self == Self::ShadowedWrites).then_some(Metric::ShadowedLost)
     }
 
     /// Returns the value of this harm's metric, minus the events that another harm already counts.
-    pub(crate) fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64> {
+    #[doc(hidden)]
+    pub fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64> {
         let mut events = number(&self.declaration().metric);
         if self == Self::ReturningDeletes {
             // Results before format 14 do not record which resurrections were lasting.
@@ -203,19 +208,22 @@ impl CheckHarmKind {
     }
 
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
-    pub(crate) fn format_count(self, total: u64) -> String {
+    #[doc(hidden)]
+    pub fn format_count(self, total: u64) -> String {
         format!("{} {}", with_commas(total), self.declaration().noun[usize::from(total != 1)])
     }
 
     /// Reports a count of this harm, without a full stop: `280 removed items reappeared`.
-    pub(crate) fn sentence(self, total: u64) -> String {
+    #[doc(hidden)]
+    pub fn sentence(self, total: u64) -> String {
         let (subject, predicate) = self.declaration().sentence;
         format!("{} {predicate}", pluralize(total, subject))
     }
 
     /// Like [`Self::sentence`], but for masked writes also gives the number of keys. Losing one value can count every
     /// earlier write to its key, so the total alone would overstate the damage.
-    pub(crate) fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
+    #[doc(hidden)]
+    pub fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
         let (subject, predicate) = self.declaration().sentence;
         match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
             Some(keys) => format!("{} ({}) {predicate}", pluralize(total, subject), pluralize(keys as u64, "key")),
@@ -224,40 +232,47 @@ impl CheckHarmKind {
     }
 
     /// Returns the kinds that a check reports even when their count is zero.
-    pub(crate) fn always_reported() -> impl Iterator<Item = CheckHarmKind> {
+    #[doc(hidden)]
+    pub fn always_reported() -> impl Iterator<Item = CheckHarmKind> {
         Self::ALL.into_iter().filter(|kind| !kind.declaration().is_special_case)
     }
 
     /// Returns the harm that a metric measures, as a count or a fraction.
-    pub(crate) fn from_metric(metric: &Metric) -> Option<CheckHarmKind> {
+    #[doc(hidden)]
+    pub fn from_metric(metric: &Metric) -> Option<CheckHarmKind> {
         let measures = |harm: &Declaration| harm.metric == *metric || harm.related.as_ref() == Some(metric);
         Self::ALL.into_iter().find(|kind| measures(kind.declaration()))
     }
 
     /// Returns the harm that a property rules out.
-    pub(crate) fn from_property(property: Property) -> Option<CheckHarmKind> {
+    #[doc(hidden)]
+    pub fn from_property(property: Property) -> Option<CheckHarmKind> {
         Self::ALL.into_iter().find(|kind| kind.declaration().ruled_out_by == Some(property))
     }
 
     /// Returns whether this harm is `general` itself or a special case of it.
-    pub(crate) fn is_subsumed_by(self, general: CheckHarmKind) -> bool {
+    #[doc(hidden)]
+    pub fn is_subsumed_by(self, general: CheckHarmKind) -> bool {
         self == general || general == CheckHarmKind::LostWrites && CheckHarmKind::HIDDEN_LOSSES.contains(&self)
     }
 
     /// Returns the expectation that forbids this harm, as JSON.
-    pub(crate) fn assertion(self) -> String {
+    #[doc(hidden)]
+    pub fn assertion(self) -> String {
         let metric = &self.declaration().metric;
         format!(r#"{{ "metric": "{metric}", "equals": {} }}"#, u8::from(metric.is_more_better()))
     }
 
     /// Returns whether `settle` is long enough to distinguish the harm from replication in progress.
-    pub(crate) fn is_measurable_after(self, settle: Span) -> bool {
+    #[doc(hidden)]
+    pub fn is_measurable_after(self, settle: Span) -> bool {
         !self.declaration().needs_settle || settle >= MIN_SETTLE
     }
 
     /// Counts the harm in a run, looking up metrics with `number`. Returns `None` if the run did not measure it. A harm
     /// to stored data has 0 operations.
-    pub(crate) fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<EventCount> {
+    #[doc(hidden)]
+    pub fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<EventCount> {
         let Declaration { metric, denominator: among, .. } = self.declaration();
         let count = match *metric {
             Metric::Success(op) => {
@@ -287,14 +302,14 @@ impl CheckHarmKind {
 
 /// Returns the properties that must all be guaranteed for a bound of zero on `metric` to count as met. Empty if no
 /// guarantee rules out the metric's events.
-pub(crate) fn zero_guarantees(metric: &Metric) -> Vec<Property> {
+pub fn zero_guarantees(metric: &Metric) -> Vec<Property> {
     // Items are also lost with the writes that added them.
     let write_guarantee = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };
     ruled_out_by(metric).into_iter().chain(write_guarantee).collect()
 }
 
 /// Returns the property whose guarantee implies that a metric is zero.
-pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
+pub fn ruled_out_by(metric: &Metric) -> Option<Property> {
     use Metric::*;
     match metric {
         Lost(_) | LostByCleanup | LostNeverStored | LostByBan | LostStranded | ShadowedLost => {

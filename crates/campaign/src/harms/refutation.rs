@@ -12,7 +12,7 @@ const VIOLATED_REASON: &str = "a run violated the property";
 
 /// Returns pairs of a property and a count metric, where a count above zero proves that the property was violated. Runs
 /// record most of these counts even if the property is not checked.
-pub(crate) fn refuting_metrics() -> impl Iterator<Item = (Property, Metric)> {
+pub fn refuting_metrics() -> impl Iterator<Item = (Property, Metric)> {
     // Lost items refute no single property, because either merges or lost writes can cause them.
     let kinds = CheckHarmKind::ALL.into_iter().filter(|kind| *kind != CheckHarmKind::LostItems);
     let harms = kinds.map(|kind| kind.declaration().metric.clone());
@@ -25,12 +25,12 @@ pub(crate) fn refuting_metrics() -> impl Iterator<Item = (Property, Metric)> {
 }
 
 /// Returns whether the counts of one or more runs show a violation of the property.
-pub(crate) fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f64>) -> bool {
+pub fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f64>) -> bool {
     refuting_metrics().any(|(refuted, metric)| refuted == property && count(&metric) > Some(0.0))
 }
 
 /// Withdraws the guarantees that runs have violated, and returns a notice for each of them.
-pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn Fn(Property) -> bool) -> Vec<Notice> {
+pub fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn Fn(Property) -> bool) -> Vec<Notice> {
     let mut notices = Vec::new();
     for guarantee in guarantees.iter_mut().filter(|guarantee| guarantee.guaranteed) {
         let Some(property) = Property::from_name(&guarantee.property).filter(|property| is_violated(*property)) else {
@@ -44,7 +44,7 @@ pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn F
     notices
 }
 
-pub(crate) fn wrong_rule_message(property: Property) -> String {
+pub fn wrong_rule_message(property: Property) -> String {
     match property {
         // Guarantees are derived without modelling queueing delays, which can slow down repair in a run.
         Property::Convergence => {
@@ -59,7 +59,8 @@ pub(crate) fn wrong_rule_message(property: Property) -> String {
 }
 
 impl PropertyGuarantee {
-    pub(crate) fn is_withdrawn(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_withdrawn(&self) -> bool {
         self.reasons.iter().any(|reason| reason.origin == Origin::Runs)
     }
 }

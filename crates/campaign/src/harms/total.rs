@@ -3,11 +3,11 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::HarmKind;
-use crate::campaign::statistics::cell::{Cell, Statistic, ZeroMeaning};
-use crate::campaign::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, TAIL_95, pooled_fraction};
 use crate::encoding::record;
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::measure::share::clopper_pearson;
+use crate::statistics::cell::{Cell, Statistic, ZeroMeaning};
+use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, TAIL_95, pooled_fraction};
 
 record! {
     /// The total of one kind of harm over all runs of a setting.
@@ -40,7 +40,8 @@ record! {
 
 impl Harm {
     /// Sums a harm over runs. `sample_factor` is the number of real operations per simulated one.
-    pub(crate) fn from_runs(setting: usize, kind: HarmKind, runs: &[EventCount], sample_factor: u64) -> Option<Harm> {
+    #[doc(hidden)]
+    pub fn from_runs(setting: usize, kind: HarmKind, runs: &[EventCount], sample_factor: u64) -> Option<Harm> {
         let EventCount { count: total, operations } = EventCount::sum(runs);
         if runs.is_empty() {
             return None;
@@ -57,7 +58,8 @@ impl Harm {
 
     /// Returns the fraction as a cell. A zero has no interval, since its upper limit is a fraction of runs, not
     /// operations.
-    pub(crate) fn cell(&self, is_ruled_out: bool) -> Cell {
+    #[doc(hidden)]
+    pub fn cell(&self, is_ruled_out: bool) -> Cell {
         let interval = if self.total > 0 && self.runs > 1 { Some((self.low, self.high)) } else { None };
         let zero = if is_ruled_out { ZeroMeaning::Guaranteed } else { ZeroMeaning::NotObserved { runs: self.runs } };
         Cell {
@@ -79,7 +81,8 @@ impl Harm {
 
     /// Like [`Self::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
     /// gives `0 in 20 runs each; up to …`.
-    pub(crate) fn qualified_text(&self, qualifier: &str) -> String {
+    #[doc(hidden)]
+    pub fn qualified_text(&self, qualifier: &str) -> String {
         let runs = pluralize(self.runs, "run");
         match self.total {
             // A single run gives no useful upper bound.
@@ -99,7 +102,7 @@ pub fn unseen_upper_limit(runs: usize) -> f64 {
 }
 
 /// Returns a warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.
-pub(crate) fn few_seeds_warning(runs: usize) -> Option<String> {
+pub fn few_seeds_warning(runs: usize) -> Option<String> {
     if runs >= 20 {
         return None;
     }

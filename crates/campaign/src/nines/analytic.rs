@@ -14,17 +14,17 @@ use crate::scenario::build::failures::{FailureClass, YEAR, domain_members};
 use crate::scenario::spec::FailureDomain;
 
 /// A failure class is significant if at least this fraction of a risk would vanish without it.
-pub const SIGNIFICANT_FRACTION: f64 = 0.1;
+pub(super) const SIGNIFICANT_FRACTION: f64 = 0.1;
 /// The sum is marked as an upper bound if, on average, more than this many of the nodes that share data with a failed
 /// node are down too. At this level it counts about a tenth of the events twice.
-pub const OVERLAP_THRESHOLD: f64 = 0.2;
+pub(super) const OVERLAP_THRESHOLD: f64 = 0.2;
 /// The sum is marked as possibly too low if, on average, more than this many failure bursts are in progress. It ignores
 /// overlaps of three or more bursts, which then begin to matter.
 const BURST_OVERLAP_THRESHOLD: f64 = 0.1;
 /// The number of nodes sampled to estimate the mean number of neighbours.
 const SAMPLED_NODES: usize = 16;
 
-pub const SLOW_REPAIR: &str =
+pub(super) const SLOW_REPAIR: &str =
     "copying data dominates the repair time and a second failure slows it down, so losses may be twice as frequent";
 const STALLED_REPLACEMENT: &str = "a replacement node cannot copy its data while the other replicas are down, so the \
      time without a quorum may be several times longer";
@@ -32,14 +32,14 @@ const OVERLAPPING_BURSTS: &str =
     "failure bursts often overlap, but the analytic estimate ignores overlaps of more than two";
 const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one at a time; the analytic estimate assumes the average \
      wait, so losses and outages may be three times as frequent";
-pub const SMALLER_CLIENT_N: &str =
+pub(super) const SMALLER_CLIENT_N: &str =
     "clients that set a smaller `n` use only some of a key's owners, so their risks may be far higher";
 /// The factor by which the failures of `Perturbation::frozen_class` are made both rarer and longer. They then cover the
 /// same fraction of time, but almost never start.
 const FREEZE_FACTOR: f64 = 1e12;
 
 /// The failure classes that can cause a risk, and the cut sets that they form.
-pub struct FaultTree {
+pub(super) struct FaultTree {
     /// Each failure class with the nodes of each of its domains.
     classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
     nodes: usize,
@@ -48,7 +48,7 @@ pub struct FaultTree {
 
 /// The analytic estimate of one risk.
 #[derive(Clone, Debug)]
-pub struct AnalyticEstimate {
+pub(super) struct AnalyticEstimate {
     pub kind: RiskKind,
     /// The sum over cut sets: an amount per year, or a fraction of time.
     pub sum: f64,
@@ -81,7 +81,7 @@ struct Perturbation<'a> {
 
 impl FaultTree {
     /// Finds the cut sets for one quorum requirement. Returns `None` if there are too many.
-    pub fn new(
+    pub(super) fn new(
         model: &RepairModel<'_>,
         classes: &[FailureClass],
         kind: RiskKind,
@@ -118,7 +118,7 @@ impl FaultTree {
     }
 
     /// Computes a risk, per year or as a fraction of time. `excluded` names a failure class to ignore.
-    pub fn sum(&self, repairs: &RepairTimes, kind: RiskKind, excluded: Option<&str>) -> f64 {
+    pub(super) fn sum(&self, repairs: &RepairTimes, kind: RiskKind, excluded: Option<&str>) -> f64 {
         let baseline = Perturbation { excluded: [excluded, None], ..Perturbation::default() };
         self.sum_with(repairs, kind, baseline) + self.queueing_risk(repairs, kind, excluded)
     }
@@ -180,7 +180,7 @@ impl FaultTree {
         }
     }
 
-    pub fn estimate(
+    pub(super) fn estimate(
         &self,
         model: &RepairModel<'_>,
         repairs: &RepairTimes,
@@ -297,7 +297,7 @@ fn repair_milestone(kind: RiskKind) -> RepairMilestone {
 }
 
 /// Returns the mean number of nodes that share a range with a given node.
-pub fn mean_neighbours(model: &RepairModel<'_>) -> f64 {
+pub(super) fn mean_neighbours(model: &RepairModel<'_>) -> f64 {
     let holders: Vec<&Vec<usize>> = model.ranges.owned.iter().filter(|owned| !owned.is_empty()).collect();
     let count = |owned: &&Vec<usize>| {
         let owners = owned.iter().flat_map(|&range| model.ranges.owners(range));

@@ -11,7 +11,7 @@ const MAX_ENUMERATED: usize = 1 << 16;
 
 /// The level of a failure domain in the topology.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum DomainLevel {
+pub(super) enum DomainLevel {
     Node,
     Rack,
     Region,
@@ -19,7 +19,7 @@ pub enum DomainLevel {
 
 /// A node, a rack or a region.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct DomainId {
+pub(super) struct DomainId {
     pub level: DomainLevel,
     /// The index of the part's region; 0 if no consistency level distinguishes regions.
     pub region: u32,
@@ -29,7 +29,7 @@ pub struct DomainId {
 
 /// The shape of a cover, without the identity of its parts. Covers with the same shape fail equally often.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct CoverShape {
+pub(super) struct CoverShape {
     /// The level and region of each part, in ascending order.
     pub parts: Vec<(DomainLevel, u32)>,
     /// Each list gives the number of a range's owners in each of `parts`. There may be several lists, since two ranges
@@ -37,7 +37,7 @@ pub struct CoverShape {
     pub owners: BTreeSet<Vec<u32>>,
 }
 
-pub struct CoverCounts {
+pub(super) struct CoverCounts {
     /// The number of distinct covers with each shape.
     pub counts: BTreeMap<CoverShape, f64>,
     /// Whether the counts are from a sample, and so may be too high.
@@ -50,7 +50,7 @@ type Cover = Vec<(DomainId, u32)>;
 impl CoverCounts {
     /// Counts the covers of all ranges. `parts` lists, for each node, the failure domains that contain it and can fail,
     /// widest first. Returns `None` if a range has too many covers.
-    pub fn count(ranges: &RangeTable, parts: &[Vec<DomainId>]) -> Option<CoverCounts> {
+    pub(super) fn count(ranges: &RangeTable, parts: &[Vec<DomainId>]) -> Option<CoverCounts> {
         let step = (ranges.sets.len() * enumerate_covers(&ranges.sets[0].owners, parts, 0)?.len())
             .div_ceil(MAX_ENUMERATED)
             .max(1);
@@ -110,6 +110,6 @@ fn enumerate_covers(owners: &[usize], parts: &[Vec<DomainId>], depth: usize) -> 
 }
 
 /// Returns the binomial coefficient "n choose k".
-pub fn binomial(n: usize, k: usize) -> f64 {
+pub(super) fn binomial(n: usize, k: usize) -> f64 {
     (0..k).map(|i| (n - i) as f64 / (i + 1) as f64).product()
 }

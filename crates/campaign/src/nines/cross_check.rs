@@ -8,17 +8,17 @@ use super::rate_estimator::{MIN_EFFECTIVE_SAMPLES, RateEstimator};
 use super::repairs::RepairTimes;
 use super::runner::{EpisodeOptions, EpisodeRunner, episode_stream};
 use super::setting_risks::{Bias, Risk, RiskOutcome, SettingRisks, sum_to_risk};
-use crate::campaign::runs::abort::Abort;
 use crate::kernel::dist::VALUE_MAX;
 use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
+use crate::runs::abort::Abort;
 use crate::scenario::build::failures::{FailureClass, YEAR};
 
 /// Time is compressed until a repair takes this many nanoseconds divided by the requested precision, such as 300 s for
 /// 20 %. The protocol's timers, which are not compressed, add a few seconds of error.
 const SCALED_REPAIR_BASE_NS: f64 = 60e9;
 
-pub const NOTHING_TO_CHECK: &str = "the precision and budget options have no effect, because they control the \
+pub(super) const NOTHING_TO_CHECK: &str = "the precision and budget options have no effect, because they control the \
 simulation of disk failures and the scenario does not set `failures.disk`";
 const EPISODES_EXCEED_SUM: &str = "the simulation loses more data than the analytic estimate predicts";
 
@@ -44,7 +44,7 @@ impl CrossCheck {
 }
 
 /// Simulates the episodes, and adds their estimates to the analytic results in `row`.
-pub fn run(
+pub(super) fn run(
     model: &RepairModel<'_>,
     disk: &FailureClass,
     repairs: &RepairTimes,
@@ -83,7 +83,12 @@ pub fn run(
 }
 
 /// Records in `row` the risks estimated from the episodes, or the reason why the estimate is unreliable.
-pub fn record_results(estimator: &RateEstimator, analytic: [f64; 2], options: &EpisodeOptions, row: &mut SettingRisks) {
+pub(super) fn record_results(
+    estimator: &RateEstimator,
+    analytic: [f64; 2],
+    options: &EpisodeOptions,
+    row: &mut SettingRisks,
+) {
     const BUDGET_HINT: &str = "a larger --budget may help";
     let RateEstimator { episodes, unfinished, .. } = *estimator;
     let rates = [0, 1].map(|loss_index| estimator.rate(loss_index));

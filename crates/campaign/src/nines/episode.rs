@@ -27,7 +27,7 @@ pub struct Episode {
 }
 
 /// Computes the outcome of an episode from its events.
-pub struct EpisodeTracker<'a> {
+pub(super) struct EpisodeTracker<'a> {
     ranges: &'a RangeTable,
     schedule: &'a FailureSchedule,
     /// For each key, the owners that lack a copy of it.
@@ -46,7 +46,7 @@ pub struct EpisodeTracker<'a> {
 }
 
 impl<'a> EpisodeTracker<'a> {
-    pub fn new(ranges: &'a RangeTable, schedule: &'a FailureSchedule) -> EpisodeTracker<'a> {
+    pub(super) fn new(ranges: &'a RangeTable, schedule: &'a FailureSchedule) -> EpisodeTracker<'a> {
         EpisodeTracker {
             ranges,
             schedule,
@@ -61,11 +61,11 @@ impl<'a> EpisodeTracker<'a> {
     }
 
     /// Returns whether the episode has ended. Later events are ignored.
-    pub fn is_finished(&self) -> bool {
+    pub(super) fn is_finished(&self) -> bool {
         self.episode.duration_ns.is_some()
     }
 
-    pub fn finish(self) -> Episode {
+    pub(super) fn finish(self) -> Episode {
         // Nothing may have been copied, as happens when N is 1.
         let [mean_byte_time, mean_set_time] = match self.copied {
             (0.0, _) => [0.0; 2],
@@ -78,7 +78,7 @@ impl<'a> EpisodeTracker<'a> {
     }
 
     /// Records that a node stops or starts serving.
-    pub fn set_serving(&mut self, now: Span, node: usize, is_serving: bool) {
+    pub(super) fn set_serving(&mut self, now: Span, node: usize, is_serving: bool) {
         if self.is_finished() || is_serving != self.down.contains(&node) {
             return;
         }
@@ -92,7 +92,7 @@ impl<'a> EpisodeTracker<'a> {
     }
 
     /// Records that a crashed node has lost all its copies.
-    pub fn on_disk_lost(&mut self, now: Span, node: usize) {
+    pub(super) fn on_disk_lost(&mut self, now: Span, node: usize) {
         if self.is_finished() {
             return;
         }
@@ -122,7 +122,7 @@ impl<'a> EpisodeTracker<'a> {
     }
 
     /// Records that a node has stored a key.
-    pub fn on_copy(&mut self, now: Span, node: usize, key: u32) {
+    pub(super) fn on_copy(&mut self, now: Span, node: usize, key: u32) {
         let Some(lacking) = self.missing.get_mut(&key).filter(|lacking| lacking.contains(&node)) else { return };
         let sample = self.ranges.sample_keys[key as usize];
         let elapsed = (now - FIRST_FAILURE_TIME).0 as f64;
@@ -150,9 +150,9 @@ impl<'a> EpisodeTracker<'a> {
 }
 
 /// The nanoseconds that a node with an empty disk takes to reach each `RepairMilestone`, indexed by milestone.
-pub type CopyTimes = [f64; 4];
+pub(super) type CopyTimes = [f64; 4];
 
-pub fn mean(values: impl Iterator<Item = f64>) -> f64 {
+pub(super) fn mean(values: impl Iterator<Item = f64>) -> f64 {
     let (sum, count) = values.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
     sum / count
 }

@@ -8,11 +8,11 @@ use super::setting_risks::{
     Bias, NEAR_LIMIT_MESSAGE, RiskOutcome, SettingRisks, distinct_messages, independence_note, safety_factor,
 };
 use super::{Episode, RepairTimeCache, RiskAnalysis};
-use crate::campaign::runs::abort::Abort;
 use crate::check::expectation::{Query, Subject};
 use crate::check::{self, Expectation, ExpectationResult, Property, Runs, Verdict};
 use crate::measure::metrics::RiskKind;
 use crate::measure::{Metric, MetricValue};
+use crate::runs::abort::Abort;
 use crate::scenario::Loaded;
 use crate::scenario::input_error::InputError;
 

@@ -15,18 +15,18 @@ use crate::kernel::time::Span;
 use crate::scenario::build::failures::Failure;
 
 /// The number of failures after which an episode is cut off.
-pub const MAX_FAILURES: usize = 64;
+pub(super) const MAX_FAILURES: usize = 64;
 /// The number of mean repair times after which an episode is cut off.
-pub const MAX_REPAIR_TIMES: f64 = 50.0;
+pub(super) const MAX_REPAIR_TIMES: f64 = 50.0;
 /// The fraction of forced failures that go to the ranges with the most failed owners. The rest go to any range with a
 /// failed owner.
 const FOCUS_FRACTION: f64 = 0.8;
 /// The time of the first failure, 1 ns. A script step at time 0 would run before the nodes have started.
-pub const FIRST_FAILURE_TIME: Span = Span(1);
+pub(super) const FIRST_FAILURE_TIME: Span = Span(1);
 
 /// The failures of an episode.
 #[derive(Clone, Debug)]
-pub struct FailureSchedule {
+pub(super) struct FailureSchedule {
     /// The failures in chronological order. The first is at [`FIRST_FAILURE_TIME`].
     pub failures: Vec<Failure>,
     /// The time up to which failures were sampled.
@@ -51,20 +51,20 @@ impl Interval {
 
 impl FailureSchedule {
     /// Creates a schedule with a single failure.
-    pub fn single(failure: Failure, horizon: Span) -> FailureSchedule {
+    pub(super) fn single(failure: Failure, horizon: Span) -> FailureSchedule {
         let intervals = vec![Interval { start: failure.at, weight: 1.0, scale: f64::INFINITY }];
         FailureSchedule { failures: vec![failure], horizon, intervals }
     }
 
     /// Returns the importance-sampling weight at `time`, including the effect of a failure at exactly that time.
-    pub fn weight_at(&self, time: Span) -> f64 {
+    pub(super) fn weight_at(&self, time: Span) -> f64 {
         self.intervals[self.intervals.partition_point(|interval| interval.start <= time) - 1].weight_at(time)
     }
 }
 
 /// Samples the failures of episodes by importance sampling.
 #[derive(Clone, Copy, Debug)]
-pub struct FailureSampler<'a> {
+pub(super) struct FailureSampler<'a> {
     pub ranges: &'a RangeTable,
     /// The failure rate of one disk, per nanosecond.
     pub rate: f64,
@@ -77,7 +77,7 @@ pub struct FailureSampler<'a> {
 
 impl FailureSampler<'_> {
     /// Returns the combined failure rate of all nodes, per nanosecond.
-    pub fn total_rate(&self) -> f64 {
+    pub(super) fn total_rate(&self) -> f64 {
         self.ranges.members.len() as f64 * self.rate
     }
 
@@ -87,7 +87,7 @@ impl FailureSampler<'_> {
     }
 
     /// Samples the failures of one episode.
-    pub fn sample(&self, stream: &mut Stream) -> FailureSchedule {
+    pub(super) fn sample(&self, stream: &mut Stream) -> FailureSchedule {
         // Cap the horizon so that time arithmetic cannot overflow.
         let horizon =
             FIRST_FAILURE_TIME + Span((MAX_REPAIR_TIMES * self.repair_time()).min(Span::MAX.0 as f64 / 2.0) as u64);

@@ -14,7 +14,7 @@ const FIRST_FAILURE: Span = Span::from_secs(1);
 ///
 /// The scenario has a single key, which is copied almost instantly, unlike a real data volume. A failed node therefore
 /// stays down until the loss, even if in reality its replacement would be running and still waiting for the key.
-pub fn build_loss_scenario(model: &RepairModel<'_>, cause: &FailureClass, repairs: &RepairTimes) -> Spec {
+pub(super) fn build_loss_scenario(model: &RepairModel<'_>, cause: &FailureClass, repairs: &RepairTimes) -> Spec {
     let mut spec = Spec { failures: None, ..model.spec.clone() };
     // Background mechanisms do not change the outcome, and hours of them would make a trace slow.
     let cluster = &mut spec.cluster;

@@ -36,7 +36,7 @@ const PROMPT_REPAIRS: &str = "the estimate of lost writes assumes that hints hav
      otherwise losses are more likely";
 
 /// A model of how a setting loses acknowledged writes.
-pub struct WriteLossModel {
+pub(super) struct WriteLossModel {
     /// `None` if there are too many failure sequences to enumerate.
     partial: Option<PartialWriteLoss>,
     /// The mean nanoseconds that a restarted owner needs to receive the writes it missed; `None` if it never does.
@@ -48,7 +48,7 @@ pub struct WriteLossModel {
 }
 
 impl WriteLossModel {
-    pub fn new(spec: &Spec, files: &Files, model: &RepairModel<'_>, classes: &[FailureClass]) -> WriteLossModel {
+    pub(super) fn new(spec: &Spec, files: &Files, model: &RepairModel<'_>, classes: &[FailureClass]) -> WriteLossModel {
         let outages = || classes.iter().filter(|class| !class.loses_disks);
         let has_stand_ins = model.ranges.has_stand_ins
             && model.quorums.cases(RiskKind::Writes).iter().all(|case| case.quorum == Quorum::Sloppy);
@@ -89,14 +89,14 @@ impl WriteLossModel {
 
     /// Returns a caveat if the estimate relies on hints alone to deliver missed writes, because no anti-entropy is
     /// scheduled.
-    pub fn note(&self) -> Option<&'static str> {
+    pub(super) fn note(&self) -> Option<&'static str> {
         let has_partial_writes = self.partial.as_ref().is_some_and(PartialWriteLoss::is_possible);
         if has_partial_writes && !self.has_repairs && self.lag.is_some() { Some(PROMPT_REPAIRS) } else { None }
     }
 
     /// Estimates the risk of a lost write. `replicated` is the estimate for `fault_tree` alone, which covers data that
     /// all owners have.
-    pub fn estimate(
+    pub(super) fn estimate(
         &self,
         replicated: AnalyticEstimate,
         fault_tree: &FaultTree,
@@ -165,7 +165,7 @@ fn written_bytes_per_second(files: &Files, group: &ClientGroup) -> f64 {
 }
 
 /// Returns the minimum number of owners that have a write when it is acknowledged to any client.
-pub fn min_acked_replicas(model: &RepairModel<'_>) -> usize {
+pub(super) fn min_acked_replicas(model: &RepairModel<'_>) -> usize {
     let levels = model.quorums.cases(RiskKind::Writes).iter().flat_map(|case| &case.levels);
     levels.map(|quotas| required_responses(quotas) as usize).fold(model.ranges.replication_factor(), usize::min)
 }

@@ -49,7 +49,6 @@ use repairs::RepairTimes;
 pub use runner::{EpisodeOptions, EpisodeRunner, MAX_EPISODES};
 pub use setting_risks::{Bias, Cause, Risk, RiskOutcome, SettingRisks};
 pub use setting_risks::{NEAR_LIMIT_MESSAGE, safety_factor};
-#[cfg(feature = "cli")]
 pub use setting_risks::{distinct_messages, independence_note};
 
 /// A setting prepared for estimating its risks, with its cut sets enumerated.

@@ -44,7 +44,7 @@ const EVENTS_PER_POLL: u64 = 256;
 const DEFAULT_REFILL_RATE: f64 = 24.0 * 1024.0 * 1024.0;
 
 /// A setting stripped of its clients and faults, in which repairs are simulated.
-pub struct RepairModel<'a> {
+pub(super) struct RepairModel<'a> {
     /// The stripped scenario, before time is scaled. Its seed determines the ring.
     pub spec: Spec,
     files: &'a Files,
@@ -56,7 +56,7 @@ pub struct RepairModel<'a> {
 }
 
 /// A time-scaled setting, in which one simulated second represents `factor` real seconds.
-pub struct TimeScaledSetting {
+pub(super) struct TimeScaledSetting {
     spec: Spec,
     factor: f64,
     precomputed: Arc<Precomputed>,
@@ -67,7 +67,7 @@ impl<'a> RepairModel<'a> {
     ///
     /// # Errors
     /// Fails if the setting cannot be turned into a run, or `nines` does not support its ring.
-    pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<RepairModel<'a>, InputError> {
+    pub(super) fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<RepairModel<'a>, InputError> {
         if spec.cluster.ring == Ring::Modulo {
             return Err(InputError::new("`nines` evaluates key ranges, but a \"modulo\" ring has no ranges")
                 .field("cluster.ring"));
@@ -90,12 +90,12 @@ impl<'a> RepairModel<'a> {
     }
 
     /// Returns whether failed nodes are replaced by new ones.
-    pub fn replaces_nodes(&self) -> bool {
+    pub(super) fn replaces_nodes(&self) -> bool {
         self.spec.failures.as_ref().is_some_and(Failures::replaces_nodes)
     }
 
     /// Estimates the time to refill a node in real nanoseconds, assuming one source that sends at its throttle.
-    pub fn estimate_copy_time(&self) -> f64 {
+    pub(super) fn estimate_copy_time(&self) -> f64 {
         let node_bytes =
             data_bytes(&self.spec) * self.ranges.replication_factor() as f64 / self.ranges.members.len() as f64;
         let cluster = &self.spec.cluster;
@@ -122,12 +122,12 @@ impl<'a> RepairModel<'a> {
 
     /// Returns the largest factor by which time may be compressed. Periods never shrink below `MIN_PERIOD`, so a larger
     /// factor would make waiting for anti-entropy rounds lengthen `copy_time` by more than a tenth.
-    pub fn max_time_scale(&self, copy_time: f64) -> f64 {
+    pub(super) fn max_time_scale(&self, copy_time: f64) -> f64 {
         self.repair_period().max(0.1 * copy_time / self.rounds_per_cycle()) / MIN_PERIOD.0 as f64
     }
 
     /// Scales the setting so that one second represents `factor` seconds, and sources are `slowdown` times slower.
-    pub fn scale_time(&self, factor: f64, slowdown: f64) -> TimeScaledSetting {
+    pub(super) fn scale_time(&self, factor: f64, slowdown: f64) -> TimeScaledSetting {
         let mut spec = self.spec.clone();
         let data = data_bytes(&spec);
         let rate = (data > 0.0).then(|| refill_rate(&spec) / slowdown * factor * self.ranges.total_bytes() / data);
@@ -155,7 +155,7 @@ impl<'a> RepairModel<'a> {
     }
 
     /// Simulates an episode, stopping early if `is_stopped` returns true.
-    pub fn simulate_episode(
+    pub(super) fn simulate_episode(
         &self,
         scaled: &TimeScaledSetting,
         schedule: &FailureSchedule,
@@ -206,18 +206,18 @@ fn scale_network(network: &mut Network, factor: f64) {
 }
 
 /// Returns the size of one copy of all data, in bytes.
-pub fn data_bytes(spec: &Spec) -> f64 {
+pub(super) fn data_bytes(spec: &Spec) -> f64 {
     spec.cluster.data.or(spec.failures.as_ref().and_then(|failures| failures.data)).map_or(0.0, |size| size.0 as f64)
 }
 
 /// Returns the rate at which one source refills a node, in bytes per second. No real cluster copies data in no time, so
 /// a default applies if the scenario has no limit.
-pub fn refill_rate(spec: &Spec) -> f64 {
+pub(super) fn refill_rate(spec: &Spec) -> f64 {
     configured_refill_rate(spec).unwrap_or(DEFAULT_REFILL_RATE)
 }
 
 /// Returns the lower of a source's throttle and the receiver's limit, in bytes per second.
-pub fn configured_refill_rate(spec: &Spec) -> Option<f64> {
+pub(super) fn configured_refill_rate(spec: &Spec) -> Option<f64> {
     let failures = spec.failures.as_ref()?;
     let throttle = if failures.replaces_nodes() {
         spec.cluster.transfer.throttle
@@ -265,7 +265,7 @@ fn strip_workload(spec: &Spec, seed: u64) -> Spec {
 }
 
 /// Returns a failure detector that sends no messages unless a request fails.
-pub fn quiet_detector() -> Detector {
+pub(super) fn quiet_detector() -> Detector {
     Detector::Local { failures: 1, retry_every: Span::from_secs(1) }
 }
 

@@ -38,7 +38,7 @@ struct FailureSequence {
 }
 
 /// The ways in which a setting can lose a write that not all owners have.
-pub struct PartialWriteLoss {
+pub(super) struct PartialWriteLoss {
     /// The failure classes that do not take down the whole cluster, each with the nodes of each of its domains.
     classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
     /// For each failure sequence, the number of ways in which it can occur.
@@ -48,7 +48,7 @@ pub struct PartialWriteLoss {
 }
 
 /// The expected numbers of losses per year.
-pub struct YearlyLosses {
+pub(super) struct YearlyLosses {
     pub total: f64,
     /// The losses that need several disk-destroying failures, and therefore depend on the repair time.
     pub during_repairs: f64,
@@ -64,7 +64,7 @@ struct WriteAcceptance<'a> {
 
 impl PartialWriteLoss {
     /// Enumerates the failure sequences. Returns `None` if there are too many.
-    pub fn new(model: &RepairModel<'_>, classes: &[FailureClass]) -> Option<PartialWriteLoss> {
+    pub(super) fn new(model: &RepairModel<'_>, classes: &[FailureClass]) -> Option<PartialWriteLoss> {
         let classes =
             classes.iter().map(|class| (class.clone(), domain_members(&model.name_table, class.failure_domain)));
         let classes: Vec<_> = classes
@@ -174,13 +174,13 @@ impl PartialWriteLoss {
     }
 
     /// Returns whether any write can be acknowledged with fewer copies than owners.
-    pub fn is_possible(&self) -> bool {
+    pub(super) fn is_possible(&self) -> bool {
         !self.sequence_counts.is_empty()
     }
 
     /// Returns the expected losses per year. `lag` is the nanoseconds that a restarted owner needs to catch up, and
     /// `excluded` names a failure class to ignore.
-    pub fn losses_per_year(&self, repairs: &RepairTimes, lag: f64, excluded: Option<&str>) -> YearlyLosses {
+    pub(super) fn losses_per_year(&self, repairs: &RepairTimes, lag: f64, excluded: Option<&str>) -> YearlyLosses {
         let mut all_failures = FailureRates(Vec::new());
         let mut disk_failures = FailureRates(Vec::new());
         let mut disk_rates = Vec::new();

@@ -15,7 +15,7 @@ use crate::scenario::spec::{ClientGroup, Spec};
 
 /// The quorum requirement of some clients' reads or writes.
 #[derive(Clone, Debug)]
-pub struct QuorumRequirement {
+pub(super) struct QuorumRequirement {
     /// The first client group with this requirement; `None` if no group sends such requests.
     pub group: Option<String>,
     /// The responses that a coordinator needs, with one entry for each region in which it may be. The regions count
@@ -28,7 +28,7 @@ pub struct QuorumRequirement {
 }
 
 #[derive(Clone, Debug)]
-pub struct QuorumRequirements {
+pub(super) struct QuorumRequirements {
     /// The region of each node.
     pub regions: Vec<u32>,
     /// The requirements of reads, of writes, and of keeping at least one copy.
@@ -40,7 +40,7 @@ impl QuorumRequirements {
     ///
     /// # Errors
     /// Fails if a level cannot be met even while all nodes are up.
-    pub fn new(spec: &Spec, config: &RunConfig, ranges: &RangeTable) -> Result<QuorumRequirements, InputError> {
+    pub(super) fn new(spec: &Spec, config: &RunConfig, ranges: &RangeTable) -> Result<QuorumRequirements, InputError> {
         if let Some(group) = spec.clients.iter().find(|group| group.levels.is_some()) {
             let reason = format!(
                 "clients.{}.levels: `nines` requires a fixed R and W, but these clients choose them with a policy",
@@ -78,7 +78,7 @@ impl QuorumRequirements {
     }
 
     /// Returns the distinct requirements that apply to a kind of risk.
-    pub fn cases(&self, kind: RiskKind) -> &[QuorumRequirement] {
+    pub(super) fn cases(&self, kind: RiskKind) -> &[QuorumRequirement] {
         match kind {
             RiskKind::Reads | RiskKind::ReadOutages => &self.cases[0],
             RiskKind::Writes | RiskKind::WriteOutages => &self.cases[1],
@@ -93,7 +93,7 @@ impl QuorumRequirement {
     }
 
     /// Returns whether a single owner in any region is enough.
-    pub fn needs_single_owner(&self) -> bool {
+    pub(super) fn needs_single_owner(&self) -> bool {
         self.levels.iter().flatten().all(|quota| quota.count == 1 && quota.region.is_none())
     }
 }

@@ -28,7 +28,7 @@ const NEGLIGIBLE_RANGE: f64 = 1e-3;
 
 /// A set of nodes that jointly own some ranges.
 #[derive(Clone, Debug)]
-pub struct OwnerSet {
+pub(super) struct OwnerSet {
     /// Node indices in ascending order.
     pub owners: Vec<usize>,
     /// The owners, each repeated as often as its response counts, since a node may have several vnodes of a range.
@@ -39,7 +39,7 @@ pub struct OwnerSet {
 
 /// A part of the ring with one preference list.
 #[derive(Clone, Debug)]
-pub struct KeyRange {
+pub(super) struct KeyRange {
     /// The index of the range's owners in `RangeTable::sets`.
     pub set: usize,
     /// The first node of its preference list.
@@ -52,7 +52,7 @@ pub struct KeyRange {
 
 /// A key that represents part of a range.
 #[derive(Clone, Copy, Debug)]
-pub struct SampleKey {
+pub(super) struct SampleKey {
     pub range: usize,
     /// The fraction of all data that is lost with this key.
     pub data_fraction: f64,
@@ -60,7 +60,7 @@ pub struct SampleKey {
 }
 
 #[derive(Clone, Debug)]
-pub struct RangeTable {
+pub(super) struct RangeTable {
     pub all: Vec<KeyRange>,
     pub sets: Vec<OwnerSet>,
     /// Indexed by key.
@@ -76,7 +76,7 @@ pub struct RangeTable {
 impl RangeTable {
     /// Builds the ranges of the initial ring that hold some of `data_bytes`. If the size is unknown (0), each range has
     /// a single empty key.
-    pub fn new(layout: &Layout, data_bytes: f64) -> RangeTable {
+    pub(super) fn new(layout: &Layout, data_bytes: f64) -> RangeTable {
         let has_data = data_bytes > 0.0;
         // A range that is more likely than not to be without a single byte loses nothing when its owners fail.
         let empty_share = std::f64::consts::LN_2 / if has_data { data_bytes } else { ASSUMED_DATA_BYTES };
@@ -145,28 +145,28 @@ impl RangeTable {
     }
 
     /// Returns the owners of the range with this index.
-    pub fn owners(&self, range: usize) -> &[usize] {
+    pub(super) fn owners(&self, range: usize) -> &[usize] {
         &self.sets[self.all[range].set].owners
     }
 
     /// Returns, for each node, the fraction of all data that it stores.
-    pub fn node_data_fractions(&self) -> Vec<f64> {
+    pub(super) fn node_data_fractions(&self) -> Vec<f64> {
         self.owned.iter().map(|owned| owned.iter().map(|&range| self.all[range].data_fraction).sum()).collect()
     }
 
     /// Returns the number of replicas per key.
-    pub fn replication_factor(&self) -> usize {
+    pub(super) fn replication_factor(&self) -> usize {
         self.sets[0].votes.len()
     }
 
     /// Returns the size of one copy of all keys, as a throttle counts it.
-    pub fn total_bytes(&self) -> f64 {
+    pub(super) fn total_bytes(&self) -> f64 {
         self.sample_keys.iter().map(|sample| (sample.bytes + HEADER_BYTES) as f64).sum()
     }
 
     /// Builds the keys of a run and their values. The keys of a range share one ring position, so that the tokens of
     /// spare nodes do not separate them and they are transferred in order.
-    pub fn build_keys(&self) -> (KnownKeys, Vec<String>) {
+    pub(super) fn build_keys(&self) -> (KnownKeys, Vec<String>) {
         let mut keys = KnownKeys::default();
         let mut by_size = BTreeMap::<usize, Vec<KeyId>>::new();
         keys.add_counted("k", self.sample_keys.len() as u32);

@@ -11,7 +11,7 @@ use super::episode::Episode;
 /// The quantile of the normal distribution for a 95 % interval.
 const Z_95: f64 = 1.96;
 /// With a smaller effective sample size, the variance is too uncertain for an interval.
-pub const MIN_EFFECTIVE_SAMPLES: f64 = 50.0;
+pub(super) const MIN_EFFECTIVE_SAMPLES: f64 = 50.0;
 /// The size of the first round of episodes.
 const FIRST_ROUND_SIZE: u64 = 64;
 /// The maximum size of a round, which limits the number of episode outcomes in memory.
@@ -28,7 +28,7 @@ struct RunningSums {
 
 /// An estimated loss rate, per nanosecond.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct RateEstimate {
+pub(super) struct RateEstimate {
     pub value: f64,
     /// The half-width of the 95 % interval, relative to the value.
     pub relative_error: f64,
@@ -37,7 +37,7 @@ pub struct RateEstimate {
 }
 
 #[derive(Clone, Debug)]
-pub struct RateEstimator {
+pub(super) struct RateEstimator {
     /// The mean time to the next failure of a healthy cluster, in nanoseconds.
     mean_healthy_ns: f64,
     pub episodes: u64,
@@ -50,7 +50,7 @@ pub struct RateEstimator {
 }
 
 impl RateEstimator {
-    pub fn new(total_rate: f64) -> RateEstimator {
+    pub(super) fn new(total_rate: f64) -> RateEstimator {
         let sums = RunningSums::default();
         RateEstimator {
             mean_healthy_ns: 1.0 / total_rate,
@@ -64,7 +64,7 @@ impl RateEstimator {
 
     /// Runs rounds of episodes until all rates reach `precision`, the budget is spent, or an episode is cut off. The
     /// size of a round depends only on earlier rounds, so it does not matter how `run` distributes the work.
-    pub fn run<E>(
+    pub(super) fn run<E>(
         &mut self,
         precision: f64,
         budget: u64,
@@ -109,7 +109,7 @@ impl RateEstimator {
     }
 
     /// Returns the rate of one kind of loss, or `None` if no episode had any.
-    pub fn rate(&self, loss_index: usize) -> Option<RateEstimate> {
+    pub(super) fn rate(&self, loss_index: usize) -> Option<RateEstimate> {
         let RunningSums { total, squares, products } = self.losses[loss_index];
         let value = total / self.cycles.total;
         let residuals = (squares - 2.0 * value * products + value * value * self.cycles.squares).max(0.0);
@@ -125,7 +125,7 @@ impl RateEstimator {
     }
 
     /// Returns the mean weight, whose expected value is 1, and its standard error.
-    pub fn mean_weight(&self) -> (f64, f64) {
+    pub(super) fn mean_weight(&self) -> (f64, f64) {
         let count = (self.episodes - self.unfinished).max(1) as f64;
         let mean = self.weights.total / count;
         (mean, ((self.weights.squares / count - mean * mean).max(0.0) / count).sqrt())
@@ -133,7 +133,7 @@ impl RateEstimator {
 
     /// Returns whether the mean weight is 1 within its sampling error. If not, the failure sequences with the largest
     /// weights have not been sampled yet.
-    pub fn has_unit_mean_weight(&self) -> bool {
+    pub(super) fn has_unit_mean_weight(&self) -> bool {
         let (mean, error) = self.mean_weight();
         (mean - 1.0).abs() <= 4.0 * error + 0.01
     }

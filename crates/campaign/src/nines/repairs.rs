@@ -5,8 +5,8 @@ use super::episode::{CopyTimes, mean};
 use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule, MAX_REPAIR_TIMES};
 use super::model::{self, RepairModel};
 use super::runner::{EpisodeRunner, episode_stream};
-use crate::campaign::runs::abort::Abort;
 use crate::kernel::time::Span;
+use crate::runs::abort::Abort;
 use crate::scenario::build::failures::{Failure, FailureClass, domain_members};
 use crate::scenario::spec::{FailureDomain, Spec};
 
@@ -25,7 +25,7 @@ const PILOT_RANGE_BUDGET: usize = 1 << 12;
 
 /// The milestone of a repair up to which a lost disk counts as down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum RepairMilestone {
+pub(super) enum RepairMilestone {
     /// An average byte has been restored.
     AverageByte,
     /// The node has regained all ranges that it shares with one set of owners. The time is averaged over its sets.
@@ -38,7 +38,7 @@ pub enum RepairMilestone {
 
 /// The measured repair times of a setting, in real (unscaled) nanoseconds.
 #[derive(Clone, Debug)]
-pub struct RepairTimes {
+pub(super) struct RepairTimes {
     /// The copy times of each node; `None` if the node holds no data, or no disk is ever lost.
     copy_times: Vec<Option<CopyTimes>>,
     replaces_nodes: bool,
@@ -151,7 +151,7 @@ impl RepairTimes {
     }
 
     /// Returns the mean time for which a failure of this class keeps a node of `domain` down.
-    pub fn mean_downtime(&self, class: &FailureClass, domain: &[usize], milestone: RepairMilestone) -> f64 {
+    pub(super) fn mean_downtime(&self, class: &FailureClass, domain: &[usize], milestone: RepairMilestone) -> f64 {
         let wait = class.down_for.mean();
         let holders = self.copy_times_for(domain).count();
         if !class.loses_disks || holders == 0 || milestone == RepairMilestone::Serving && !self.replaces_nodes {
@@ -165,7 +165,7 @@ impl RepairTimes {
 
     /// Returns the time to refill the other nodes that fail together with a node of `domain`, if refills are
     /// sequential.
-    pub fn backlog(&self, class: &FailureClass, domain: &[usize]) -> f64 {
+    pub(super) fn backlog(&self, class: &FailureClass, domain: &[usize]) -> f64 {
         let holders = self.copy_times_for(domain).count();
         if !class.loses_disks || !self.is_serial || holders == 0 {
             return 0.0;
@@ -177,7 +177,12 @@ impl RepairTimes {
 
     /// Returns the additional downtime of a single disk that fails while a node hit by `class` is queued for
     /// replacement. The disk is replaced after that node, whose wait is uniformly distributed up to the backlog.
-    pub fn extra_queue_wait(&self, class: &FailureClass, domains: &[Vec<usize>], milestone: RepairMilestone) -> f64 {
+    pub(super) fn extra_queue_wait(
+        &self,
+        class: &FailureClass,
+        domains: &[Vec<usize>],
+        milestone: RepairMilestone,
+    ) -> f64 {
         let squares: f64 = domains.iter().map(|domain| self.backlog(class, domain)).map(|time| time * time).sum();
         let total_downtime: f64 = domains.iter().map(|domain| self.mean_downtime(class, domain, milestone)).sum();
         if self.replaces_nodes && squares > 0.0 { squares / 6.0 / total_downtime } else { 0.0 }

@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use super::episode::Episode;
-use crate::campaign::runs::abort::Abort;
 use crate::cluster::chaos::FaultStream;
 use crate::kernel::rng::Stream;
+use crate::runs::abort::Abort;
 
 /// The maximum number of episodes per setting.
 pub const MAX_EPISODES: u64 = 1 << 32;

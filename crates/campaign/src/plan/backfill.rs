@@ -6,32 +6,32 @@
 use std::sync::Arc;
 
 use super::Campaign;
-use crate::campaign::advice::ranking::RankBy;
-use crate::campaign::aggregate::slice::stored_samples;
-use crate::campaign::aggregate::{Record, Row};
-use crate::campaign::runs::backlog::Backlog;
-use crate::campaign::runs::bound_metrics::{adjust, percentile_with_failures};
-use crate::campaign::runs::facts::{Fact, FactValue};
-use crate::campaign::runs::notices::kind::NoticeKind;
-use crate::campaign::runs::opportunity::{Activity, LimitOpportunity, Need, is_about_faults};
-use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::runs::unfinished;
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
-use crate::campaign::statistics::reduction::RunContribution;
-use crate::campaign::verdicts::bound_rule::counted_op;
-use crate::campaign::verdicts::untested::removes_items;
+use crate::advice::ranking::RankBy;
+use crate::aggregate::slice::stored_samples;
+use crate::aggregate::{Record, Row};
 use crate::check::Property;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::metrics::{Distribution, Kind, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
+use crate::runs::backlog::Backlog;
+use crate::runs::bound_metrics::{adjust, percentile_with_failures};
+use crate::runs::facts::{Fact, FactValue};
+use crate::runs::notices::kind::NoticeKind;
+use crate::runs::opportunity::{Activity, LimitOpportunity, Need, is_about_faults};
+use crate::runs::region_timeline::RegionTimeline;
+use crate::runs::result::RunSummary;
+use crate::runs::unfinished;
 use crate::scenario::show::catalog::NameCatalog;
 use crate::scenario::spec::Arrival;
+use crate::statistics::latencies::{LatencyPool, Percentile};
+use crate::statistics::reduction::RunContribution;
+use crate::verdicts::bound_rule::counted_op;
+use crate::verdicts::untested::removes_items;
 
 /// Data that a bound needs but a stored run lacks.
 #[derive(Debug)]
-pub(crate) enum MissingData {
+pub enum MissingData {
     Value(Box<Query>),
     /// The histogram or weight needed to pool the value across runs.
     Samples(Box<Query>),
@@ -51,7 +51,7 @@ impl MissingData {
 }
 
 /// Completes stored runs for the bounds and the ranking of a campaign.
-pub(crate) struct Backfill<'a> {
+pub struct Backfill<'a> {
     campaign: &'a Campaign,
     parts: NameCatalog,
 }

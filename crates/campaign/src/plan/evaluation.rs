@@ -3,26 +3,26 @@
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be different random draws rather than a
 //! fix.
 
-use crate::campaign::advice::answer::build_answer;
-use crate::campaign::advice::axes::Contender;
-use crate::campaign::advice::evidence::Evidence;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, handling_from_judgements};
+use crate::advice::answer::build_answer;
+use crate::advice::axes::Contender;
+use crate::advice::evidence::Evidence;
+use crate::advice::sampling::Sampling;
 use crate::check::expectation::Subject;
+use crate::verdicts::checklist::{Checklist, CommandScope, Handling, handling_from_judgements};
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Campaign;
-use crate::campaign::runs::facts::{Fact, RunRef};
-use crate::campaign::runs::summaries::RunSummaries;
-use crate::campaign::verdicts::decision::Decision;
-use crate::campaign::verdicts::missing_values::is_excluded;
-use crate::campaign::verdicts::untested::OpportunityCheck;
-use crate::campaign::verdicts::{bound_rule, sampling_caveats, untested};
 use crate::check::{ExpectationResult, Verdict};
 use crate::cluster::outcome::RunOutcome;
 use crate::measure::humanize::truncated_list;
+use crate::runs::facts::{Fact, RunRef};
+use crate::runs::summaries::RunSummaries;
 use crate::scenario::spec::{DistSpec, Spec};
+use crate::verdicts::decision::Decision;
+use crate::verdicts::missing_values::is_excluded;
+use crate::verdicts::untested::OpportunityCheck;
+use crate::verdicts::{bound_rule, sampling_caveats, untested};
 
 impl Campaign {
     /// Evaluates the expectations. If the scenario was written by `shrink` and this run may have different random draws
@@ -106,7 +106,7 @@ impl Campaign {
     }
 
     /// Builds the checklist for the runs that produced these judgements.
-    pub(crate) fn checklist(&self, judgements: &[ExpectationResult]) -> Checklist {
+    pub fn checklist(&self, judgements: &[ExpectationResult]) -> Checklist {
         const NO_BOUND: &str = "`choose` supports only bounds and properties that apply to every setting and seed; use `sweep` to \
              check this expectation";
         let is_choice = self.sampling == Sampling::Choice;
@@ -136,7 +136,7 @@ impl Campaign {
     }
 
     /// Returns the decision for one judgement of these runs.
-    pub(crate) fn decision(&self, judgement: &ExpectationResult, summaries: &RunSummaries) -> Decision {
+    pub fn decision(&self, judgement: &ExpectationResult, summaries: &RunSummaries) -> Decision {
         let merged_fact = &|setting, fact: &Fact| untested::merged_fact(summaries, setting, fact);
         OpportunityCheck { loaded: &self.loaded, expectations: &self.expectations, merged_fact }.decision(judgement)
     }
@@ -161,7 +161,7 @@ impl Campaign {
     }
 
     /// Adds the caveat about shrinking to each step of a run that had an unexpected result.
-    pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunOutcome) {
+    pub fn add_caveat_to_steps(&self, seed: u64, end: &mut RunOutcome) {
         let Some(caveat) = self.shrink_caveat(seed, end.digest) else { return };
         let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
         for reasons in broken.filter(|reasons| !reasons.is_empty()) {

@@ -9,7 +9,7 @@ use crate::scenario::sweep::axis_paths;
 
 impl Campaign {
     /// Returns the notice of each swept field that has no effect, whatever the values of the other axes.
-    pub(crate) fn idle_axis_warnings(&self) -> Vec<String> {
+    pub fn idle_axis_warnings(&self) -> Vec<String> {
         (0..self.loaded.base.sweep.axes.len()).filter_map(|axis| idle_axis_warning(&self.loaded, axis)).collect()
     }
 }

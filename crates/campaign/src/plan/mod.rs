@@ -1,11 +1,9 @@
 //! Plans the runs of a scenario ([`Campaign`]), and combines the finished runs into [`Results`].
 
-pub(crate) mod backfill;
+pub mod backfill;
 mod evaluation;
-#[cfg(feature = "cli")]
 mod idle_axes;
-pub(crate) mod rounds;
-#[cfg(feature = "cli")]
+pub mod rounds;
 mod sample_counts;
 
 use super::verdicts::checklist::{Checklist, Omission};
@@ -48,14 +46,13 @@ pub const MAX_RUNS: u64 = 1_000_000;
 record! {
     /// Options that affect the summary of results but no run.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    #[non_exhaustive]
     pub struct SummaryOptions {
         /// The ranking given with `--by`.
         pub by: Option<String> [Sparse],
         /// The metrics given with `--show`.
         pub show: Vec<String> [Sparse],
         /// The items that drills or `--require` removed from the user's scenario.
-        pub(crate) left_out: Vec<Omission> [Sparse],
+        pub left_out: Vec<Omission> [Sparse],
     }
 }
 
@@ -75,18 +72,18 @@ pub struct Campaign {
     /// The expectations that are bounds for all settings.
     pub requirements: Vec<Requirement>,
     /// The metric or axis that ranks the settings in the answer; `None` to rank by cost.
-    pub(crate) rank_by: Option<RankBy>,
+    pub rank_by: Option<RankBy>,
     /// Whether there is an answer even for a single setting, a single seed, or bounds that are all properties.
-    pub(crate) needs_answer: bool,
+    pub needs_answer: bool,
     /// The user's summary options. The manifest records them so that a replay can use them too.
-    pub(crate) options: SummaryOptions,
+    pub options: SummaryOptions,
     /// How large causal contexts are hashed into the digest. It differs from the default only while runs of an earlier
     /// build are repeated.
-    pub(crate) context_hash: ContextHash,
+    pub context_hash: ContextHash,
     /// The computed durability and availability risks that expectations about nines need.
     risks: Arc<Risks>,
     /// Data computed for the first run and shared by the others, if there are several.
-    pub(super) precomputed: Arc<Precomputed>,
+    pub precomputed: Arc<Precomputed>,
 }
 
 /// The results of all runs of a campaign.
@@ -104,7 +101,7 @@ pub struct Results {
     pub advice: Advice,
     /// Caveats about the runs, such as overloaded disks and links.
     pub notices: Vec<Notice>,
-    pub(crate) checklist: Checklist,
+    pub checklist: Checklist,
 }
 
 /// Returns the notices from building a run, plus a prediction of overload.
@@ -126,7 +123,7 @@ impl Campaign {
     }
 
     /// Rebuilds `requirements` from the expectations.
-    pub(crate) fn rebuild_requirements(&mut self) {
+    pub fn rebuild_requirements(&mut self) {
         self.requirements = advice::bounds::requirements(&self.loaded, &self.expectations);
         for requirement in &mut self.requirements {
             requirement.set_risks(&self.risks, self.loaded.settings.len());
@@ -134,7 +131,7 @@ impl Campaign {
     }
 
     /// Builds a campaign without estimates of nines and without bounds, for callers that only check runs.
-    pub(crate) fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
+    pub fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let seeds = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
         let runs = (seeds.1 - seeds.0).saturating_add(1).saturating_mul(loaded.settings.len() as u64);
         if runs > MAX_RUNS {
@@ -189,12 +186,12 @@ impl Campaign {
     }
 
     /// Makes each run record whether its queues grow, so that bounds can be applied to the results later.
-    pub(crate) fn record_backlog(&mut self) {
+    pub fn record_backlog(&mut self) {
         Arc::make_mut(&mut self.checks).facts.insert(Fact::Backlog);
     }
 
     /// Returns the properties that expectations cover in the setting with this number.
-    pub(crate) fn expected_properties(&self, number: u32) -> BTreeSet<Property> {
+    pub fn expected_properties(&self, number: u32) -> BTreeSet<Property> {
         let mut expected = BTreeSet::new();
         for expectation in &self.expectations {
             if let Subject::Property { properties, .. } = &expectation.subject
@@ -215,7 +212,7 @@ impl Campaign {
     }
 
     /// Like [`Campaign::config`], but takes the spec, such as one with a check's random values.
-    pub(super) fn config_for_spec(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<Notice>), String> {
+    pub fn config_for_spec(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<Notice>), String> {
         let built = build::run_config(spec, seed, &self.loaded.files);
         let mut built = built.map_err(|errors| errors.join("\n"))?;
         built.notices.extend(mutant::planted().map(mutant::notice).map(Notice::from));
@@ -255,7 +252,7 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if the setting passes validation but cannot be turned into a run.
-    pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<Notice>, InputError> {
+    pub fn configuration_notices(&self, setting: usize) -> Result<Vec<Notice>, InputError> {
         let (config, built) = self.config(setting, self.seeds.0).map_err(InputError::new)?;
         Ok(notices_before_run(&config, built))
     }
@@ -320,7 +317,7 @@ impl Campaign {
 impl Results {
     /// Returns the overall verdict. For `choose`, it is a pass if some setting meets the bounds, and a violation if all
     /// fail.
-    pub(crate) fn verdict(&self) -> Status {
+    pub fn verdict(&self) -> Status {
         self.checklist.status(match self.advice.answer.as_ref() {
             _ if self.kept.failed_runs().next().is_some() => Status::Failed,
             Some(answer) if self.advice.sampling == Sampling::Choice => answer.status(),

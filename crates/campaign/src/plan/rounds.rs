@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::io;
 
 use super::Campaign;
-use crate::campaign::advice::axes::Contender;
-use crate::campaign::advice::bounds::Fit;
-use crate::campaign::advice::cases::group_by_candidate;
-use crate::campaign::advice::evidence::Evidence;
-use crate::campaign::advice::precision::SettingPrecision;
-use crate::campaign::advice::ranking::Ranking;
-use crate::campaign::advice::sampling::{PRECISION_STEP, Sampling};
-use crate::campaign::aggregate::Aggregate;
+use crate::advice::axes::Contender;
+use crate::advice::bounds::Fit;
+use crate::advice::cases::group_by_candidate;
+use crate::advice::evidence::Evidence;
+use crate::advice::precision::SettingPrecision;
+use crate::advice::ranking::Ranking;
+use crate::advice::sampling::{PRECISION_STEP, Sampling};
+use crate::aggregate::Aggregate;
 use crate::check::expectation::Subject;
 
 /// Plans the rounds of a sweep. It caches the measurements of runs, so that each run is read only once.
 #[derive(Debug, Default)]
-pub(crate) struct RoundPlanner {
+pub struct RoundPlanner {
     evidence: Evidence,
     contenders: Vec<Contender>,
 }

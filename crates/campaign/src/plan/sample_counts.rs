@@ -11,7 +11,7 @@ use crate::workload::config::{Arrival, OperationKind};
 
 impl Campaign {
     /// Returns a warning for each percentile that is expected to have too few samples in the runs of some setting.
-    pub(crate) fn sample_warnings(&self) -> Vec<String> {
+    pub fn sample_warnings(&self) -> Vec<String> {
         // The runs of a setting may be combined for a bound from `--require`.
         let expectations = self.expectations.iter().filter(|_| !self.loaded.has_required_bounds());
         let warning = |expectation: &Expectation| {

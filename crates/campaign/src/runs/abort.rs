@@ -2,7 +2,7 @@
 
 /// The reason why work ended without a result.
 #[derive(Debug)]
-pub(crate) enum Abort {
+pub enum Abort {
     Stopped,
     Panic(String),
 }

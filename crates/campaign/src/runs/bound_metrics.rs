@@ -3,13 +3,13 @@
 
 use super::names::scope;
 use super::unfinished;
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::statistics::cell::falls_among_failures;
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
+use crate::harms::CheckHarmKind;
 use crate::measure::metrics::Distribution;
 use crate::measure::{Metric, MetricValue, RunMetrics};
+use crate::statistics::cell::falls_among_failures;
+use crate::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
 
 /// Returns the value to compare with a bound, or `None` if the run lacks the query's window or clients.
 pub(super) fn compute(config: &RunConfig, measured: &RunMetrics, query: &Query) -> Option<MetricValue> {

@@ -75,7 +75,7 @@ impl Fact {
 }
 
 /// Access to the metrics and facts of one run.
-pub(crate) trait RunFacts {
+pub trait RunFacts {
     /// Returns a metric's value, or `None` if it was not requested.
     fn value(&self, query: &Query) -> Option<MetricValue>;
 
@@ -122,13 +122,13 @@ pub(crate) trait RunFacts {
 }
 
 /// A set of runs that also provides their facts.
-pub(crate) trait RunsWithFacts: Runs {
+pub trait RunsWithFacts: Runs {
     /// Returns a fact of one run. `seed` is an index into the setting's seeds.
     fn fact(&self, setting: u32, seed: u32, fact: &Fact) -> Option<FactValue>;
 }
 
 /// A reference to one of the runs being evaluated.
-pub(crate) struct RunRef<'a> {
+pub struct RunRef<'a> {
     pub runs: &'a dyn RunsWithFacts,
     pub setting: u32,
     pub seed: u32,

@@ -9,21 +9,21 @@ use crate::measure::Scope;
 use crate::measure::humanize::timestamp;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-pub(crate) use crate::check::query::REGION_PREFIX;
+pub use crate::check::query::REGION_PREFIX;
 
 /// Returns the group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects
 /// the clients without a region.
-pub(crate) fn region_group_id(config: &RunConfig, region: usize) -> GroupId {
+pub fn region_group_id(config: &RunConfig, region: usize) -> GroupId {
     GroupId((config.groups.len() + config.scripted.len() + region) as u16)
 }
 
 /// Returns whether `step` is the name that results generate for an unnamed step.
-pub(crate) fn is_unnamed(step: &str) -> bool {
+pub fn is_unnamed(step: &str) -> bool {
     step.strip_prefix("step-").is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 /// Describes a step for use in a message: its name, or a phrase such as `the crash of n2`.
-pub(crate) fn describe_step(config: &RunConfig, step_index: u32) -> String {
+pub fn describe_step(config: &RunConfig, step_index: u32) -> String {
     let name = step_name(config, step_index);
     let names = TraceFormatter { config };
     let Some(step) = config.steps.get(step_index as usize) else { return name };

@@ -124,7 +124,7 @@ pub(crate) struct Activity<'a> {
 }
 
 impl Activity<'_> {
-    pub fn opportunity(&self, metric: &Metric) -> LimitOpportunity {
+    pub(crate) fn opportunity(&self, metric: &Metric) -> LimitOpportunity {
         match Need::of(metric).filter(|need| !self.meets(*need, metric)) {
             Some(need) if self.is_prevented(need) => LimitOpportunity::Prevented(need),
             need => need.or(self.fault_need).map_or(LimitOpportunity::Given, LimitOpportunity::Missing),

@@ -20,7 +20,6 @@ const OUTAGE_THRESHOLD: f64 = 0.1;
 record! {
     /// The timelines of one run, by region. Times are in nanoseconds, and counts are of simulated operations.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    #[non_exhaustive]
     pub struct RegionTimeline {
         pub bucket: u64,
         pub load_ends: u64,
@@ -31,16 +30,15 @@ record! {
         /// The regions that have clients; empty unless the run measures regions.
         pub regions: Vec<RegionSeries>,
         pub notices: Vec<String> [Sparse],
-        pub(crate) notice_kinds: NoticeKinds [Sparse],
+        pub notice_kinds: NoticeKinds [Sparse],
         /// The names of the faults that had no effect.
-        pub(crate) ineffective_faults: Vec<String> [Sparse],
+        pub ineffective_faults: Vec<String> [Sparse],
     }
 }
 
 record! {
     /// The operations of one region's clients. The lists of numbers have one entry per timeline bucket.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    #[non_exhaustive]
     pub struct RegionSeries {
         /// The name of the region; empty for clients without a region.
         pub name: String,
@@ -58,7 +56,6 @@ record! {
 record! {
     /// The operations of one region's clients within a window.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    #[non_exhaustive]
     pub struct RegionWindow {
         pub window: String,
         pub operations: u64,
@@ -75,7 +72,6 @@ record! {
 
 /// The failures of a region as a severity and a duration. A failure rate over the whole run would depend on its length.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-#[non_exhaustive]
 pub struct Outage {
     /// The number of failed operations in the whole run.
     pub failed: u64,
@@ -86,7 +82,7 @@ pub struct Outage {
 
 impl RegionTimeline {
     /// Builds the timeline of a run. Returns `None` if the run has no notices and does not measure regions.
-    pub(crate) fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
+    pub fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
         let measured = run.measured.as_ref()?;
         let mut notice_kinds = NoticeKinds::default();
         let notices = notice_kinds.record_all(run.end.notices.clone());
@@ -135,7 +131,7 @@ impl RegionTimeline {
 
     /// Returns whether each region's per-bucket lists have equal lengths, which a corrupt file may violate. Ignores
     /// `stale_remote`, which older journals lack.
-    pub(crate) fn is_well_formed(&self) -> bool {
+    pub fn is_well_formed(&self) -> bool {
         self.regions.iter().all(has_equal_lengths)
     }
 }
@@ -216,7 +212,7 @@ impl RegionSeries {
 }
 
 impl RegionTimeline {
-    pub(crate) fn typed_notices(&self) -> Vec<Notice> {
+    pub fn typed_notices(&self) -> Vec<Notice> {
         self.notice_kinds.notices(&self.notices)
     }
 }

@@ -112,7 +112,7 @@ pub struct RunSummary {
 
 impl RunSummary {
     /// Returns the properties that the run violated.
-    pub(crate) fn violated_properties(&self) -> impl Iterator<Item = Property> {
+    pub fn violated_properties(&self) -> impl Iterator<Item = Property> {
         let findings = self.checks.properties.iter().zip(&self.findings);
         findings
             .filter(|(_, finding)| matches!(finding, PropertyResult::Violated { .. }))

@@ -49,7 +49,7 @@ pub fn imprecise_quantities(config: &RunConfig, measured: &RunMetrics) -> Vec<Sa
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
-pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
+pub fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
     let imprecise = imprecise_quantities(config, measured);
     let kind =
         if imprecise.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
@@ -63,7 +63,7 @@ pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice
     )
 }
 
-pub(crate) fn is_imprecise(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope: &Scope) -> bool {
+pub fn is_imprecise(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope: &Scope) -> bool {
     let metric = &metric.row();
     if let SamplingError::Shared(quantity) = metric.sampling_error() {
         let imprecise = imprecise_quantities(config, measured);

@@ -11,23 +11,21 @@ use crate::measure::{RunMetrics, Scope};
 record! {
     /// The time interval of a fault or a membership change.
     #[derive(Clone, PartialEq, Eq, Debug)]
-    #[non_exhaustive]
     pub struct FaultSpan {
-        pub(crate) step: String,
-        pub(crate) from_ns: u64,
-        pub(crate) to_ns: u64,
+        pub step: String,
+        pub from_ns: u64,
+        pub to_ns: u64,
     }
 }
 
 /// The time series that a run recorded.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct RunSeries {
-    pub(crate) bucket_ns: u64,
+    pub bucket_ns: u64,
     /// The end of the last bucket.
-    pub(crate) until_ns: u64,
-    pub(crate) faults: Vec<FaultSpan>,
-    pub(crate) values: Vec<(Query, Vec<BucketValue>)>,
+    pub until_ns: u64,
+    pub faults: Vec<FaultSpan>,
+    pub values: Vec<(Query, Vec<BucketValue>)>,
 }
 
 /// Parses query names and resolves their scopes, skipping queries whose window, clients or nodes this run lacks.
@@ -39,7 +37,7 @@ pub(crate) fn resolve_queries<'a>(config: &'a RunConfig, names: &'a [String]) ->
 }
 
 impl FaultSpan {
-    pub(crate) fn collect_from_run(config: &RunConfig, measured: &RunMetrics) -> Vec<FaultSpan> {
+    pub fn collect_from_run(config: &RunConfig, measured: &RunMetrics) -> Vec<FaultSpan> {
         let end = measured.end();
         let until = config.series_until().map_or(end.ended_at, |until| until.min(end.ended_at));
         let span = |step, from: SimTime, to: Option<SimTime>| FaultSpan {
@@ -53,7 +51,7 @@ impl FaultSpan {
 }
 
 impl RunSeries {
-    pub(crate) fn from_run(config: &RunConfig, measured: &RunMetrics) -> Option<RunSeries> {
+    pub fn from_run(config: &RunConfig, measured: &RunMetrics) -> Option<RunSeries> {
         let end = measured.end();
         let until = config.series_until()?.min(end.ended_at);
         Some(RunSeries {

@@ -39,11 +39,11 @@ pub fn simulate_observed(
 }
 
 /// The number of events between two checks of whether to continue.
-pub(crate) const EVENTS_PER_POLL: u64 = 1_024;
+pub const EVENTS_PER_POLL: u64 = 1_024;
 
 /// Simulates a run while `should_continue` returns true. It is called with the virtual time, once right after the
 /// set-up and then every `EVENTS_PER_POLL` events. Returns `None` if the run was stopped.
-pub(crate) fn simulate_while(
+pub fn simulate_while(
     config: &RunConfig,
     setting: u32,
     checks: &Arc<Checks>,

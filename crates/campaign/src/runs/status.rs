@@ -22,10 +22,12 @@ pub enum Status {
 keyed!(Status, Status::ALL, Status::key);
 
 impl Status {
-    pub(crate) const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
+    #[doc(hidden)]
+    pub const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
 
     /// Returns the worst status among the expectations and the script steps.
-    pub(crate) fn from_judgements<'a>(
+    #[doc(hidden)]
+    pub fn from_judgements<'a>(
         judgements: impl IntoIterator<Item = &'a ExpectationResult>,
         has_violated_step: bool,
     ) -> Status {
@@ -33,7 +35,8 @@ impl Status {
         judgements.into_iter().map(|judgement| Status::from_verdict(judgement.verdict)).fold(step_status, Status::max)
     }
 
-    pub(crate) const fn from_verdict(verdict: Verdict) -> Status {
+    #[doc(hidden)]
+    pub const fn from_verdict(verdict: Verdict) -> Status {
         match verdict {
             Verdict::Held => Status::Passed,
             Verdict::NotJudged => Status::Inconclusive,

@@ -20,7 +20,7 @@ pub struct RunSummaries {
     properties: Arc<[Property]>,
     runs: Vec<Arc<RunSummary>>,
     /// The setting and the seed of each run that violates an expectation. A judgement names only the first.
-    pub(crate) violating: BTreeSet<(u32, u64)>,
+    pub violating: BTreeSet<(u32, u64)>,
 }
 
 impl RunSummaries {
@@ -53,7 +53,7 @@ impl RunSummaries {
     }
 
     /// Returns all runs, ordered by setting and then by seed.
-    pub(crate) fn as_slice(&self) -> &[Arc<RunSummary>] {
+    pub fn as_slice(&self) -> &[Arc<RunSummary>] {
         &self.runs
     }
 
@@ -63,14 +63,14 @@ impl RunSummaries {
     }
 
     /// Returns the runs of a setting, ordered by seed.
-    pub(crate) fn for_setting(&self, setting: u32) -> &[Arc<RunSummary>] {
+    pub fn for_setting(&self, setting: u32) -> &[Arc<RunSummary>] {
         let start = self.runs.partition_point(|run| run.setting < setting);
         let end = self.runs.partition_point(|run| run.setting <= setting);
         &self.runs[start..end]
     }
 
     /// Returns the runs in which the simulator failed.
-    pub(crate) fn failed_runs(&self) -> impl Iterator<Item = &RunSummary> {
+    pub fn failed_runs(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.iter().map(|run| &**run).filter(|run| run.failed.is_some())
     }
 
@@ -81,7 +81,7 @@ impl RunSummaries {
     }
 
     /// Returns the status of one run. An expectation that another seed violated does not count against it.
-    pub(crate) fn run_status(&self, run: &RunSummary, judgements: &[ExpectationResult]) -> Status {
+    pub fn run_status(&self, run: &RunSummary, judgements: &[ExpectationResult]) -> Status {
         if run.failed.is_some() {
             return Status::Failed;
         }

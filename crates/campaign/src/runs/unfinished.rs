@@ -6,29 +6,28 @@ use super::names::scope;
 use super::notices::recovery::ended_during_recovery;
 use super::result::RunResult;
 use super::series::resolve_queries;
-use crate::campaign::statistics::cell::UnfinishedDuration;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
 use crate::measure::checker_metrics::Converged;
 use crate::measure::sync::SyncState;
 use crate::measure::{Metric, RunMetrics, Scope};
+use crate::statistics::cell::UnfinishedDuration;
 
 record! {
     /// A duration that was still running when its run ended.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct UnfinishedTime {
-        pub(crate) metric: String,
-        pub(crate) step: Option<String> [Sparse],
-        pub(crate) lasted_ms: f64,
+        pub metric: String,
+        pub step: Option<String> [Sparse],
+        pub lasted_ms: f64,
         /// Whether no mechanism that could restore the missing copies was still active.
-        pub(crate) is_stalled: bool [Sparse],
+        pub is_stalled: bool [Sparse],
     }
 }
 
 /// Collects the unfinished durations of the whole run, and of each step that a query refers to.
-pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &RunMetrics) -> Vec<UnfinishedTime> {
+pub fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &RunMetrics) -> Vec<UnfinishedTime> {
     let mut steps = BTreeSet::from([None]);
     steps.extend(run.values.keys().map(|query| query.narrow.step.clone()));
     for (query, _) in resolve_queries(config, &config.numbers) {
@@ -86,7 +85,7 @@ pub(super) fn lasted_unless_stalled(
     (!is_stalled).then(|| lasted.as_ms())
 }
 
-pub(crate) fn find(times: &[UnfinishedTime], query: &Query) -> Option<UnfinishedDuration> {
+pub fn find(times: &[UnfinishedTime], query: &Query) -> Option<UnfinishedDuration> {
     if !Metric::RECOVERY_TIMES.contains(&query.metric) {
         return None;
     }

@@ -6,13 +6,13 @@ use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::Distribution;
 
 /// The minimum failure rate that is mentioned next to a latency.
-pub(crate) const MIN_REPORTED_FAILURE_RATE: f64 = 0.01;
+pub const MIN_REPORTED_FAILURE_RATE: f64 = 0.01;
 
 /// A value with its interval, if it has one.
-pub(crate) type ValueWithInterval = (f64, Option<(f64, f64)>);
+pub type ValueWithInterval = (f64, Option<(f64, f64)>);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Statistic {
+pub enum Statistic {
     Median,
     Mean,
     Pooled,
@@ -20,7 +20,7 @@ pub(crate) enum Statistic {
 
 /// The reason why a cell has no value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum MissingReason {
+pub enum MissingReason {
     /// The mechanism that the metric measures is off.
     Off,
     /// Nothing happened that the metric could measure, such as the age of stale reads if no read was stale.
@@ -35,7 +35,7 @@ pub(crate) enum MissingReason {
 
 /// The meaning of a harm whose value is zero.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ZeroMeaning {
+pub enum ZeroMeaning {
     /// The configuration makes the harm impossible.
     Guaranteed,
     /// The harm is possible, but did not occur in this many runs.
@@ -44,7 +44,7 @@ pub(crate) enum ZeroMeaning {
 
 /// A duration that had not ended when its runs did. Only views use it: verdicts treat the duration as infinite.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct UnfinishedDuration {
+pub struct UnfinishedDuration {
     pub lasted_ms: f64,
     /// Whether a longer `settle` would not have ended it either.
     pub is_stalled: bool,
@@ -58,7 +58,7 @@ impl UnfinishedDuration {
 
 /// The value of one metric for one setting, aggregated over its runs.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct Cell {
+pub struct Cell {
     pub value: Result<f64, MissingReason>,
     pub statistic: Statistic,
     /// The confidence interval. For a mean it is the range of the seeds instead, unless `ReduceOptions::tail` was set.
@@ -193,7 +193,7 @@ impl Cell {
 
 /// Returns why a metric may have no value in a run: its mechanism was off, or none of its events occurred. `run_value`
 /// looks up metrics of the whole run, and `scoped_value` those of the queried window, clients or nodes.
-pub(crate) fn find_missing_reason(
+pub fn find_missing_reason(
     metric: &Metric,
     run_value: &dyn Fn(&Metric) -> Option<f64>,
     scoped_value: &dyn Fn(&Metric) -> Option<f64>,
@@ -215,7 +215,7 @@ pub(crate) fn find_missing_reason(
 
 /// Returns whether so many operations failed that a latency has no value, such as over 1 % for P99. A mean is treated
 /// like the median, so it has no value if over half failed.
-pub(crate) fn falls_among_failures(metric: &Metric, failure_rate: f64) -> bool {
+pub fn falls_among_failures(metric: &Metric, failure_rate: f64) -> bool {
     let has_failures = metric.distribution().is_some_and(Distribution::includes_failures);
     failure_rate == 1.0 || has_failures && failure_rate > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
 }

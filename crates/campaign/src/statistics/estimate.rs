@@ -73,7 +73,7 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
 
 /// Estimates the median of a non-empty slice. The interval lies between two of the values, and is unbounded if they are
 /// too few.
-pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
+pub fn median(values: &[f64], tail: f64) -> Estimate {
     let mut sorted = values.to_vec();
     let count = values.len() as f64;
     sorted.sort_unstable_by(f64::total_cmp);
@@ -111,7 +111,7 @@ pub(crate) fn lower_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
     if fraction <= 0.0 { 0.0 } else { beta_p_inverse(count, sample_size - count + 1.0, tail) }
 }
 
-pub(crate) fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
+pub fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
     let count = fraction * sample_size;
     if fraction >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, sample_size - count, 1.0 - tail) }
 }

@@ -4,14 +4,13 @@
 
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
-pub(crate) use crate::measure::buckets::RankedLatencies;
+pub use crate::measure::buckets::RankedLatencies;
 use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::tally::Tally;
 
 /// A set of operations whose latencies are pooled, and the instant from which their latency is measured.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub struct Population {
     /// `None` for the whole run.
     pub window: Option<String>,
@@ -27,7 +26,7 @@ pub struct Population {
 
 impl Population {
     /// Selects the operations of one class from all clients, timed from their intended start.
-    pub(crate) fn for_all_clients(class: impl Into<OpClass>, window: Option<&str>) -> Population {
+    pub fn for_all_clients(class: impl Into<OpClass>, window: Option<&str>) -> Population {
         let single = class.into().single_op();
         Population {
             window: window.filter(|name| *name != "all").map(String::from),
@@ -38,23 +37,22 @@ impl Population {
         }
     }
 
-    pub(crate) fn class(&self) -> OpClass {
+    pub fn class(&self) -> OpClass {
         if self.is_multi_get { OpClass::MultiGet } else { self.op.into() }
     }
 
     /// Returns whether the population covers all clients and the whole run. Every journal stores these populations.
-    pub(crate) fn is_unfiltered(&self) -> bool {
+    pub fn is_unfiltered(&self) -> bool {
         *self == Population::for_all_clients(self.class(), None)
     }
 
-    pub(crate) fn narrow(&self) -> QueryFilter {
+    pub fn narrow(&self) -> QueryFilter {
         QueryFilter { window: self.window.clone(), client: self.client.clone(), ..QueryFilter::default() }
     }
 }
 
 /// The latencies of a population.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct LatencyPool {
     /// The latency histogram of the operations that succeeded.
     pub ok: SparseHistogram,
@@ -74,10 +72,10 @@ impl LatencyPool {
 /// A percentile of the latency of a population, or its maximum.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Percentile {
-    pub(crate) population: Population,
-    pub(crate) metric: Metric,
+    pub population: Population,
+    pub metric: Metric,
     /// The quantile, such as 0.99.
-    pub(crate) q: f64,
+    pub q: f64,
 }
 
 impl Percentile {

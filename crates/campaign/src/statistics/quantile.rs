@@ -19,7 +19,7 @@ const OUTLIER_FACTOR: u64 = 3;
 const SECTIONING_MARGIN: f64 = 2.0;
 
 /// One quantile of the pooled samples of all runs.
-pub(crate) struct PooledQuantile<'a> {
+pub struct PooledQuantile<'a> {
     distribution: Distribution,
     q: f64,
     samples_needed: u64,

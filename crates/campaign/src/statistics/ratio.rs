@@ -24,7 +24,7 @@ const ROUNDING_FACTOR: f64 = 1.004;
 
 /// Estimates the ratio of the subject's runs to the baseline's. `reduce` returns the value of a set of runs, with its
 /// confidence interval if requested. The ratio has no value unless both sides have one and the baseline's is above 0.
-pub(crate) fn ratio(
+pub fn ratio(
     metric: &Metric,
     runs: [&[RunContribution]; 2],
     reduce: &dyn Fn(&[RunContribution], bool) -> Cell,

@@ -13,7 +13,7 @@ use crate::measure::{Metric, MetricValue};
 
 /// One run's contribution to the value of a metric.
 #[derive(Clone, Debug)]
-pub(crate) struct RunContribution {
+pub struct RunContribution {
     pub seed: u64,
     pub value: MetricValue,
     /// A lower bound for a latency percentile in a run with failures. `value` may be too low, because it counts an
@@ -30,7 +30,7 @@ pub(crate) struct RunContribution {
 }
 
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct ReduceOptions {
+pub struct ReduceOptions {
     /// Whether to use the median of the runs for every kind of metric.
     pub use_median: bool,
     /// Whether to skip the confidence intervals of pooled fractions, rates and means, to save time.
@@ -70,7 +70,7 @@ impl RunContribution {
     }
 }
 
-pub(crate) fn reduce(metric: &Metric, runs: &[RunContribution], rule: ReduceOptions) -> Cell {
+pub fn reduce(metric: &Metric, runs: &[RunContribution], rule: ReduceOptions) -> Cell {
     let statistic = match metric.kind() {
         _ if rule.use_median => Statistic::Median,
         Kind::Count | Kind::Level(_) => Statistic::Mean,

@@ -5,10 +5,10 @@
 //! - The lost writes of the final state omit those that a later write hides. A limit on lost writes counts them too.
 
 use super::untested::limited_query;
-use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 use crate::check::expectation::{Expectation, Query, SeedAggregation, Subject};
 use crate::check::{Property, PropertyResult, Runs};
 use crate::measure::{Metric, MetricValue};
+use crate::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 
 fn counts_lost_writes(metric: &Metric) -> bool {
     matches!(metric, Metric::LostWrites | Metric::LostFraction)
@@ -60,11 +60,11 @@ pub(super) struct AdjustedRuns<'a> {
 }
 
 impl<'a> AdjustedRuns<'a> {
-    pub fn new(expectation: &'a Expectation, runs: &'a dyn RunsWithFacts) -> AdjustedRuns<'a> {
+    pub(super) fn new(expectation: &'a Expectation, runs: &'a dyn RunsWithFacts) -> AdjustedRuns<'a> {
         AdjustedRuns { expectation, runs }
     }
 
-    pub fn is_unchanged(&self) -> bool {
+    pub(super) fn is_unchanged(&self) -> bool {
         required_facts(self.expectation).is_empty()
     }
 

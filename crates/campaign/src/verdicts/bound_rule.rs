@@ -7,23 +7,23 @@
 //! - A metric that is known to be too high or too low is [adjusted](super::adjusted_values).
 //! - In a scenario with cases, such as drills, a bound on a client metric must hold for the clients of each region.
 //!
-//! A run's metrics are not enough for these rules, so each run also records some [facts](crate::campaign::runs::facts).
+//! A run's metrics are not enough for these rules, so each run also records some [facts](crate::runs::facts).
 
 use super::adjusted_values::{self, AdjustedRuns};
 use super::missing_values::{self, RelevantRuns};
 use super::{exemptions, in_flight, sampling_caveats, unsettled, untested};
-use crate::campaign::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
-use crate::campaign::runs::names::REGION_PREFIX;
-use crate::campaign::runs::result::Checks;
-use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
 use crate::check::{self, ExpectationResult, Property, PropertyResult, Runs, Verdict};
 use crate::measure::freshness::TARGET_READS_PER_ESTIMATE;
 use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::{FilterDimension, MetricOp, OpClass, Unit};
 use crate::measure::{Metric, MetricValue};
+use crate::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
+use crate::runs::names::REGION_PREFIX;
+use crate::runs::result::Checks;
 use crate::scenario::Loaded;
 use crate::scenario::name_table::NameTable;
+use crate::statistics::latencies::Percentile;
 
 /// Returns the query of an expectation that is a plain bound on latency, success or freshness. An expectation with a
 /// range, `close_to` or `versus` is evaluated against the stored metric instead.
@@ -111,7 +111,7 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
 }
 
 /// Returns the queries, facts and properties that each run must evaluate for these expectations.
-pub(crate) fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
+pub fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::from_expectations(expectations);
     checks.facts.extend(sampling_caveats::required_facts(loaded, &checks.queries));
     if checks.queries.iter().any(|query| query.metric.narrowing() == FilterDimension::Client) {
@@ -148,7 +148,7 @@ pub(crate) fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> 
 
 /// Re-evaluates the bounds among `expectations` by this module's rules. The runs must have evaluated
 /// [`required_checks`].
-pub(crate) fn apply(
+pub fn apply(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
@@ -214,11 +214,7 @@ pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: 
 }
 
 /// Returns the lowest and highest per-seed value, as the expectation evaluates them for all clients.
-pub(crate) fn range_across_seeds(
-    expectation: &Expectation,
-    setting: u32,
-    runs: &dyn RunsWithFacts,
-) -> Option<[f64; 2]> {
+pub fn range_across_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let clients = bounded_query(expectation).map(|overall| ClientRuns { runs, expectation, overall, query: overall });
     check::evaluate::range_across_seeds(
         expectation,
@@ -229,7 +225,7 @@ pub(crate) fn range_across_seeds(
 
 /// Returns the minimum and maximum over the seeds whose value is only a lower bound. Returns `None` if there are no
 /// such seeds, or if some seed's value is truly infinite.
-pub(crate) fn lower_bound_range(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
+pub fn lower_bound_range(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let Subject::Metric { query, versus: None, .. } = &expectation.subject else { return None };
     let clients = bounded_query(expectation).map(|overall| ClientRuns { runs, expectation, overall, query: overall });
     let runs = clients.as_ref().map_or(runs as &dyn Runs, |clients| clients);
@@ -266,7 +262,7 @@ pub(super) struct ClientRuns<'a> {
 
 impl ClientRuns<'_> {
     /// Evaluates the expectation, returning one judgement per setting.
-    pub fn evaluate(&self) -> Vec<ExpectationResult> {
+    pub(super) fn evaluate(&self) -> Vec<ExpectationResult> {
         let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
         for judgement in judgements
             .iter_mut()

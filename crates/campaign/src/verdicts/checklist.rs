@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use super::sampling_caveats::case_name;
-use crate::campaign::runs::status::Status;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{ExpectationResult, Property};
 use crate::encoding::{keyed, record};
+use crate::runs::status::Status;
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::matches;
 use crate::scenario::generate::drills::BASELINE;
@@ -19,7 +19,7 @@ use crate::scenario::{Loaded, Setting, spec};
 
 /// The cause of an omission, which determines whether it affects the status.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum OmissionKind {
+pub enum OmissionKind {
     /// There is no acceptable cause, so the result is inconclusive.
     Unexcused,
     /// The command cannot evaluate it. The result is inconclusive only if nothing else was evaluated.
@@ -50,7 +50,7 @@ impl OmissionKind {
 record! {
     /// A requested check that has no verdict.
     #[derive(Clone, PartialEq, Eq, Debug)]
-    pub(crate) struct Omission {
+    pub struct Omission {
         /// The omitted expectation, step, setting or results directory.
         pub what: String,
         /// The settings that lack a verdict. Empty if the omission applies to all settings.
@@ -79,7 +79,7 @@ impl Omission {
 
 /// How a command handles one expectation in one setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Handling {
+pub enum Handling {
     Evaluated,
     /// The command never evaluates such an expectation, for the given reason.
     Unsupported(&'static str),
@@ -88,7 +88,7 @@ pub(crate) enum Handling {
 }
 
 /// Describes which checklist entries a command evaluates.
-pub(crate) struct CommandScope<'a> {
+pub struct CommandScope<'a> {
     /// Returns the handling for an expectation index and a setting number.
     pub handling: &'a dyn Fn(usize, u32) -> Handling,
     /// The reason why the command does not check script steps; `None` if it does.
@@ -99,7 +99,7 @@ pub(crate) struct CommandScope<'a> {
 
 /// The requested checks that have no verdict.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Checklist {
+pub struct Checklist {
     pub omissions: Vec<Omission>,
     has_verdict: bool,
 }
@@ -209,7 +209,7 @@ const RING_CHANGED_REASON: &str = "the ring has changed, so the test's keys may 
 const NO_RULE_REASON: &str = "no rule produced a verdict (internal error)";
 
 /// Returns the handling function of a command that supports every expectation and produced these judgements.
-pub(crate) fn handling_from_judgements(judgements: &[ExpectationResult]) -> impl Fn(usize, u32) -> Handling + use<> {
+pub fn handling_from_judgements(judgements: &[ExpectationResult]) -> impl Fn(usize, u32) -> Handling + use<> {
     let evaluated = std::collections::BTreeSet::from_iter(
         judgements.iter().map(|judgement| (judgement.expectation, judgement.setting)),
     );
@@ -295,9 +295,9 @@ impl ExpectationEntries<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::verdicts::expect::expectations;
     use crate::scenario::load;
     use crate::scenario::source::Memory;
+    use crate::verdicts::expect::expectations;
 
     #[test]
     fn unexplained_missing_verdict_is_inconclusive() {

@@ -1,11 +1,11 @@
 //! The decision on an expectation, which distinguishes a pass from an expectation that was never tested.
 
-use crate::campaign::runs::status::Status;
 use crate::check::Verdict;
 use crate::encoding::keyed;
+use crate::runs::status::Status;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Decision {
+pub enum Decision {
     Passed,
     /// No run could have violated the expectation, and the scenario accepts that as a pass.
     NotTested,
@@ -57,7 +57,7 @@ impl From<Verdict> for Decision {
 
 /// The decision on one expectation in one setting.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct ExpectationDecision {
+pub struct ExpectationDecision {
     /// A description of the expectation.
     pub text: String,
     pub setting: u32,

@@ -1,11 +1,11 @@
 //! Evaluates the expectation `"all"`, which asserts every guaranteed property. A run with a [late
-//! write](crate::campaign::runs::late_writes) is exempt from the properties that such a write can violate.
+//! write](crate::runs::late_writes) is exempt from the properties that such a write can violate.
 
-use crate::campaign::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 use crate::check;
 use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::{ExpectationResult, Property, PropertyResult, Runs};
 use crate::measure::MetricValue;
+use crate::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 
 pub(super) fn asserts_all_properties(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Property { is_all: true, .. })

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::names::REGION_PREFIX;
-use crate::campaign::runs::result::RunResult;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Bound, Expectation, Query, QueryFilter, Subject, Versus};
 use crate::check::properties::{Property, PropertyResult};
+use crate::runs::facts::RunFacts;
+use crate::runs::names::REGION_PREFIX;
+use crate::runs::result::RunResult;
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
 use crate::scenario::input_error::InputError;
@@ -71,7 +71,7 @@ fn resolve_property(name: &str, expectation: &spec::Expectation, settings: &[&Se
 }
 
 /// Returns the properties that these expectations assert for a run.
-pub(crate) fn asserted_properties<'a>(
+pub fn asserted_properties<'a>(
     run: &RunResult,
     expectations: impl IntoIterator<Item = &'a Expectation>,
 ) -> Vec<Property> {
@@ -106,7 +106,7 @@ impl Inspection {
 }
 
 /// Lists the properties checked in a run, in the order of the reference manual, with a reason for each unasserted one.
-pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
+pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
     let asserted = asserted_properties(run, expectations);
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
     let guarantees = setting.map(|setting| setting.spec.guarantees());

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::bound_rule::{ClientRuns, bounded_query};
-use crate::campaign::runs::facts::RunsWithFacts;
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
 use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
 use crate::check::{ExpectationResult, Verdict};
 use crate::measure::Metric;
+use crate::runs::facts::RunsWithFacts;
+use crate::runs::notices::kind::{Notice, NoticeKind};
 use crate::scenario::Loaded;
 
 /// Returns the equivalent query for the window `during`, if the bound is on the window of the scenario's only fault.
@@ -35,7 +35,7 @@ pub(super) fn query_including_in_flight(loaded: &Loaded, expectation: &Expectati
 
 /// Warns about each bound that holds for operations arriving during a fault, but not once interrupted ones are
 /// included.
-pub(crate) fn notices(
+pub fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,

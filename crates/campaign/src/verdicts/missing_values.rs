@@ -6,14 +6,13 @@
 use std::collections::BTreeMap;
 
 use super::sampled::is_sampled;
-use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 use crate::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
 use crate::measure::{Metric, MetricValue};
+use crate::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 use crate::scenario::Loaded;
 
-pub(crate) const NO_FAULT_REASON: &str =
-    "no data, because no run had a fault to measure; add a fault to `script` or `chaos`";
+pub const NO_FAULT_REASON: &str = "no data, because no run had a fault to measure; add a fault to `script` or `chaos`";
 const ENDLESS_FAULTS_REASON: &str =
     "no data, because no fault ended during the run; set `for` so that a fault ends within the run";
 
@@ -91,7 +90,7 @@ fn absence_reason(loaded: &Loaded, expectation: &Expectation, run: &RunRef<'_>) 
 }
 
 /// Returns whether a run is excluded from an expectation because it had no fault.
-pub(crate) fn is_excluded(loaded: &Loaded, expectation: &Expectation, run: &RunRef<'_>) -> bool {
+pub fn is_excluded(loaded: &Loaded, expectation: &Expectation, run: &RunRef<'_>) -> bool {
     absence_reason(loaded, expectation, run) == Some(AbsenceReason::NoFault)
 }
 
@@ -110,7 +109,7 @@ pub(super) struct RelevantRuns<'a> {
 }
 
 impl<'a> RelevantRuns<'a> {
-    pub fn new(loaded: &Loaded, expectation: &Expectation, all_runs: &'a dyn RunsWithFacts) -> RelevantRuns<'a> {
+    pub(super) fn new(loaded: &Loaded, expectation: &Expectation, all_runs: &'a dyn RunsWithFacts) -> RelevantRuns<'a> {
         let mut relevant = RelevantRuns { all_runs, included: BTreeMap::new() };
         if required_facts(expectation).is_empty() {
             return relevant;
@@ -137,7 +136,7 @@ impl<'a> RelevantRuns<'a> {
         relevant
     }
 
-    pub fn is_unfiltered(&self) -> bool {
+    pub(super) fn is_unfiltered(&self) -> bool {
         self.included.is_empty()
     }
 
@@ -147,7 +146,7 @@ impl<'a> RelevantRuns<'a> {
 
     /// Converts `judgement.broken_by` from an index among the included runs to one among all runs. Also sets the reason
     /// of an inconclusive verdict if no run had a fault, or if some run had only faults that never ended.
-    pub fn remap_judgement(&self, judgement: &mut ExpectationResult) {
+    pub(super) fn remap_judgement(&self, judgement: &mut ExpectationResult) {
         let Some(included) = self.included.get(&judgement.setting) else { return };
         judgement.broken_by = judgement.broken_by.map(|seed| included[seed as usize].seed);
         if judgement.verdict != Verdict::NotJudged {

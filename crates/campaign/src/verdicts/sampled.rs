@@ -3,13 +3,13 @@
 //! A sampled run can show that a bound is violated. It cannot show that a bound is met if it does not measure the
 //! metric, if the value is imprecise, or if it merely saw none of an event that the configuration allows.
 
-use crate::campaign::harms::zero_guarantees;
-use crate::campaign::runs::facts::RunFacts;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
+use crate::harms::zero_guarantees;
 use crate::kernel::time::Span;
 use crate::measure::metrics::SamplingError;
 use crate::measure::{Metric, MetricValue};
+use crate::runs::facts::RunFacts;
 use crate::scenario::Loaded;
 use crate::scenario::spec::Detector;
 use crate::scenario::spec::{DistSpec, Spec};
@@ -20,7 +20,7 @@ const MAX_UNSEEN_EVENTS: f64 = 3.0;
 
 /// The reason why a sampled run cannot show that a bound is met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum SamplingCaveat {
+pub enum SamplingCaveat {
     NoQueues,
     NoneSeen,
     Imprecise,
@@ -29,7 +29,6 @@ pub(crate) enum SamplingCaveat {
 
 /// The evidence behind a value of one sampled run.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[non_exhaustive]
 pub enum SampleBasis {
     /// Enough events, or a guarantee.
     Sufficient,
@@ -105,7 +104,7 @@ pub(crate) struct SampledQuery {
 
 impl SampledQuery {
     /// Returns `None` if the setting runs at full load.
-    pub fn new(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
+    pub(crate) fn new(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
         if !is_sampled(spec) {
             return None;
         }
@@ -122,7 +121,7 @@ impl SampledQuery {
     }
 
     /// Returns the evidence behind a run's value, or `None` if the run had nothing to measure.
-    pub fn basis(&self, run: &dyn RunFacts) -> Option<SampleBasis> {
+    pub(crate) fn basis(&self, run: &dyn RunFacts) -> Option<SampleBasis> {
         let Query { metric, narrow } = &self.query;
         if self.needs_full_load {
             return Some(SampleBasis::NoQueues);
@@ -152,7 +151,7 @@ pub(super) fn needs_full_load(spec: &Spec, metric: &Metric) -> bool {
     metric.needs_full_load() || counts_timeouts && metric.measures_detection()
 }
 
-pub(crate) fn is_sampled(spec: &Spec) -> bool {
+pub fn is_sampled(spec: &Spec) -> bool {
     spec.sample.is_some_and(|sample| sample > 1)
 }
 

@@ -3,11 +3,11 @@
 use super::exemptions::asserts_all_properties;
 use super::expect::asserted_properties;
 use super::sampled::{SampleBasis, SampledQuery, SamplingCaveat, caveats_affect_verdict, is_sampled};
-use crate::campaign::runs::facts::{Fact, RunRef, RunsWithFacts};
-use crate::campaign::runs::result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
 use crate::check::{ExpectationResult, PropertyResult, Verdict};
 use crate::measure::humanize::truncated_list;
+use crate::runs::facts::{Fact, RunRef, RunsWithFacts};
+use crate::runs::result::RunResult;
 use crate::scenario::generate::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
 
@@ -26,7 +26,7 @@ pub(crate) fn required_facts<'a>(loaded: &Loaded, queries: impl IntoIterator<Ite
 }
 
 /// Downgrades passes that a sampled run cannot support, and explains verdicts that lack a value.
-pub(crate) fn apply(
+pub fn apply(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
@@ -48,7 +48,7 @@ pub(crate) fn apply(
 }
 
 /// Returns the named properties that a sampled run did not violate but cannot confirm, each with the reason.
-pub(crate) fn unconfirmed_properties<'a>(
+pub fn unconfirmed_properties<'a>(
     loaded: &Loaded,
     expectations: impl Iterator<Item = &'a Expectation>,
     run: &RunResult,
@@ -97,7 +97,7 @@ pub(super) fn skip_reason(loaded: &Loaded, expectation: &Expectation, setting: u
 }
 
 /// Returns a notice for each expectation that some sampled cases passed with a caveat. The notice lists those cases.
-pub(crate) fn notices(
+pub fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,

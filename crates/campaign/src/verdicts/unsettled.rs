@@ -1,14 +1,14 @@
 //! Makes a violation of an eventual property inconclusive if the run ended before the cluster had settled.
 
-use crate::campaign::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Expectation, Query, QueryFilter, Subject};
 use crate::check::{self, ExpectationResult, Property, PropertyResult, Runs};
 use crate::measure::{Metric, MetricValue};
+use crate::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 use crate::scenario::Loaded;
 use crate::scenario::spec::Spec;
 
-pub(crate) const UNSETTLED_REASON: &str = "the cluster had not settled by the end of the run; raise `settle`";
+pub const UNSETTLED_REASON: &str = "the cluster had not settled by the end of the run; raise `settle`";
 
 fn is_replica_property(property: Property) -> bool {
     matches!(property, Property::Convergence | Property::NewestWriteWins)
@@ -27,13 +27,13 @@ pub(super) fn required_fact(expectation: &Expectation) -> Option<Fact> {
 }
 
 /// Returns whether an in-flight write or repair may still make the property hold.
-pub(crate) fn may_still_converge(property: Property, run: &dyn RunFacts) -> bool {
+pub fn may_still_converge(property: Property, run: &dyn RunFacts) -> bool {
     is_replica_property(property)
         && run.fact(&lasting_divergence_fact()) == Some(FactValue::ValueForBound(MetricValue::NothingToMeasure))
 }
 
 /// Returns whether a violation shows only that `settle` was too short.
-pub(crate) fn is_settle_too_short(spec: &Spec, property: Property, run: &dyn RunFacts) -> bool {
+pub fn is_settle_too_short(spec: &Spec, property: Property, run: &dyn RunFacts) -> bool {
     if may_still_converge(property, run) {
         return spec.guarantee(property) != Guarantee::Guaranteed;
     }

@@ -4,10 +4,10 @@
 //! operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
 
 use super::decision::Decision;
-use crate::campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
-use crate::campaign::runs::opportunity::{LimitOpportunity, Need, can_be_untested};
 use crate::check::expectation::{Bound, BoundKind, Expectation, Query, Subject};
 use crate::check::{ExpectationResult, Property, Verdict};
+use crate::runs::facts::{Fact, FactValue, RunsWithFacts};
+use crate::runs::opportunity::{LimitOpportunity, Need, can_be_untested};
 use crate::scenario::spec::{Action, Spec, UntestedVerdict};
 use crate::scenario::{Loaded, Setting};
 
@@ -20,7 +20,7 @@ pub(crate) fn removes_items(spec: &Spec) -> bool {
 }
 
 /// Returns the property that an expectation names, if it applies to this setting.
-pub(crate) fn named_property(expectation: &Expectation, setting: u32) -> Option<Property> {
+pub fn named_property(expectation: &Expectation, setting: u32) -> Option<Property> {
     let Subject::Property { properties, is_all: false, must_break: false } = &expectation.subject else { return None };
     properties[expectation.settings.binary_search(&setting).ok()?].first().copied()
 }
@@ -41,7 +41,7 @@ pub(super) fn limited_query(expectation: &Expectation) -> Option<&Query> {
 }
 
 /// Returns the fact that says whether a run could have violated the expectation, or `None` if any run could.
-pub(crate) fn required_fact(expectation: &Expectation) -> Option<Fact> {
+pub fn required_fact(expectation: &Expectation) -> Option<Fact> {
     if matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. }) {
         return Some(Fact::Opportunities);
     }
@@ -71,7 +71,7 @@ fn accepts_any_fraction(expectation: &Expectation) -> bool {
 
 /// Combines the values of a [`required_fact`] in two runs. A run from a build that did not record the fact keeps the
 /// verdict that it had.
-pub(crate) fn merge(left: FactValue, right: FactValue) -> FactValue {
+pub fn merge(left: FactValue, right: FactValue) -> FactValue {
     match (left, right) {
         (FactValue::Opportunities(left), FactValue::Opportunities(right)) => {
             FactValue::Opportunities(left.union(right))
@@ -85,13 +85,13 @@ pub(crate) fn merge(left: FactValue, right: FactValue) -> FactValue {
 }
 
 /// Returns the value of a [`required_fact`] for all runs of a setting together.
-pub(crate) fn merged_fact(runs: &dyn RunsWithFacts, setting: u32, fact: &Fact) -> Option<FactValue> {
+pub fn merged_fact(runs: &dyn RunsWithFacts, setting: u32, fact: &Fact) -> Option<FactValue> {
     (0..runs.seeds(setting)).filter_map(|seed| runs.fact(setting, seed, fact)).reduce(merge)
 }
 
 /// The verdict on an expectation that no run could have violated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Untested {
+pub struct Untested {
     pub verdict: Verdict,
     /// The event that never occurred.
     missing: &'static str,
@@ -119,7 +119,7 @@ pub(crate) struct OpportunityRule {
 
 impl OpportunityRule {
     /// Returns `None` if any run could have violated the expectation.
-    pub fn new(expectation: &Expectation, setting: &Setting) -> Option<OpportunityRule> {
+    pub(crate) fn new(expectation: &Expectation, setting: &Setting) -> Option<OpportunityRule> {
         let property = named_property(expectation, setting.number);
         let means_items = property == Some(Property::NoResurrectedDeletes) && removes_items(&setting.spec);
         Some(OpportunityRule {
@@ -136,7 +136,7 @@ impl OpportunityRule {
     }
 
     /// Returns the verdict on runs with this value of the rule's fact, or `None` if they tested the expectation.
-    pub fn untested(&self, value: FactValue) -> Option<Untested> {
+    pub(crate) fn untested(&self, value: FactValue) -> Option<Untested> {
         let (missing, is_due_to_failures) = match value {
             _ if self.accepts_any_fraction => ("the metric is a fraction, so any value meets this bound", false),
             FactValue::Opportunities(opportunities) => {
@@ -157,7 +157,7 @@ impl OpportunityRule {
 }
 
 /// Applies the rule to the results of expectations.
-pub(crate) struct OpportunityCheck<'a> {
+pub struct OpportunityCheck<'a> {
     pub loaded: &'a Loaded,
     pub expectations: &'a [Expectation],
     /// Returns the value of a fact for all runs of a setting together.

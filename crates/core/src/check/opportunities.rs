@@ -141,13 +141,13 @@ pub(super) struct OpportunityTracker {
 }
 
 impl OpportunityTracker {
-    pub fn new(groups: usize) -> OpportunityTracker {
+    pub(super) fn new(groups: usize) -> OpportunityTracker {
         OpportunityTracker { groups: vec![[0; 2]; groups], occurred: 0 }
     }
 
     /// Records that an operation has started or, if `has_succeeded`, succeeded.
     #[inline(always)]
-    pub fn record_operation(&mut self, group: GroupId, kind: OpKind, has_succeeded: bool) {
+    pub(super) fn record_operation(&mut self, group: GroupId, kind: OpKind, has_succeeded: bool) {
         let kinds = match kind {
             OpKind::Get => READS,
             OpKind::Put => WRITES,
@@ -160,18 +160,18 @@ impl OpportunityTracker {
     }
 
     #[inline(always)]
-    pub fn is_missing(&self, opportunity: Opportunity) -> bool {
+    pub(super) fn is_missing(&self, opportunity: Opportunity) -> bool {
         self.occurred & opportunity.bit() == 0
     }
 
     /// Records `opportunity` if `has_occurred` is true.
     #[inline(always)]
-    pub fn record_if(&mut self, opportunity: Opportunity, has_occurred: bool) {
+    pub(super) fn record_if(&mut self, opportunity: Opportunity, has_occurred: bool) {
         self.occurred |= opportunity.bit() * u32::from(has_occurred);
     }
 
     /// Records the opportunities that the nodes' counters show.
-    pub fn record_totals(&mut self, totals: &Stats) {
+    pub(super) fn record_totals(&mut self, totals: &Stats) {
         self.record_if(Opportunity::Truncation, totals.clock_truncated > 0);
         self.record_if(Opportunity::StoredHint, totals.hints_created > 0);
         self.record_if(Opportunity::DeliveredHint, totals.hints_delivered > 0);
@@ -181,7 +181,7 @@ impl OpportunityTracker {
         self.record_if(Opportunity::Gossip, totals.gossip_rounds > 0);
     }
 
-    pub fn finish(&mut self, config: &RunConfig, has_initial_values: bool) -> Opportunities {
+    pub(super) fn finish(&mut self, config: &RunConfig, has_initial_values: bool) -> Opportunities {
         let combined @ [started, succeeded] =
             self.groups.iter().fold([0; 2], |masks, group| [masks[0] | group[0], masks[1] | group[1]]);
         let mut failed = 0;

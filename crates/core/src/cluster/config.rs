@@ -249,7 +249,7 @@ pub struct RollingTurn {
 pub(crate) struct ClientLocation(Location);
 
 impl ClientLocation {
-    pub fn is_in_region(self, target: u32) -> bool {
+    pub(crate) fn is_in_region(self, target: u32) -> bool {
         match self.0 {
             Location::Fixed { region, .. } => region == target,
             Location::Spread { regions } => target < regions,
@@ -257,7 +257,7 @@ impl ClientLocation {
         }
     }
 
-    pub fn region_of(self, session: SessionId) -> Option<u32> {
+    pub(crate) fn region_of(self, session: SessionId) -> Option<u32> {
         self.0.region_and_rack(session).map(|(region, _)| region)
     }
 }

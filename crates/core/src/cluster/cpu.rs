@@ -26,7 +26,7 @@ impl Environment<'_> {
     /// Queues a request and returns true if the node's CPU is busy. Otherwise charges the request's CPU time and
     /// returns false. Messages other than requests never wait.
     #[inline(always)]
-    pub fn enqueue_if_cpu_busy(&mut self, node: NodeId, delivery: &mut Delivery) -> bool {
+    pub(super) fn enqueue_if_cpu_busy(&mut self, node: NodeId, delivery: &mut Delivery) -> bool {
         if self.config.node.cpu == Span::ZERO || !is_request(&delivery.message) {
             return false;
         }
@@ -53,7 +53,7 @@ impl Environment<'_> {
     }
 
     /// Serves a node's queued requests while its CPU is free, and drops the requests that have expired in the queue.
-    pub fn on_cpu_free(&mut self, listener: &mut impl NodeListener, node: NodeId, incarnation: u32) {
+    pub(super) fn on_cpu_free(&mut self, listener: &mut impl NodeListener, node: NodeId, incarnation: u32) {
         match self.processes.state(node) {
             _ if self.processes.incarnation(node) != incarnation => return,
             ProcessState::Paused => return self.processes.defer(node, DeferredInput::Cpu),

@@ -141,7 +141,7 @@ pub(super) struct Environment<'a> {
 impl<'a> Environment<'a> {
     /// Creates the environment for the scenario's `nodes`, and adds a hidden coordinator for each group of clients that
     /// coordinate their own requests.
-    pub fn new(
+    pub(super) fn new(
         config: &'a RunConfig,
         observers: &'a mut [&'a mut dyn Observer],
         mut shared: Shared,
@@ -218,17 +218,17 @@ impl<'a> Environment<'a> {
 
     /// Adds an event and the current time to the digest, the hash by which two runs are compared.
     #[inline]
-    pub fn record_in_digest(&mut self, subject: u64, detail: u64, kind: u64) {
+    pub(super) fn record_in_digest(&mut self, subject: u64, detail: u64, kind: u64) {
         self.digest.record([self.now.0, subject, detail, kind]);
     }
 
     #[inline(always)]
-    pub fn schedule(&mut self, after: Span, event: Event) {
+    pub(super) fn schedule(&mut self, after: Span, event: Event) {
         self.event_queue.schedule(self.now + after, event);
     }
 
     #[inline(always)]
-    pub fn set_timer(&mut self, after: Span, timer: RequestTimeout) {
+    pub(super) fn set_timer(&mut self, after: Span, timer: RequestTimeout) {
         let nodes = &self.nodes;
         let outstanding = &self.outstanding;
         self.event_queue.set_timer(self.now, after, timer, |timer| match *timer {
@@ -239,7 +239,7 @@ impl<'a> Environment<'a> {
 
     /// Passes an input to a node and handles its outputs.
     #[inline(never)]
-    pub fn dispatch(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
+    pub(super) fn dispatch(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
         if self.interest.steps {
             return self.dispatch_observed(listener, node, input);
         }
@@ -249,14 +249,14 @@ impl<'a> Environment<'a> {
 
     /// Fires a request timer of a node.
     #[inline(never)]
-    pub fn dispatch_timer(&mut self, listener: &mut impl NodeListener, node: NodeId, timer: Timer) {
+    pub(super) fn dispatch_timer(&mut self, listener: &mut impl NodeListener, node: NodeId, timer: Timer) {
         // The node cannot know whether another one has answered the client, as after a lost `ForwardAck`.
         self.nodes[node.index()].discount_wait(timer, |op, attempt| self.outstanding.contains(op, attempt));
         self.dispatch(listener, node, Input::Timer(timer));
     }
 
     /// Passes a command to a node, or defers it until the process resumes if the node is paused.
-    pub fn dispatch_when_running(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
+    pub(super) fn dispatch_when_running(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
         match self.processes.state(node) {
             ProcessState::Paused => self.processes.defer(node, DeferredInput::Command(input)),
             ProcessState::Up | ProcessState::Down => self.dispatch(listener, node, input),
@@ -267,7 +267,7 @@ impl<'a> Environment<'a> {
     // Each kind of output has its own function. If they were inlined here, every step would load the data that all of
     // them need.
     #[inline(always)]
-    pub fn apply_outputs(&mut self, listener: &mut impl NodeListener, node: NodeId) {
+    pub(super) fn apply_outputs(&mut self, listener: &mut impl NodeListener, node: NodeId) {
         let (mut outputs, count) = self.outputs.take();
         for output in &mut outputs[..count] {
             match *output {
@@ -341,7 +341,7 @@ impl<'a> Environment<'a> {
     /// Fires a background timer of a node. The timer is dropped if the node has crashed since setting it, and deferred
     /// if the node is paused.
     #[inline(always)]
-    pub fn fire_timer(
+    pub(super) fn fire_timer(
         &mut self,
         listener: &mut impl NodeListener,
         node: NodeId,
@@ -373,7 +373,7 @@ impl<'a> Environment<'a> {
 
     /// Handles a possible change in the reachability of nodes: reopens connections, and updates perfect failure
     /// detectors immediately.
-    pub fn on_connections_changed(&mut self, listener: &mut impl NodeListener) {
+    pub(super) fn on_connections_changed(&mut self, listener: &mut impl NodeListener) {
         self.connectivity_epoch += 1;
         self.reopen_healed_connections();
         if let Some(reachability) = &mut self.reachability {
@@ -386,7 +386,7 @@ impl<'a> Environment<'a> {
 
     /// Updates the view agreement statistics and notifies the observers after a process has crashed, paused, restarted
     /// or resumed.
-    pub fn on_process_changed(&mut self, node: NodeId) {
+    pub(super) fn on_process_changed(&mut self, node: NodeId) {
         let state = self.processes.state(node);
         self.views.set_running(self.now, node, state == ProcessState::Up, self.serving[node.index()]);
         if self.interest.faults {
@@ -400,25 +400,25 @@ impl<'a> Environment<'a> {
 
     /// Resets the perfect failure detector's record for a restarted node, because the crash has erased the node's
     /// suspicions.
-    pub fn reset_reachability(&mut self, node: NodeId) {
+    pub(super) fn reset_reachability(&mut self, node: NodeId) {
         if let Some(reachability) = &mut self.reachability {
             reachability.reset(node);
         }
     }
 
     /// Returns the number of requests that skipped a node because it was suspected.
-    pub fn skipped_request_count(&self, node: NodeId) -> u64 {
+    pub(super) fn skipped_request_count(&self, node: NodeId) -> u64 {
         self.shared.passed_over.get(node.index()).copied().unwrap_or(0)
     }
 
     /// Returns the replica placement that follows from a node's current membership view.
-    pub fn node_placement(&mut self, node: NodeId) -> Rc<Placement> {
+    pub(super) fn node_placement(&mut self, node: NodeId) -> Rc<Placement> {
         self.shared.placement(self.nodes[node.index()].view())
     }
 
     /// Returns the replica placement of the most up-to-date membership view, the view with the most changes. Returns
     /// `None` if the ring began without members.
-    pub fn newest_placement(&mut self) -> Option<Rc<Placement>> {
+    pub(super) fn newest_placement(&mut self) -> Option<Rc<Placement>> {
         if self.config.ring.initial_members.is_empty() {
             return None;
         }
@@ -432,7 +432,7 @@ impl<'a> Environment<'a> {
     }
 
     /// Returns the statistics of each node of the scenario. The first node's also hold hidden coordinators' totals.
-    pub fn stats(&self) -> Vec<Stats> {
+    pub(super) fn stats(&self) -> Vec<Stats> {
         let (nodes, hidden_coordinators) = self.nodes.split_at(self.node_count);
         let mut stats: Vec<_> = nodes.iter().map(|node| node.stats_at(self.now)).collect();
         for coordinator in hidden_coordinators {

@@ -20,7 +20,7 @@ use crate::cluster::faults::processes::ProcessState;
 impl Environment<'_> {
     /// Notifies the observers of the initial value of every key. These values are created on demand, so this is skipped
     /// unless an observer asks for them.
-    pub fn notify_initial_values(&mut self, values: &InitialValues) {
+    pub(super) fn notify_initial_values(&mut self, values: &InitialValues) {
         if self.observers.iter().any(|observer| observer.interest().operations && observer.wants_first_values()) {
             for (key, version) in values.keys().filter_map(|key| Some((key, values.get(key)?))) {
                 self.observe(&Observation::FirstValue { key, version });
@@ -28,13 +28,13 @@ impl Environment<'_> {
         }
     }
 
-    pub fn observe(&mut self, observation: &Observation<'_>) {
+    pub(super) fn observe(&mut self, observation: &Observation<'_>) {
         notify_all(self.observers, self.now, observation);
     }
 
     /// Reports the intended start time of the next reported operation, if time series or the window `before` need it.
     #[inline(always)]
-    pub fn observe_due(&mut self, due_at: SimTime, windows: u64) {
+    pub(super) fn observe_due(&mut self, due_at: SimTime, windows: u64) {
         if !self.config.series.is_empty() || windows & self.before_window_mask != 0 {
             self.notify_due(due_at);
         }
@@ -45,27 +45,27 @@ impl Environment<'_> {
         self.observe(&Observation::Due { at });
     }
 
-    pub fn observe_message(&mut self, observation: &Observation<'_>) {
+    pub(super) fn observe_message(&mut self, observation: &Observation<'_>) {
         for &observer in &self.message_observers {
             self.observers[observer].observe(self.now, observation);
         }
     }
 
     /// Notifies all observers of the observation that `build` makes from the current state of the nodes.
-    pub fn observe_nodes<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Observation<'t>) {
+    pub(super) fn observe_nodes<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Observation<'t>) {
         let observation = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
         notify_all(self.observers, self.now, &observation);
     }
 
     /// Notifies the observers that an operation, or the get or put within an update, has finished.
     #[inline(always)]
-    pub fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> FinishedOperation<'t>) {
+    pub(super) fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> FinishedOperation<'t>) {
         let finished = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
         notify_all(self.observers, self.now, &Observation::Finished(&finished));
     }
 
     /// Notifies the observers of the running totals, if they are interested.
-    pub fn observe_totals(&mut self, build: impl for<'t> Fn(&'t Totals<'t>) -> Observation<'t>) {
+    pub(super) fn observe_totals(&mut self, build: impl for<'t> Fn(&'t Totals<'t>) -> Observation<'t>) {
         if self.interest.totals {
             let nodes = self.stats();
             let network = &self.transport.network;
@@ -77,19 +77,19 @@ impl Environment<'_> {
     }
 
     #[cold]
-    pub fn notify_arrived(&mut self, delivery: &Delivery, end: Reception) {
+    pub(super) fn notify_arrived(&mut self, delivery: &Delivery, end: Reception) {
         let &Delivery { header, sent_at, ref message } = delivery;
         self.observe_message(&Observation::Arrived { header, sent_at, message, end });
     }
 
     /// Notifies the observers of the replica placement that follows from a node's membership view.
-    pub fn notify_placement(&mut self, node: NodeId) {
+    pub(super) fn notify_placement(&mut self, node: NodeId) {
         let placement = self.node_placement(node);
         self.observe_nodes(|nodes| Observation::Placed { node, placement: &placement, nodes });
     }
 
     /// Notifies the observers of the final state, if any of them is interested in data changes.
-    pub fn notify_run_end(&mut self, unfinished: &[UnfinishedOperation]) {
+    pub(super) fn notify_run_end(&mut self, unfinished: &[UnfinishedOperation]) {
         if !self.interest.changes {
             return;
         }
@@ -128,7 +128,7 @@ impl Environment<'_> {
     /// Passes an input to a node like `dispatch`, but shows the input and the outputs to the observers before the
     /// outputs take effect.
     #[inline(never)]
-    pub fn dispatch_observed(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
+    pub(super) fn dispatch_observed(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
         let ended_wait = self.nodes[node.index()].wait_completed_by(&input);
         self.nodes[node.index()].handle(&mut self.shared, self.now, input.clone(), &mut self.outputs);
         let placement = self.node_placement(node);
@@ -155,7 +155,7 @@ impl Environment<'_> {
     }
 
     /// Notifies the observers of node steps that a group of clients has fetched the ring.
-    pub fn notify_ring_fetched(&mut self, group: GroupId, placement: &Placement) {
+    pub(super) fn notify_ring_fetched(&mut self, group: GroupId, placement: &Placement) {
         let coordinator = self.transport.client_coordinator(group);
         self.observe(&Observation::RingFetched { group, coordinator, placement });
     }

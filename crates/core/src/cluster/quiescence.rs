@@ -48,7 +48,7 @@ pub(super) struct Quiescence {
 }
 
 impl Quiescence {
-    pub fn new(config: &RunConfig, is_lossless: bool) -> Quiescence {
+    pub(super) fn new(config: &RunConfig, is_lossless: bool) -> Quiescence {
         let quiet_period = if config.sample > 1 && is_lossless { required_quiet_period(config) } else { None };
         Quiescence {
             quiet_period,
@@ -59,7 +59,7 @@ impl Quiescence {
 
     /// Returns whether this run may skip rounds.
     #[inline(always)]
-    pub fn may_skip(&self) -> bool {
+    pub(super) fn may_skip(&self) -> bool {
         self.quiet_period.is_some()
     }
 }

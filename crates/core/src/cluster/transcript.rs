@@ -47,17 +47,17 @@ pub(super) struct Transcript {
 }
 
 impl Transcript {
-    pub fn new(config: &RunConfig) -> Transcript {
+    pub(super) fn new(config: &RunConfig) -> Transcript {
         Transcript { enabled: is_enabled(config), entries: Vec::new() }
     }
 
-    pub fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub(super) fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
         if self.enabled {
             self.entries.push(TranscriptEntry { step, started_at: env.now, observed: describe_inspection(env, step) });
         }
     }
 
-    pub fn on_response(&mut self, config: &RunConfig, result: &StepResult, versions: &[Version]) {
+    pub(super) fn on_response(&mut self, config: &RunConfig, result: &StepResult, versions: &[Version]) {
         let entry = self.entries.iter_mut().find(|entry| entry.step == result.step);
         if let (Some(entry), Some(Outcome::Ok), Action::Operation(operation)) =
             (entry, result.outcome, &config.steps[result.step as usize].action)

@@ -27,22 +27,22 @@ impl<T> KeyMap<T> {
     }
 
     #[inline(always)]
-    pub fn get(&self, key: KeyId) -> Option<&T> {
+    pub(crate) fn get(&self, key: KeyId) -> Option<&T> {
         self.values.get(self.value_index(key))
     }
 
-    pub fn get_mut(&mut self, key: KeyId) -> Option<&mut T> {
+    pub(crate) fn get_mut(&mut self, key: KeyId) -> Option<&mut T> {
         let slot = self.value_index(key);
         self.values.get_mut(slot)
     }
 
     #[inline(always)]
-    pub fn get_or_insert_with(&mut self, key: KeyId, new: impl FnOnce() -> T) -> &mut T {
+    pub(crate) fn get_or_insert_with(&mut self, key: KeyId, new: impl FnOnce() -> T) -> &mut T {
         let slot = self.value_index(key);
         if slot < self.values.len() { &mut self.values[slot] } else { self.insert(key, new) }
     }
 
-    pub fn set(&mut self, key: KeyId, value: T) {
+    pub(crate) fn set(&mut self, key: KeyId, value: T) {
         match self.get_mut(key) {
             Some(existing) => *existing = value,
             None => _ = self.insert(key, || value),
@@ -50,7 +50,7 @@ impl<T> KeyMap<T> {
     }
 
     /// Reserves capacity for `keys` values in total.
-    pub fn reserve(&mut self, keys: usize) {
+    pub(crate) fn reserve(&mut self, keys: usize) {
         self.values.reserve_exact(keys.saturating_sub(self.values.len()));
     }
 
@@ -65,30 +65,30 @@ impl<T> KeyMap<T> {
     }
 
     /// Iterates in key order.
-    pub fn iter(&self) -> impl Iterator<Item = (KeyId, &T)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (KeyId, &T)> {
         let occupied = (0..).map(KeyId).zip(&self.slots).filter(|(_, slot)| **slot > 0);
         occupied.map(|(key, &slot)| (key, &self.values[slot as usize - 1]))
     }
 
     /// Returns the sorted keys whose entries satisfy `predicate`.
-    pub fn keys_where(&self, predicate: impl Fn(KeyId, &T) -> bool) -> Vec<KeyId> {
+    pub(crate) fn keys_where(&self, predicate: impl Fn(KeyId, &T) -> bool) -> Vec<KeyId> {
         let matching = self.keys.iter().zip(&self.values).filter(|(key, value)| predicate(**key, value));
         let mut keys: Vec<KeyId> = matching.map(|(key, _)| *key).collect();
         keys.sort_unstable();
         keys
     }
 
-    pub fn values_mut(&mut self) -> &mut [T] {
+    pub(crate) fn values_mut(&mut self) -> &mut [T] {
         &mut self.values
     }
 
     #[inline(always)]
-    pub fn prefetch_index(&self, key: KeyId) {
+    pub(crate) fn prefetch_index(&self, key: KeyId) {
         prefetch_entry(&self.slots, key.index());
     }
 
     #[inline(always)]
-    pub fn prefetch(&self, key: KeyId) {
+    pub(crate) fn prefetch(&self, key: KeyId) {
         prefetch_entry(&self.values, self.value_index(key));
     }
 }

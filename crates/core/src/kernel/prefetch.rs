@@ -7,11 +7,11 @@
 const CACHE_LINE_BYTES: usize = 64;
 
 /// The key count below which state stays cached without prefetching.
-pub const PREFETCH_MIN_KEYS: u32 = 1_024;
+pub(crate) const PREFETCH_MIN_KEYS: u32 = 1_024;
 
 /// Prefetches a value. The address need not be valid.
 #[inline(always)]
-pub fn prefetch<T>(value: *const T) {
+pub(crate) fn prefetch<T>(value: *const T) {
     let load = |offset| branches::prefetch_read_data::<u8, 0>(value.cast::<u8>().wrapping_add(offset));
     for line in 0..size_of::<T>().div_ceil(CACHE_LINE_BYTES) {
         load(line * CACHE_LINE_BYTES);
@@ -23,6 +23,6 @@ pub fn prefetch<T>(value: *const T) {
 
 /// Prefetches `table[index]`. The index may be out of bounds.
 #[inline(always)]
-pub fn prefetch_entry<T>(table: &[T], index: usize) {
+pub(crate) fn prefetch_entry<T>(table: &[T], index: usize) {
     prefetch(table.as_ptr().wrapping_add(index));
 }

@@ -25,11 +25,11 @@ pub struct Sampler(Inner);
 
 /// Samplers shared between runs, so that their quantile tables are computed only once.
 #[derive(Clone, Debug, Default)]
-pub struct SamplerCache(Vec<(Dist, Sampler)>);
+pub(crate) struct SamplerCache(Vec<(Dist, Sampler)>);
 
 impl SamplerCache {
     /// Compiles each distinct distribution once.
-    pub fn from_dists<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> SamplerCache {
+    pub(crate) fn from_dists<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> SamplerCache {
         let mut cache = SamplerCache::default();
         for dist in dists {
             if cache.find(dist).is_none() {
@@ -40,7 +40,7 @@ impl SamplerCache {
     }
 
     /// Returns the cached sampler for `dist`, or compiles a new one. Both yield identical values.
-    pub fn get(&self, dist: &Dist) -> Sampler {
+    pub(crate) fn get(&self, dist: &Dist) -> Sampler {
         self.find(dist).cloned().unwrap_or_else(|| dist.compile())
     }
 

@@ -22,7 +22,7 @@ impl<K, V> Default for SessionMap<K, V> {
 impl<K: Eq + Hash, V> SessionMap<K, V> {
     /// Inserts an entry. `key` must not already be present.
     #[inline]
-    pub fn insert(&mut self, session: SessionId, key: K, value: V) {
+    pub(crate) fn insert(&mut self, session: SessionId, key: K, value: V) {
         match self.slots.get_mut(session.index()) {
             Some(free @ None) => *free = Some((key, value)),
             _ => self.insert_slow(session, key, value),
@@ -40,7 +40,7 @@ impl<K: Eq + Hash, V> SessionMap<K, V> {
     }
 
     #[inline]
-    pub fn get(&self, session: SessionId, key: K) -> Option<&V> {
+    pub(crate) fn get(&self, session: SessionId, key: K) -> Option<&V> {
         match self.slots.get(session.index())? {
             Some((stored_key, value)) if *stored_key == key => Some(value),
             _ if self.overflow.is_empty() => None,
@@ -53,7 +53,7 @@ impl<K: Eq + Hash, V> SessionMap<K, V> {
         self.overflow.get(&key)
     }
 
-    pub fn get_mut(&mut self, session: SessionId, key: K) -> Option<&mut V> {
+    pub(crate) fn get_mut(&mut self, session: SessionId, key: K) -> Option<&mut V> {
         match self.slots.get_mut(session.index())? {
             Some((stored_key, value)) if *stored_key == key => Some(value),
             _ => self.overflow.get_mut(&key),
@@ -61,7 +61,7 @@ impl<K: Eq + Hash, V> SessionMap<K, V> {
     }
 
     #[inline]
-    pub fn remove(&mut self, session: SessionId, key: K) -> Option<V> {
+    pub(crate) fn remove(&mut self, session: SessionId, key: K) -> Option<V> {
         match self.slots.get_mut(session.index())?.take_if(|(stored_key, _)| *stored_key == key) {
             Some((_, value)) => Some(value),
             None => self.remove_overflow(key),
@@ -73,7 +73,7 @@ impl<K: Eq + Hash, V> SessionMap<K, V> {
         self.overflow.remove(&key)
     }
 
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.slots.iter().flatten().count() + self.overflow.len()
     }
 }

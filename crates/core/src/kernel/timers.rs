@@ -33,7 +33,7 @@ impl<T> Lane<T> {
 
 /// Pending timers, ordered by (time, sequence number).
 #[derive(Clone, Debug)]
-pub struct Timers<T> {
+pub(crate) struct Timers<T> {
     lanes: Vec<Lane<T>>,
     /// The smallest head key of any lane, and that lane's index.
     min_head: (SortKey, usize),
@@ -47,7 +47,7 @@ impl<T> Default for Timers<T> {
 
 impl<T> Timers<T> {
     /// Creates an empty timer set.
-    pub fn new() -> Timers<T> {
+    pub(crate) fn new() -> Timers<T> {
         Timers { lanes: Vec::new(), min_head: (NEVER, 0) }
     }
 
@@ -57,7 +57,7 @@ impl<T> Timers<T> {
     /// # Panics
     /// If `now` goes backwards.
     #[inline(always)]
-    pub fn set(&mut self, now: SimTime, after: Span, seq: u64, payload: T, is_live: impl Fn(&T) -> bool) {
+    pub(crate) fn set(&mut self, now: SimTime, after: Span, seq: u64, payload: T, is_live: impl Fn(&T) -> bool) {
         let lane_index = self.lanes.iter().position(|lane| lane.after == after).unwrap_or_else(|| {
             self.lanes.push(Lane { after, pending: VecDeque::new(), prune_at: MIN_PRUNE_LEN });
             self.lanes.len() - 1

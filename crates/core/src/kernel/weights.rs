@@ -37,7 +37,7 @@ impl Default for KeyWeights {
 
 impl KeyWeights {
     #[inline]
-    pub fn weight(&self, key: KeyId) -> u64 {
+    pub(crate) fn weight(&self, key: KeyId) -> u64 {
         if self.strata.is_empty() { self.default_weight } else { self.stratum_weight(key) }
     }
 
@@ -48,7 +48,7 @@ impl KeyWeights {
     }
 
     /// Returns the number of real keys represented by the run's `key_count` keys.
-    pub fn total(&self, key_count: u32) -> u64 {
+    pub(crate) fn total(&self, key_count: u32) -> u64 {
         let unstratified = key_count - self.strata.last().map_or(0, |last| last.first + last.count);
         let in_strata: u64 = self.strata.iter().map(|stratum| u64::from(stratum.count) * stratum.weight).sum();
         in_strata + u64::from(unstratified) * self.default_weight

@@ -22,21 +22,21 @@ pub(crate) struct Cohorts {
 
 impl Cohorts {
     /// Creates the table. ID 0, like the empty mask, counts nowhere.
-    pub fn new(bucket_length: Span) -> Cohorts {
+    pub(super) fn new(bucket_length: Span) -> Cohorts {
         Cohorts { bucket_length, bucket: 0, cohorts: vec![(0, u32::MAX, None)], ids: BTreeMap::new() }
     }
 
-    pub fn on_due(&mut self, due_at: SimTime) {
+    pub(super) fn on_due(&mut self, due_at: SimTime) {
         self.bucket = u32::try_from(due_at.0 / self.bucket_length.0).unwrap_or(u32::MAX);
     }
 
-    pub fn bucket(&self) -> u32 {
+    pub(super) fn bucket(&self) -> u32 {
         self.bucket
     }
 
     /// Returns the cohort ID of the operation being observed.
     #[inline(never)]
-    pub fn intern(&mut self, windows: u64, region: Option<GroupId>) -> u64 {
+    pub(super) fn intern(&mut self, windows: u64, region: Option<GroupId>) -> u64 {
         let cohort = (windows, self.bucket, region);
         if self.cohorts.last() == Some(&cohort) {
             return self.cohorts.len() as u64 - 1;
@@ -47,7 +47,7 @@ impl Cohorts {
         })
     }
 
-    pub fn get(&self, id: u64) -> Cohort {
+    pub(super) fn get(&self, id: u64) -> Cohort {
         self.cohorts[id as usize]
     }
 }

@@ -34,7 +34,7 @@ pub(super) struct DeferredEntries {
 }
 
 impl DeferredEntries {
-    pub fn new(config: &RunConfig) -> DeferredEntries {
+    pub(super) fn new(config: &RunConfig) -> DeferredEntries {
         let [before, during] = [WindowSpan::Before, WindowSpan::During].map(|span| config.window_mask(span));
         DeferredEntries {
             undecided_mask: before,
@@ -48,13 +48,13 @@ impl DeferredEntries {
 
     /// Buffers an event of the operation being observed.
     #[inline(never)]
-    pub fn defer(&mut self, slot: TallySlot, session: SessionId, entry: TallyEvent) {
+    pub(super) fn defer(&mut self, slot: TallySlot, session: SessionId, entry: TallyEvent) {
         self.entries.push(DeferredEntry { due_at: self.current_due_at, session, slot, entry });
     }
 
     /// Drains the remaining entries, each with whether its operation is still in flight. An update's parts, or a
     /// multi-get's gets, count as one operation.
-    pub fn drain_at_first_fault(&mut self, now: SimTime) -> Vec<(DeferredEntry, bool)> {
+    pub(super) fn drain_at_first_fault(&mut self, now: SimTime) -> Vec<(DeferredEntry, bool)> {
         self.undecided_mask = 0;
         self.first_fault_at = now;
         let mut in_flight: BTreeMap<_, i64> = BTreeMap::new();
@@ -73,7 +73,7 @@ impl DeferredEntries {
 
     /// Returns the windows for something that began in `windows` and ends now: `during` replaces `before` once the
     /// first fault has begun.
-    pub fn final_windows(&self, windows: u64) -> u64 {
+    pub(super) fn final_windows(&self, windows: u64) -> u64 {
         if self.undecided_mask == 0 && windows & self.before_mask != 0 {
             windows & !self.before_mask | self.during_mask
         } else {

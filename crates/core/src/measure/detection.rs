@@ -10,7 +10,7 @@ use crate::kernel::time::SimTime;
 
 /// Tracks all suspicions of a run.
 #[derive(Clone, Debug, Default)]
-pub struct DetectionTracker {
+pub(crate) struct DetectionTracker {
     nodes: Vec<NodeState>,
     /// Sums over running members, then over members that are down.
     sums: [MemberSums; 2],
@@ -70,7 +70,7 @@ struct FalseSuspicion {
 
 /// Failure detection statistics for an interval.
 #[derive(Clone, Debug, Default)]
-pub struct DetectionTotals {
+pub(crate) struct DetectionTotals {
     /// Nanoseconds summed over ordered pairs of running members: `[suspected, total]`.
     false_suspicion_time: [u128; 2],
     /// Nanoseconds summed over each member and each pair of other running members: `[disagreeing, total]`.
@@ -83,7 +83,7 @@ pub struct DetectionTotals {
 }
 
 impl DetectionTracker {
-    pub fn new(node_count: u32, members: &[NodeId]) -> DetectionTracker {
+    pub(crate) fn new(node_count: u32, members: &[NodeId]) -> DetectionTracker {
         let mut detection =
             DetectionTracker { nodes: vec![NodeState::default(); node_count as usize], ..Default::default() };
         for member in members {
@@ -135,7 +135,7 @@ impl DetectionTracker {
     }
 
     /// Records that the `all` window opened or closed.
-    pub fn set_measured(&mut self, now: SimTime, is_open: bool) {
+    pub(crate) fn set_measured(&mut self, now: SimTime, is_open: bool) {
         self.advance(now);
         self.is_measured = is_open;
     }
@@ -146,7 +146,7 @@ impl DetectionTracker {
         are_members && node != peer && !self.active_suspicions.contains_key(&(node, peer))
     }
 
-    pub fn on_suspected(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
+    pub(crate) fn on_suspected(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
         if node == peer || self.active_suspicions.contains_key(&(node, peer)) {
             return;
         }
@@ -166,7 +166,7 @@ impl DetectionTracker {
         }
     }
 
-    pub fn on_trusted(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
+    pub(crate) fn on_trusted(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
         self.advance(now);
         let Some(false_suspicion) = self.active_suspicions.remove(&(node, peer)) else { return };
         let observer = self.nodes[node.index()];
@@ -214,7 +214,7 @@ impl DetectionTracker {
     }
 
     /// Records a crash, which clears the node's suspicions, or a pause, which keeps them.
-    pub fn on_down(&mut self, now: SimTime, node: NodeId, has_crashed: bool) {
+    pub(crate) fn on_down(&mut self, now: SimTime, node: NodeId, has_crashed: bool) {
         if has_crashed {
             for peer in self.peers_suspected_by(node) {
                 self.on_trusted(now, node, peer);
@@ -241,17 +241,17 @@ impl DetectionTracker {
         }
     }
 
-    pub fn on_up(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn on_up(&mut self, now: SimTime, node: NodeId) {
         self.end_outage(node);
         self.set_node_state(now, node, NodeState { is_down: false, ..self.nodes[node.index()] });
     }
 
-    pub fn set_member(&mut self, now: SimTime, node: NodeId, is_member: bool) {
+    pub(crate) fn set_member(&mut self, now: SimTime, node: NodeId, is_member: bool) {
         self.set_node_state(now, node, NodeState { is_member, ..self.nodes[node.index()] });
     }
 
     /// Ends the run. Returns the censored durations: ongoing false suspicions and undetected crashes.
-    pub fn finish(&mut self, now: SimTime) -> DetectionTotals {
+    pub(crate) fn finish(&mut self, now: SimTime) -> DetectionTotals {
         self.take_recent(now);
         for FalseSuspicion { since, is_measured } in
             self.active_suspicions.values().flatten().copied().collect::<Vec<_>>()
@@ -275,7 +275,7 @@ impl DetectionTracker {
     }
 
     /// Returns the totals since the last call.
-    pub fn take_recent(&mut self, now: SimTime) -> DetectionTotals {
+    pub(crate) fn take_recent(&mut self, now: SimTime) -> DetectionTotals {
         self.advance(now);
         std::mem::take(&mut self.recent)
     }
@@ -292,7 +292,7 @@ fn fraction([numerator, denominator]: [u128; 2]) -> Option<f64> {
 }
 
 impl DetectionTotals {
-    pub fn merge(&mut self, other: &DetectionTotals) {
+    pub(crate) fn merge(&mut self, other: &DetectionTotals) {
         add(&mut self.false_suspicion_time, other.false_suspicion_time);
         add(&mut self.disagreement_time, other.disagreement_time);
         add(&mut self.suspicions, other.suspicions);
@@ -301,18 +301,18 @@ impl DetectionTotals {
     }
 
     /// Returns the fraction of time that a running member is suspected, averaged over observers.
-    pub fn false_positive_time_fraction(&self) -> Option<f64> {
+    pub(crate) fn false_positive_time_fraction(&self) -> Option<f64> {
         fraction(self.false_suspicion_time)
     }
 
     /// Returns the fraction of suspicions that were false, if there were any.
-    pub fn false_suspicion_fraction(&self) -> Option<f64> {
+    pub(crate) fn false_suspicion_fraction(&self) -> Option<f64> {
         let [total, false_count] = self.suspicions;
         (total > 0).then(|| false_count as f64 / total as f64)
     }
 
     /// Returns the fraction of running-member pairs that disagree about a third member, averaged over members and time.
-    pub fn disagreement_fraction(&self) -> Option<f64> {
+    pub(crate) fn disagreement_fraction(&self) -> Option<f64> {
         fraction(self.disagreement_time)
     }
 }

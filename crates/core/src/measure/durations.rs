@@ -85,11 +85,11 @@ pub(crate) struct CensoredDurations<const B: u32> {
 }
 
 impl<const B: u32> CensoredDurations<B> {
-    pub fn as_pair(&self) -> [&DurationStats<B>; 2] {
+    pub(crate) fn as_pair(&self) -> [&DurationStats<B>; 2] {
         [&self.completed, &self.unfinished]
     }
 
-    pub fn merge(&mut self, other: &CensoredDurations<B>) {
+    pub(crate) fn merge(&mut self, other: &CensoredDurations<B>) {
         self.completed.add(&other.completed);
         self.unfinished.add(&other.unfinished);
     }

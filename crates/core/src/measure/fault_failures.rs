@@ -39,20 +39,20 @@ pub(super) struct FaultFailureTracker {
 }
 
 impl FaultFailureTracker {
-    pub fn on_fault_start(&mut self, now: SimTime, step: u32, first_iteration: u32) {
+    pub(super) fn on_fault_start(&mut self, now: SimTime, step: u32, first_iteration: u32) {
         let step_index = *self.step_indices.entry(first_iteration).or_insert(self.step_counts.len());
         self.step_counts.resize(self.step_indices.len(), [0; 2]);
         self.active.push(Outage { step, step_index, from: now, to: now, failed: FailureCounts::default() });
     }
 
-    pub fn on_fault_end(&mut self, now: SimTime, step: u32) {
+    pub(super) fn on_fault_end(&mut self, now: SimTime, step: u32) {
         if let Some(index) = self.active.iter().position(|outage| outage.step == step) {
             self.ended.push(Outage { to: now, ..self.active.remove(index) });
         }
     }
 
     /// Records the failure of an operation that began at `started_at`.
-    pub fn on_operation_failed(&mut self, started_at: SimTime) {
+    pub(super) fn on_operation_failed(&mut self, started_at: SimTime) {
         let recently_ended = self.ended.iter_mut().rev().take_while(|outage| outage.to >= started_at);
         let mut overlaps_fault = false;
         for outage in self.active.iter_mut().chain(recently_ended) {
@@ -66,7 +66,7 @@ impl FaultFailureTracker {
     }
 
     /// Returns the failures during the fault of `step` that spanned `from..to`.
-    pub fn failures_for_fault(&self, step: u32, from: SimTime, to: Option<SimTime>) -> FailureCounts {
+    pub(super) fn failures_for_fault(&self, step: u32, from: SimTime, to: Option<SimTime>) -> FailureCounts {
         // Use binary search, because there may be a million ended faults.
         let first = self.ended.partition_point(|outage| to.is_some_and(|to| outage.to < to));
         let mut candidates = self.active.iter().chain(&self.ended[first..]);
@@ -76,7 +76,7 @@ impl FaultFailureTracker {
     }
 
     /// Counts failures during the given step's faults (`None`: any step). Returns `None` if no such fault occurred.
-    pub fn failures_for_step(&self, first_iteration: Option<u32>) -> Option<u64> {
+    pub(super) fn failures_for_step(&self, first_iteration: Option<u32>) -> Option<u64> {
         match first_iteration {
             Some(step) => Some(self.step_counts[*self.step_indices.get(&step)?][0]),
             None => (!self.step_indices.is_empty()).then_some(self.failed),

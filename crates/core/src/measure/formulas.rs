@@ -58,7 +58,7 @@ pub(super) enum LatencyKind {
 
 impl<'a> MetricContext<'a> {
     /// Creates a context from the data available once an interval's operations have ended.
-    pub fn new(
+    pub(super) fn new(
         config: &'a MetricConfig,
         tally: &'a Tally,
         window: &'a WindowTotals,
@@ -80,16 +80,16 @@ impl<'a> MetricContext<'a> {
         }
     }
 
-    pub fn run(&self) -> &'a RunMetrics {
+    pub(super) fn run(&self) -> &'a RunMetrics {
         self.run.expect("this metric is only evaluated after the run ends")
     }
 
-    pub fn stats(&self) -> Cow<'a, Stats> {
+    pub(super) fn stats(&self) -> Cow<'a, Stats> {
         self.stats.map_or_else(|| Cow::Owned(self.window.stats(self.scope.nodes.as_deref())), Cow::Borrowed)
     }
 
     /// Returns the numerator of a rate metric, or `None` for other metrics.
-    pub fn rate_event_count(&self, metric: &Metric) -> Option<u64> {
+    pub(super) fn rate_event_count(&self, metric: &Metric) -> Option<u64> {
         Some(match *metric {
             Metric::Rate(op) => {
                 self.tally.started_and_ok(op as usize)[0] - self.tally.crossings.early_arrivals[op as usize]
@@ -103,7 +103,7 @@ impl<'a> MetricContext<'a> {
         })
     }
 
-    pub fn rate(&self, metric: &Metric, events: u64) -> WeightedValue {
+    pub(super) fn rate(&self, metric: &Metric, events: u64) -> WeightedValue {
         let seconds = match metric {
             Metric::Rate(_) => {
                 self.active_seconds(&self.window.clipped_to_due_time(), |activity| activity.offered_until)
@@ -114,7 +114,7 @@ impl<'a> MetricContext<'a> {
     }
 
     /// Returns the sample count behind a windowed distribution statistic, or 0 for other metrics.
-    pub fn sample_count(&self, metric: &Metric) -> u64 {
+    pub(super) fn sample_count(&self, metric: &Metric) -> u64 {
         let tally = self.tally;
         match metric.row() {
             Metric::CopiesAtAck(_)
@@ -137,7 +137,7 @@ impl<'a> MetricContext<'a> {
     }
 
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
-    pub fn value(&self, metric: &Metric) -> WeightedValue {
+    pub(super) fn value(&self, metric: &Metric) -> WeightedValue {
         let &MetricContext { config, tally, all_clients_tally, window, scope, .. } = self;
         let run = || self.run();
         let end = || &self.run().end;
@@ -658,11 +658,11 @@ impl<'a> MetricContext<'a> {
         judged.shadowed_count(self.scope.window, self.bucket, self.scope.client)
     }
 
-    pub fn acked_writes(&self) -> u64 {
+    pub(super) fn acked_writes(&self) -> u64 {
         [MetricOp::Put, MetricOp::Delete].iter().map(|op| self.tally.started_and_ok(*op as usize)[1]).sum()
     }
 
-    pub fn shadowed_fraction(&self, acked: u64) -> WeightedValue {
+    pub(super) fn shadowed_fraction(&self, acked: u64) -> WeightedValue {
         self.judged(|judged| ratio(self.shadowed(judged) as f64, acked as f64))
     }
 

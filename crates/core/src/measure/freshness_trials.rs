@@ -82,7 +82,7 @@ impl Trial {
 
 /// A pair whose threshold is known.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct TrialOutcome {
+pub(crate) struct TrialOutcome {
     pub group: usize,
     /// Windows that were open when the read began.
     pub windows: u64,
@@ -92,7 +92,7 @@ pub struct TrialOutcome {
 
 /// Tracks pairs for all groups that write new keys and read them back.
 #[derive(Clone, Debug)]
-pub struct FreshnessTrials {
+pub(crate) struct FreshnessTrials {
     group_makes_pairs: Vec<bool>,
     pending: BTreeMap<KeyId, Trial>,
 }
@@ -101,7 +101,7 @@ impl FreshnessTrials {
     /// Returns `None` unless some group makes pairs whose thresholds depend on message delays alone. That rules out
     /// read repair (reads propagate writes), hints (stand-ins respond from them) and queues (requests wait for each
     /// other).
-    pub fn new(config: &RunConfig) -> Option<FreshnessTrials> {
+    pub(crate) fn new(config: &RunConfig) -> Option<FreshnessTrials> {
         let Config { read_repair, hints, storage, .. } = &config.node;
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();
         if read_repair.is_some()
@@ -119,7 +119,7 @@ impl FreshnessTrials {
     }
 
     /// Records the start of an operation in the given `windows`.
-    pub fn on_started(&mut self, kind: OpKind, op: OpId, group: usize, key: KeyId, windows: u64) {
+    pub(crate) fn on_started(&mut self, kind: OpKind, op: OpId, group: usize, key: KeyId, windows: u64) {
         if !self.makes_pairs(group) {
             return;
         }
@@ -162,13 +162,13 @@ impl FreshnessTrials {
     }
 
     /// Records that a replica stored a version of `key`.
-    pub fn on_stored(&mut self, now: SimTime, node: NodeId, key: KeyId) -> Option<TrialOutcome> {
+    pub(crate) fn on_stored(&mut self, now: SimTime, node: NodeId, key: KeyId) -> Option<TrialOutcome> {
         record_first(&mut self.pending.get_mut(&key)?.stored_at, node, now);
         self.close_if_decided(key)
     }
 
     /// Records that a node lost `key`, or all keys if `None`.
-    pub fn on_data_lost(&mut self, node: NodeId, key: Option<KeyId>) {
+    pub(crate) fn on_data_lost(&mut self, node: NodeId, key: Option<KeyId>) {
         let forget = |trial: &mut Trial| trial.stored_at.retain(|(other, _)| *other != node);
         match key {
             Some(key) => self.pending.get_mut(&key).into_iter().for_each(forget),
@@ -177,21 +177,21 @@ impl FreshnessTrials {
     }
 
     /// Records that a replica served a read.
-    pub fn on_read_served(&mut self, now: SimTime, node: NodeId, op: OpId, key: KeyId) {
+    pub(crate) fn on_read_served(&mut self, now: SimTime, node: NodeId, op: OpId, key: KeyId) {
         if let Some(trial) = self.trial_for_read(op, key) {
             record_first(&mut trial.served_at, node, now);
         }
     }
 
     /// Records the replicas whose responses form a read's result.
-    pub fn on_read_quorum(&mut self, op: OpId, key: KeyId, from: &[NodeId]) {
+    pub(crate) fn on_read_quorum(&mut self, op: OpId, key: KeyId, from: &[NodeId]) {
         if let Some(trial) = self.trial_for_read(op, key) {
             trial.read_quorum = from.into();
         }
     }
 
     /// Records the end of an operation.
-    pub fn on_finished(&mut self, finished: &FinishedOperation<'_>) -> Option<TrialOutcome> {
+    pub(crate) fn on_finished(&mut self, finished: &FinishedOperation<'_>) -> Option<TrialOutcome> {
         let key = finished.key;
         let trial = self.pending.get_mut(&key)?;
         let ok = finished.outcome == Outcome::Ok;
@@ -216,7 +216,7 @@ impl FreshnessTrials {
     }
 
     /// Ends the run. Replicas that still lack the write are treated as never receiving it.
-    pub fn finish(self) -> impl Iterator<Item = TrialOutcome> {
+    pub(crate) fn finish(self) -> impl Iterator<Item = TrialOutcome> {
         self.pending.into_values().filter_map(|trial| trial_outcome(&trial))
     }
 }

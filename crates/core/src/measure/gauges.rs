@@ -27,7 +27,7 @@ pub(super) struct ClusterGauges {
 
 impl ClusterGauges {
     /// Returns the highest gauge value among `nodes`, or among all nodes if `None`.
-    pub fn peak(&self, nodes: Option<&[NodeId]>, gauge: fn(&Peaks) -> u64) -> u64 {
+    pub(super) fn peak(&self, nodes: Option<&[NodeId]>, gauge: fn(&Peaks) -> u64) -> u64 {
         let in_scope =
             self.peaks.iter().zip(0..).filter(|(_, node)| nodes.is_none_or(|nodes| nodes.contains(&NodeId(*node))));
         in_scope.map(|(peaks, _)| gauge(peaks)).max().unwrap_or(0)
@@ -42,7 +42,7 @@ pub(super) struct GaugeRecorder {
 }
 
 impl GaugeRecorder {
-    pub fn new(windows: usize, wanted: &[Metric]) -> GaugeRecorder {
+    pub(super) fn new(windows: usize, wanted: &[Metric]) -> GaugeRecorder {
         GaugeRecorder {
             intervals: IntervalAccumulators::new(windows),
             keeps_nodes: wanted.iter().any(Metric::has_nodes),
@@ -50,7 +50,7 @@ impl GaugeRecorder {
     }
 
     /// Records the period since the last boundary in every open window and bucket.
-    pub fn record(&mut self, now: SimTime, snapshot: &GaugeSnapshot, detection: &DetectionTotals) {
+    pub(super) fn record(&mut self, now: SimTime, snapshot: &GaugeSnapshot, detection: &DetectionTotals) {
         let has_elapsed = now > self.intervals.last_boundary();
         for totals in self.intervals.active_at_mut(now) {
             totals.detection.merge(detection);
@@ -71,7 +71,7 @@ impl GaugeRecorder {
     }
 
     /// Adds durations censored by the end of the run to the intervals open until then.
-    pub fn record_unfinished(&mut self, end: SimTime, detection: &DetectionTotals) {
+    pub(super) fn record_unfinished(&mut self, end: SimTime, detection: &DetectionTotals) {
         for totals in self.intervals.active_at_mut(SimTime(end.0.saturating_sub(1))) {
             totals.detection.merge(detection);
         }
@@ -98,7 +98,7 @@ pub(crate) struct ReplicaGaugeRecorder {
 }
 
 impl ReplicaGaugeRecorder {
-    pub fn new(windows: usize, wanted: &[Metric]) -> ReplicaGaugeRecorder {
+    pub(crate) fn new(windows: usize, wanted: &[Metric]) -> ReplicaGaugeRecorder {
         let needs_writes = |metric: &Metric| {
             matches!(metric.distribution(), Some(Distribution::CopiesAtAck | Distribution::Vulnerability))
         };
@@ -111,7 +111,7 @@ impl ReplicaGaugeRecorder {
 
     /// Records that `keys` keys have been divergent since the last call. Ignores zero-length periods.
     #[inline(never)]
-    pub fn record_divergence(&mut self, now: SimTime, keys: u64) {
+    pub(crate) fn record_divergence(&mut self, now: SimTime, keys: u64) {
         let elapsed = now.since(std::mem::replace(&mut self.counted_to, now)).0;
         if elapsed > 0 {
             for totals in self.intervals.active_at_mut(now) {
@@ -123,7 +123,7 @@ impl ReplicaGaugeRecorder {
     }
 
     #[inline(never)]
-    pub fn record_write(&mut self, acked_at: SimTime, update: &dyn Fn(&mut ReplicaGauges)) {
+    pub(crate) fn record_write(&mut self, acked_at: SimTime, update: &dyn Fn(&mut ReplicaGauges)) {
         if self.keeps_writes {
             self.intervals.active_at_mut(acked_at).for_each(update);
         }
@@ -136,22 +136,22 @@ impl<'a> MetricContext<'a> {
         self.run?.recorder.gauges.as_ref()?.intervals.get(self.scope.window, self.bucket)
     }
 
-    pub fn replica_gauges(&self) -> Option<&'a ReplicaGauges> {
+    pub(super) fn replica_gauges(&self) -> Option<&'a ReplicaGauges> {
         self.run?.judged()?.gauges.as_ref()?.intervals.get(self.scope.window, self.bucket)
     }
 
-    pub fn peak(&self, gauge: fn(&Peaks) -> u64, run_peak: fn(&Stats) -> u64) -> u64 {
+    pub(super) fn peak(&self, gauge: fn(&Peaks) -> u64, run_peak: fn(&Stats) -> u64) -> u64 {
         let whole_run = || self.final_stats().map(run_peak).max().unwrap_or(0);
         self.cluster_gauges().map_or_else(whole_run, |gauges| gauges.peak(self.scope.nodes.as_deref(), gauge))
     }
 
     /// Returns each in-scope node's totals at the end of the run, after the `all` window.
-    pub fn final_stats(&self) -> impl Iterator<Item = &'a Stats> {
+    pub(super) fn final_stats(&self) -> impl Iterator<Item = &'a Stats> {
         let in_scope = |node: u32| self.scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(&NodeId(node)));
         self.run().end().nodes.iter().zip(0..).filter(move |(_, node)| in_scope(*node)).map(|(stats, _)| stats)
     }
 
-    pub fn views(&self) -> ViewGauges {
+    pub(super) fn views(&self) -> ViewGauges {
         let end = self.run().end();
         self.cluster_gauges().and_then(|gauges| gauges.views).unwrap_or(ViewGauges {
             agreement: end.agreement_end,
@@ -161,16 +161,16 @@ impl<'a> MetricContext<'a> {
         })
     }
 
-    pub fn detection(&self) -> &'a DetectionTotals {
+    pub(super) fn detection(&self) -> &'a DetectionTotals {
         self.cluster_gauges().map_or(&self.run().recorder.detection.totals, |gauges| &gauges.detection)
     }
 
-    pub fn copies_at_ack(&self, judged: &'a CheckerMetrics) -> &'a CountStats {
+    pub(super) fn copies_at_ack(&self, judged: &'a CheckerMetrics) -> &'a CountStats {
         self.replica_gauges().map_or(&judged.copies_at_ack, |gauges| &gauges.copies_at_ack)
     }
 
     /// Returns the `[completed, unfinished]` vulnerability durations.
-    pub fn vulnerability(&self, judged: &'a CheckerMetrics) -> [&'a DurationStats<9>; 2] {
+    pub(super) fn vulnerability(&self, judged: &'a CheckerMetrics) -> [&'a DurationStats<9>; 2] {
         let completed = judged.completed_vulnerability.as_ref().unwrap_or(&judged.vulnerability);
         self.replica_gauges()
             .map_or([completed, &judged.unfinished_vulnerability], |gauges| gauges.vulnerability.as_pair())

@@ -25,7 +25,7 @@ struct Backlog {
 }
 
 #[derive(Clone, Debug)]
-pub struct HintDrainTracker {
+pub(super) struct HintDrainTracker {
     /// Keyed by step.
     faults: BTreeMap<u32, ReachabilityFault>,
     /// The steps whose faults are active.
@@ -42,7 +42,7 @@ pub struct HintDrainTracker {
 }
 
 impl HintDrainTracker {
-    pub fn new(config: &RunConfig) -> HintDrainTracker {
+    pub(super) fn new(config: &RunConfig) -> HintDrainTracker {
         HintDrainTracker {
             faults: if config.node.hints.is_some() { ReachabilityFault::by_step(config) } else { BTreeMap::new() },
             active: Vec::new(),
@@ -90,14 +90,14 @@ impl HintDrainTracker {
         }
     }
 
-    pub fn on_hint_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
+    pub(super) fn on_hint_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
         if self.backlogs.entry(owner).or_default().holders.insert(holder) {
             self.start_timer(now, owner);
         }
     }
 
     /// Records that `holder` delivered, dropped or lost hints for `owner`.
-    pub fn on_hint_removed(&mut self, now: SimTime, holder: NodeInspector<'_>, owner: NodeId) {
+    pub(super) fn on_hint_removed(&mut self, now: SimTime, holder: NodeInspector<'_>, owner: NodeId) {
         let Some(backlog) = self.backlogs.get_mut(&owner) else { return };
         if holder.hints().oldest_of(owner).is_none()
             && backlog.holders.remove(&holder.id())
@@ -108,28 +108,28 @@ impl HintDrainTracker {
         }
     }
 
-    pub fn on_data_lost(&mut self, now: SimTime, holder: NodeInspector<'_>) {
+    pub(super) fn on_data_lost(&mut self, now: SimTime, holder: NodeInspector<'_>) {
         for owner in self.backlogs.keys().copied().collect::<Vec<_>>() {
             self.on_hint_removed(now, holder, owner);
         }
     }
 
-    pub fn on_down(&mut self, node: NodeId) {
+    pub(super) fn on_down(&mut self, node: NodeId) {
         self.down.insert(node);
     }
 
-    pub fn on_up(&mut self, now: SimTime, node: NodeId) {
+    pub(super) fn on_up(&mut self, now: SimTime, node: NodeId) {
         self.down.remove(&node);
         self.on_recovery(now, Recovery::Up(node));
     }
 
-    pub fn on_fault_start(&mut self, step: u32) {
+    pub(super) fn on_fault_start(&mut self, step: u32) {
         if self.faults.contains_key(&step) {
             self.active.push(step);
         }
     }
 
-    pub fn on_fault_end(&mut self, now: SimTime, step: u32, had_effect: bool) {
+    pub(super) fn on_fault_end(&mut self, now: SimTime, step: u32, had_effect: bool) {
         let Some(index) = self.active.iter().position(|active| *active == step) else { return };
         self.active.swap_remove(index);
         // A partition that dropped nothing may still have kept a timer from starting.
@@ -139,7 +139,7 @@ impl HintDrainTracker {
     }
 
     /// Returns the longest time any owner waited for its hints. Call after the run ends.
-    pub fn max_drain_time(&self) -> MetricValue {
+    pub(super) fn max_drain_time(&self) -> MetricValue {
         let is_waiting = |(owner, backlog): (&NodeId, &Backlog)| {
             backlog.since.is_some()
                 || self.down.contains(owner)
@@ -153,7 +153,7 @@ impl HintDrainTracker {
     }
 
     /// Returns the earliest recovery time among owners with pending hints.
-    pub fn waiting_since(&self) -> Option<SimTime> {
+    pub(super) fn waiting_since(&self) -> Option<SimTime> {
         self.backlogs.values().filter_map(|backlog| backlog.since).min()
     }
 }

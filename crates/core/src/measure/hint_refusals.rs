@@ -33,7 +33,7 @@ pub(super) struct HintRefusals {
 
 impl HintRefusals {
     /// Records that a hint was offered to a node, which supersedes any earlier refusal.
-    pub fn on_hint_offered(&mut self, hint: (WriteId, NodeId)) {
+    pub(super) fn on_hint_offered(&mut self, hint: (WriteId, NodeId)) {
         let Some(HintRefusal { node, windows, bucket }) =
             self.latest.iter_mut().find_map(|generation| generation.remove(&hint))
         else {
@@ -45,7 +45,7 @@ impl HintRefusals {
         }
     }
 
-    pub fn on_refused(&mut self, now: SimTime, hint: (WriteId, NodeId), refusal: HintRefusal) {
+    pub(super) fn on_refused(&mut self, now: SimTime, hint: (WriteId, NodeId), refusal: HintRefusal) {
         self.on_hint_offered(hint);
         if now.since(self.rotated_at) > RETENTION {
             self.latest[1] = std::mem::take(&mut self.latest[0]);
@@ -55,7 +55,7 @@ impl HintRefusals {
     }
 
     /// Subtracts redirected hints from the nodes' drop counts. Each write represents `sample` real ones.
-    pub fn adjust_dropped_counts(&self, windows: &mut [WindowTotals], sample: u64) {
+    pub(super) fn adjust_dropped_counts(&self, windows: &mut [WindowTotals], sample: u64) {
         for (&(mask, node), count) in &self.by_windows {
             for (_, window) in windows.iter_mut().enumerate().filter(|(index, _)| mask >> index & 1 == 1) {
                 let dropped = &mut window.nodes[node.index()].hints_dropped;
@@ -65,7 +65,7 @@ impl HintRefusals {
     }
 
     /// Counts the hints redirected in a series bucket by `nodes` (`None`: all nodes).
-    pub fn redirected_count(&self, bucket: u32, nodes: Option<&[NodeId]>) -> u64 {
+    pub(super) fn redirected_count(&self, bucket: u32, nodes: Option<&[NodeId]>) -> u64 {
         let entries = self.by_bucket.range((bucket, NodeId(0))..(bucket + 1, NodeId(0)));
         entries.filter(|((_, node), _)| nodes.is_none_or(|nodes| nodes.contains(node))).map(|(_, count)| count).sum()
     }

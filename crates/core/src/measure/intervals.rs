@@ -20,7 +20,7 @@ pub(crate) struct IntervalAccumulators<T> {
 }
 
 impl<T: Clone + Default> IntervalAccumulators<T> {
-    pub fn new(windows: usize) -> IntervalAccumulators<T> {
+    pub(crate) fn new(windows: usize) -> IntervalAccumulators<T> {
         IntervalAccumulators {
             segments: vec![Segment::default()],
             windows: vec![T::default(); windows],
@@ -29,7 +29,7 @@ impl<T: Clone + Default> IntervalAccumulators<T> {
     }
 
     /// Tracks window and bucket boundaries.
-    pub fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+    pub(crate) fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let mut next = Segment { from: now, ..self.segments[self.segments.len() - 1] };
         match *observation {
             Observation::WindowOpens { window, .. } => next.windows |= 1 << window,
@@ -44,12 +44,12 @@ impl<T: Clone + Default> IntervalAccumulators<T> {
     }
 
     /// Returns the time of the latest window or bucket boundary.
-    pub fn last_boundary(&self) -> SimTime {
+    pub(crate) fn last_boundary(&self) -> SimTime {
         self.segments[self.segments.len() - 1].from
     }
 
     /// Returns the accumulators open at `time`, except for the `all` window, which uses whole-run values.
-    pub fn active_at_mut(&mut self, time: SimTime) -> impl Iterator<Item = &mut T> {
+    pub(crate) fn active_at_mut(&mut self, time: SimTime) -> impl Iterator<Item = &mut T> {
         let Segment { windows, bucket, .. } =
             self.segments[self.segments.partition_point(|segment| segment.from <= time) - 1];
         let open = self.windows.iter_mut().enumerate().skip(1).filter(move |(window, _)| windows >> window & 1 == 1);
@@ -57,7 +57,7 @@ impl<T: Clone + Default> IntervalAccumulators<T> {
     }
 
     /// Returns the accumulator for `bucket` if given, otherwise for `window`; `None` for `all`.
-    pub fn get(&self, window: u32, bucket: Option<u32>) -> Option<&T> {
+    pub(crate) fn get(&self, window: u32, bucket: Option<u32>) -> Option<&T> {
         match bucket {
             Some(bucket) => self.buckets.get(bucket as usize),
             None if window == 0 => None,

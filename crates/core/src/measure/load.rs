@@ -29,7 +29,7 @@ fn work(kind: LoadKind, stats: &Stats, capacity: f64) -> f64 {
 
 /// Each node's share of the ring, independent of client load.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct RingOwnership {
+pub(crate) struct RingOwnership {
     /// The exact fraction of the key space that each node replicates; 0 for nodes without data.
     pub replica_fractions: Vec<f64>,
     /// The exact fraction for which each node is primary.
@@ -43,7 +43,7 @@ pub struct RingOwnership {
 
 impl RingOwnership {
     /// Fills in only `stores_data`, which is cheap.
-    pub fn from_initial_members(config: &RunConfig) -> RingOwnership {
+    pub(crate) fn from_initial_members(config: &RunConfig) -> RingOwnership {
         let mut stores_data = vec![false; config.node_names.len()];
         for node in config.ring.initial_members.iter().map(|node| node.index()) {
             stores_data[node] = capacity_of(&config.node.capacity, node) > 0.0;
@@ -87,7 +87,7 @@ impl RingOwnership {
 }
 
 /// Returns one kind of load for each participating node.
-pub fn node_loads(
+pub(crate) fn node_loads(
     kind: LoadKind,
     stats: &[Stats],
     capacity: &[f64],
@@ -126,7 +126,7 @@ pub(super) struct LazyMemberLoads {
 }
 
 impl LazyMemberLoads {
-    pub fn new(config: &RunConfig, end: &RunOutcome, last_ring: Option<ring::Ring>) -> LazyMemberLoads {
+    pub(super) fn new(config: &RunConfig, end: &RunOutcome, last_ring: Option<ring::Ring>) -> LazyMemberLoads {
         let may_change =
             config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }));
         let (n, per_region) =
@@ -141,7 +141,7 @@ impl LazyMemberLoads {
         }
     }
 
-    pub fn get_or_init(&self, end: &RunOutcome) -> &MemberLoads {
+    pub(super) fn get_or_init(&self, end: &RunOutcome) -> &MemberLoads {
         self.members.get_or_init(|| {
             let rules = (&self.per_region[..], self.placement.clone());
             let (ownership, min_domains) =
@@ -182,7 +182,7 @@ impl MemberLoads {
     }
 
     /// Returns a window's loads, indexed by kind.
-    pub fn loads(&self, window: &WindowTotals) -> Vec<NodeLoads> {
+    pub(super) fn loads(&self, window: &WindowTotals) -> Vec<NodeLoads> {
         let loads_for = |kind: &LoadKind| {
             let is_data_load = matches!(kind, LoadKind::Stored | LoadKind::Ring | LoadKind::Primary);
             let ownership = if is_data_load { &self.final_ownership } else { &self.stable_ownership };

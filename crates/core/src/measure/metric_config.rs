@@ -42,7 +42,7 @@ type BusyTime = fn(&Stats) -> u64;
 type Busiest = Option<(NodeId, f64)>;
 
 impl MetricConfig {
-    pub fn from_config(config: &RunConfig) -> MetricConfig {
+    pub(super) fn from_config(config: &RunConfig) -> MetricConfig {
         let storage = &config.node.storage;
         let takes_time = storage.read.mean() > 0.0 || storage.write.mean() > 0.0;
         let pools: &[(Option<u32>, BusyTime)] = match storage.stages {
@@ -77,12 +77,12 @@ impl MetricConfig {
     }
 
     /// Returns whether all reads were fresh and overlapping quorums guarantee this at any delay.
-    pub fn is_guaranteed_fresh(&self, freshness: &Freshness) -> bool {
+    pub(super) fn is_guaranteed_fresh(&self, freshness: &Freshness) -> bool {
         self.quorums_overlap && freshness.are_all_fresh()
     }
 
     /// Returns whether a scope's `clients` include any session of `group`.
-    pub fn includes_group(&self, clients: Option<GroupId>, group: usize) -> bool {
+    pub(super) fn includes_group(&self, clients: Option<GroupId>, group: usize) -> bool {
         match clients.map(GroupId::index) {
             Some(region) if region >= self.client_locations.len() => {
                 self.client_locations[group].is_in_region((region - self.client_locations.len()) as u32)
@@ -92,13 +92,13 @@ impl MetricConfig {
     }
 
     /// Returns whether a scope's `clients` include `session`.
-    pub fn includes_session(&self, clients: Option<GroupId>, group: GroupId, session: SessionId) -> bool {
+    pub(super) fn includes_session(&self, clients: Option<GroupId>, group: GroupId, session: SessionId) -> bool {
         let region =
             || Some(self.client_locations.len() + self.client_locations[group.index()].region_of(session)? as usize);
         clients.is_none_or(|clients| clients == group || Some(clients.index()) == region())
     }
 
-    pub fn busiest_storage(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
+    pub(super) fn busiest_storage(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
         let workers = self.pools.iter().filter_map(|&(workers, busy)| busiest(window, scope, workers.into(), busy));
         let pipe = busiest(window, scope, 1.0, |stats| stats.pipe_busy);
         if self.sample_factor == 1 {
@@ -108,24 +108,24 @@ impl MetricConfig {
         }
     }
 
-    pub fn busiest_cpu(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
+    pub(super) fn busiest_cpu(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
         if self.sample_factor == 1 { busiest(window, scope, 1.0, |stats| stats.cpu_busy) } else { None }
     }
 
-    pub fn busiest_coordinator(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
+    pub(super) fn busiest_coordinator(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
         let microseconds_per_ns = f64::from(self.admission_limit?) / 1e3;
         busiest(window, scope, microseconds_per_ns / f64::from(self.sample_factor), |stats| stats.admission_busy)
     }
 
-    pub fn storage_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
+    pub(super) fn storage_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
         utilization(self.busiest_storage(window, scope), window, self.has_limited_storage && self.sample_factor == 1)
     }
 
-    pub fn cpu_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
+    pub(super) fn cpu_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
         utilization(self.busiest_cpu(window, scope), window, self.has_cpu && self.sample_factor == 1)
     }
 
-    pub fn admission_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
+    pub(super) fn admission_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
         utilization(self.busiest_coordinator(window, scope), window, self.admission_limit.is_some())
     }
 }

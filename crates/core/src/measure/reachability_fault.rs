@@ -16,7 +16,7 @@ pub(super) enum ReachabilityFault {
 }
 
 impl ReachabilityFault {
-    pub fn by_step(config: &RunConfig) -> BTreeMap<u32, ReachabilityFault> {
+    pub(super) fn by_step(config: &RunConfig) -> BTreeMap<u32, ReachabilityFault> {
         let steps = (0..).zip(&config.steps);
         steps.filter_map(|(index, step)| Some((index, ReachabilityFault::from_action(&step.action)?))).collect()
     }
@@ -36,7 +36,7 @@ impl ReachabilityFault {
     }
 
     /// Returns whether the fault affects a request or its response. `regions` is indexed by node.
-    pub fn affects(&self, from: NodeId, to: NodeId, regions: &[u32]) -> bool {
+    pub(super) fn affects(&self, from: NodeId, to: NodeId, regions: &[u32]) -> bool {
         let is_in = |node: NodeId| move |set: &EndpointSet| set.contains_node(node, regions[node.index()]);
         let separates =
             |ends: &PartitionSpec| ends.affects(is_in(from), is_in(to)) || ends.affects(is_in(to), is_in(from));

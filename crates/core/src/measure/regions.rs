@@ -53,7 +53,7 @@ struct LatencyPool {
 }
 
 impl RegionTimelines {
-    pub fn new(config: &RunConfig) -> RegionTimelines {
+    pub(super) fn new(config: &RunConfig) -> RegionTimelines {
         let timeline_count = config.region_names.len() + 1;
         RegionTimelines {
             client_locations: (0..config.groups.len() + config.scripted.len())
@@ -82,7 +82,7 @@ impl RegionTimelines {
     }
 
     #[inline(never)]
-    pub fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+    pub(super) fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::Finished(finished) => {
                 self.add_to_timeline(self.region(finished.group, finished.session), finished)
@@ -143,7 +143,7 @@ impl RegionTimelines {
     }
 
     /// Counts an unfinished operation as failed in its region's last non-empty bucket.
-    pub fn record_unfinished(&mut self, op: &UnfinishedOperation) {
+    pub(super) fn record_unfinished(&mut self, op: &UnfinishedOperation) {
         let region = self.region(op.group, op.session);
         let last = self.timelines[region].len().saturating_sub(1) as u64;
         let bucket = self.bucket_at(region, SimTime(last * self.bucket_length.0));

@@ -93,7 +93,7 @@ fn staleness_samples(tally: &Tally, select: fn(&Tally) -> SparseHistogram) -> Sa
 
 impl MetricContext<'_> {
     /// Returns `None` if the run did not measure the distribution.
-    pub fn distribution_samples(&self, distribution: Distribution) -> Option<Samples> {
+    pub(super) fn distribution_samples(&self, distribution: Distribution) -> Option<Samples> {
         let tally = self.tally;
         let judged = || self.run?.judged();
         let latency = |class: OpClass, from_sent| {
@@ -136,13 +136,13 @@ impl MetricContext<'_> {
     }
 
     /// Counts operations that failed or never ended.
-    pub fn failed_count(&self, class: OpClass) -> u64 {
+    pub(super) fn failed_count(&self, class: OpClass) -> u64 {
         let [started, ok] = self.tally.started_and_ok(class.index());
         started - ok
     }
 
     /// Returns the wait times of storage tasks that had to queue.
-    pub fn queue_waits_in_scope(&self) -> DurationStats<9> {
+    pub(super) fn queue_waits_in_scope(&self) -> DurationStats<9> {
         let mut merged = DurationStats::default();
         match &self.scope.nodes {
             None => self.queue_waits.iter().for_each(|waits| merged.add(waits)),

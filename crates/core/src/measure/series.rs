@@ -109,7 +109,7 @@ pub(super) struct SeriesRecorder {
 }
 
 impl SeriesRecorder {
-    pub fn new(config: &RunConfig, wanted: Vec<(Metric, Scope)>, has_trials: bool) -> Option<SeriesRecorder> {
+    pub(super) fn new(config: &RunConfig, wanted: Vec<(Metric, Scope)>, has_trials: bool) -> Option<SeriesRecorder> {
         let mut clients: Vec<_> = wanted.iter().map(|(_, scope)| scope.client).collect();
         clients.sort_unstable();
         clients.dedup();
@@ -127,7 +127,7 @@ impl SeriesRecorder {
     }
 
     #[inline(never)]
-    pub fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+    pub(super) fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let bucket = self.cohorts.bucket();
         match *observation {
             Observation::Due { at } => self.cohorts.on_due(at),
@@ -159,11 +159,11 @@ impl SeriesRecorder {
         }
     }
 
-    pub fn open_totals_mut(&mut self) -> Option<&mut WindowTotals> {
+    pub(super) fn open_totals_mut(&mut self) -> Option<&mut WindowTotals> {
         self.totals.last_mut().filter(|totals| totals.is_open())
     }
 
-    pub fn open_bucket(&self) -> Option<u32> {
+    pub(super) fn open_bucket(&self) -> Option<u32> {
         self.totals.last().is_some_and(WindowTotals::is_open).then(|| self.totals.len() as u32 - 1)
     }
 
@@ -191,12 +191,16 @@ impl SeriesRecorder {
     }
 
     /// Records that the current read's group makes no pairs.
-    pub fn on_unpaired_read(&mut self, group: GroupId, session: SessionId) {
+    pub(super) fn on_unpaired_read(&mut self, group: GroupId, session: SessionId) {
         self.for_each_tally(self.cohorts.bucket(), group, session, |tally| tally.freshness.has_unpaired_reads = true);
     }
 
     /// Records the threshold of a write-read pair.
-    pub fn on_trial_outcome(&mut self, bucket: u32, &TrialOutcome { group, session, threshold, .. }: &TrialOutcome) {
+    pub(super) fn on_trial_outcome(
+        &mut self,
+        bucket: u32,
+        &TrialOutcome { group, session, threshold, .. }: &TrialOutcome,
+    ) {
         let is_in_scope = |clients| self.config.includes_session(clients, GroupId(group as u16), session);
         let tallies = self.live.get_mut(&bucket).into_iter().flat_map(|live| &mut live.tallies);
         for (tally, _) in tallies.zip(&self.clients).filter(|(_, clients)| is_in_scope(**clients)) {
@@ -257,7 +261,7 @@ impl SeriesRecorder {
     }
 
     /// Returns each series' values by bucket.
-    pub fn finish(mut self, run: &RunMetrics, end: &RunOutcome) -> Vec<Vec<BucketValue>> {
+    pub(super) fn finish(mut self, run: &RunMetrics, end: &RunOutcome) -> Vec<Vec<BucketValue>> {
         for (op, due_at) in end.unfinished.iter().zip(&end.unfinished_due_at) {
             self.cohorts.on_due(*due_at);
             self.for_each_tally(self.cohorts.bucket(), op.group, op.session, |tally| tally.never_ended(op));

@@ -52,7 +52,7 @@ pub(super) struct SuspicionCounter {
 }
 
 impl SuspicionCounter {
-    pub fn new(config: &RunConfig) -> SuspicionCounter {
+    pub(super) fn new(config: &RunConfig) -> SuspicionCounter {
         SuspicionCounter {
             faults: ReachabilityFault::by_step(config),
             occurrences: Vec::new(),
@@ -63,24 +63,24 @@ impl SuspicionCounter {
         }
     }
 
-    pub fn on_down(&mut self, node: NodeId, has_crashed: bool) {
+    pub(super) fn on_down(&mut self, node: NodeId, has_crashed: bool) {
         let condition = if has_crashed { SuspectCondition::Crashed } else { SuspectCondition::Paused };
         self.downtimes.insert(node, Downtime { condition, ended_at: None });
     }
 
-    pub fn on_up(&mut self, now: SimTime, node: NodeId) {
+    pub(super) fn on_up(&mut self, now: SimTime, node: NodeId) {
         if let Some(downtime) = self.downtimes.get_mut(&node) {
             downtime.ended_at = Some(now);
         }
     }
 
-    pub fn on_fault_start(&mut self, step: u32) {
+    pub(super) fn on_fault_start(&mut self, step: u32) {
         if self.faults.contains_key(&step) {
             self.occurrences.push(FaultOccurrence { step, ended_at: None });
         }
     }
 
-    pub fn on_fault_end(&mut self, now: SimTime, step: u32) {
+    pub(super) fn on_fault_end(&mut self, now: SimTime, step: u32) {
         // Drop earlier occurrences of the same step: they explain no suspicion that this one does not.
         self.occurrences.retain(|occurrence| {
             occurrence.ended_at.is_none() || occurrence.step != step && is_recent(occurrence.ended_at, now)
@@ -92,7 +92,7 @@ impl SuspicionCounter {
 
     /// Counts a suspicion. Healthy suspects count only while the workload `is_measured`, so that a longer `settle` adds
     /// none.
-    pub fn on_suspected(&mut self, now: SimTime, observer: NodeId, suspect: NodeId, is_measured: bool) {
+    pub(super) fn on_suspected(&mut self, now: SimTime, observer: NodeId, suspect: NodeId, is_measured: bool) {
         let mut condition = self.condition(observer, suspect, |ended_at| ended_at.is_none());
         if condition == SuspectCondition::Healthy {
             condition = self.condition(observer, suspect, |ended_at| is_recent(ended_at, now));
@@ -130,7 +130,7 @@ impl SuspicionCounter {
         condition
     }
 
-    pub fn count(&self, condition: SuspectCondition) -> u64 {
+    pub(super) fn count(&self, condition: SuspectCondition) -> u64 {
         self.counts[condition as usize]
     }
 }

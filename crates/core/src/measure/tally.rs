@@ -151,7 +151,7 @@ pub(super) struct SuccessfulRead {
 
 impl SuccessfulRead {
     #[inline(always)]
-    pub fn from_finished(finished: &FinishedOperation<'_>, verdict: &ReadVerdict) -> SuccessfulRead {
+    pub(super) fn from_finished(finished: &FinishedOperation<'_>, verdict: &ReadVerdict) -> SuccessfulRead {
         let bytes = finished.read.iter().map(|version| u64::from(version.size())).sum();
         let is_part = finished.part;
         let siblings = finished.read.len() as u64;
@@ -271,7 +271,7 @@ pub(super) struct BoundaryCrossings {
 
 impl BoundaryCrossings {
     /// Records a success crossing into (`delta` = 1) or out of (-1) the window.
-    pub fn record(&mut self, finished: &FinishedOperation<'_>, delta: i64) {
+    pub(super) fn record(&mut self, finished: &FinishedOperation<'_>, delta: i64) {
         self.record_ended(&EndedOperation::from_finished(finished), delta);
         let verdict = if finished.kind == OpKind::Get { finished.verdict } else { None };
         if let Some(verdict) = verdict {
@@ -279,21 +279,21 @@ impl BoundaryCrossings {
         }
     }
 
-    pub fn record_ended(&mut self, ended: &EndedOperation, delta: i64) {
+    pub(super) fn record_ended(&mut self, ended: &EndedOperation, delta: i64) {
         if ended.outcome == Outcome::Ok {
             self.ok[ended.kind as usize] += delta;
             self.ok[KINDS] += delta * i64::from(!ended.part);
         }
     }
 
-    pub fn record_read(&mut self, read: &SuccessfulRead, delta: i64) {
+    pub(super) fn record_read(&mut self, read: &SuccessfulRead, delta: i64) {
         if read.verdict.is_stale() {
             self.stale[0] += delta;
             self.stale[1] += delta * i64::from(read.is_part);
         }
     }
 
-    pub fn record_early_arrival(&mut self, kind: OpKind, is_part: bool) {
+    pub(super) fn record_early_arrival(&mut self, kind: OpKind, is_part: bool) {
         self.early_arrivals[kind as usize] += 1;
         self.early_arrivals[KINDS] += u64::from(!is_part);
     }

@@ -20,7 +20,7 @@ pub(super) enum TallyEvent {
 
 impl TallyEvent {
     #[inline(always)]
-    pub fn apply(&self, tally: &mut Tally) {
+    pub(super) fn apply(&self, tally: &mut Tally) {
         match *self {
             TallyEvent::Started { kind, part } => tally.started(kind as usize, part),
             TallyEvent::LevelChosen { is_write, level } => tally.levels.record(is_write, level),
@@ -36,7 +36,7 @@ impl TallyEvent {
 
     /// Records that the event occurred in a window that excludes its operation (`delta` = 1), or outside one that
     /// includes it (-1).
-    pub fn apply_crossing(&self, tally: &mut Tally, delta: i64) {
+    pub(super) fn apply_crossing(&self, tally: &mut Tally, delta: i64) {
         match self {
             TallyEvent::Started { part: false, .. } => tally.crossings.reassigned[0] += delta,
             TallyEvent::Ended(ended) => tally.crossings.record_ended(ended, delta),

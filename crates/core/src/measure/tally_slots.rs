@@ -33,7 +33,7 @@ pub(super) struct TallySlots {
 }
 
 impl TallySlots {
-    pub fn new(config: &RunConfig) -> TallySlots {
+    pub(super) fn new(config: &RunConfig) -> TallySlots {
         let groups = config.groups.len() + config.scripted.len();
         let region_count = config.region_names.len() + 1;
         let client_locations = (0..groups).map(|group| config.client_location(group)).collect();
@@ -47,7 +47,7 @@ impl TallySlots {
 
     /// Returns the session's slot, growing `tallies` (indexed by slot, then window) if needed.
     #[inline(never)]
-    pub fn get_or_insert(&mut self, group: GroupId, session: SessionId, tallies: &mut Vec<Tally>) -> TallySlot {
+    pub(super) fn get_or_insert(&mut self, group: GroupId, session: SessionId, tallies: &mut Vec<Tally>) -> TallySlot {
         let region = self.client_locations[group.index()]
             .region_of(session)
             .map_or(self.region_count - 1, |region| region as usize);
@@ -74,7 +74,7 @@ impl TallySlots {
     }
 
     /// Sums pair slots into group and region slots, then discards the pair slots.
-    pub fn aggregate(&self, tallies: &mut Vec<Tally>) {
+    pub(super) fn aggregate(&self, tallies: &mut Vec<Tally>) {
         let base_len = self.allocate_base_slots(tallies);
         let (sums, parts) = tallies.split_at_mut(base_len);
         for (pair, slot) in self.pair_slots.iter().enumerate().filter(|(_, slot)| **slot > 0) {

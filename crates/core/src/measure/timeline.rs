@@ -39,7 +39,7 @@ pub struct TimelineRow {
 
 /// Counts and latencies by bucket of virtual time.
 #[derive(Clone, Debug, Default)]
-pub struct Timeline {
+pub(crate) struct Timeline {
     pub rows: Vec<TimelineRow>,
     /// The open bucket.
     current: TimelineRow,
@@ -55,13 +55,13 @@ pub struct Timeline {
 impl Timeline {
     /// Records the start of an operation.
     #[inline]
-    pub fn record_started(&mut self) {
+    pub(crate) fn record_started(&mut self) {
         self.current.started += 1;
     }
 
     /// Records the end of a get (`kind` 0) or put (1).
     #[inline(always)]
-    pub fn record_ended(&mut self, kind: usize, ok: bool, ns: u64) {
+    pub(crate) fn record_ended(&mut self, kind: usize, ok: bool, ns: u64) {
         self.current.ended[kind][0] += 1;
         self.current.ended[kind][1] += u64::from(ok);
         self.latency[kind][usize::from(ok)].record(ns);
@@ -69,26 +69,26 @@ impl Timeline {
 
     /// Records a successful read.
     #[inline]
-    pub fn record_read(&mut self, stale: bool) {
+    pub(crate) fn record_read(&mut self, stale: bool) {
         self.current.stale[0] += u64::from(stale);
         self.current.stale[1] += 1;
     }
 
     /// Records the start of a step's fault.
-    pub fn on_fault_start(&mut self, step: u32) {
+    pub(crate) fn on_fault_start(&mut self, step: u32) {
         self.active_faults.push(step);
         self.current.faults.push(step);
     }
 
     /// Records the end of a step's fault.
-    pub fn on_fault_end(&mut self, step: u32) {
+    pub(crate) fn on_fault_end(&mut self, step: u32) {
         if let Some(index) = self.active_faults.iter().position(|active| *active == step) {
             self.active_faults.remove(index);
         }
     }
 
     /// Closes the current bucket.
-    pub fn close_bucket(&mut self, now: SimTime, totals: &Totals<'_>) {
+    pub(crate) fn close_bucket(&mut self, now: SimTime, totals: &Totals<'_>) {
         self.record_traffic(traffic_by_class(totals.network));
         self.push(now, totals.nodes.iter().map(|stats| stats.hints_held).sum());
     }
@@ -103,7 +103,7 @@ impl Timeline {
     }
 
     /// Ends the run. Adds a shorter final bucket if an operation started, or a get or put ended, since the last one.
-    pub fn finish(&mut self, now: SimTime, hints_pending: u64) {
+    pub(crate) fn finish(&mut self, now: SimTime, hints_pending: u64) {
         if self.current.started > 0 || self.current.ended != [[0; 2]; 2] {
             self.push(now, hints_pending);
         }

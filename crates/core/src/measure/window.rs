@@ -11,10 +11,10 @@ use crate::network::{self, TrafficClass};
 use crate::protocol::stats::Stats;
 
 /// `[messages, bytes]` per traffic class.
-pub type Traffic = [[u64; 2]; TrafficClass::COUNT];
+pub(crate) type Traffic = [[u64; 2]; TrafficClass::COUNT];
 
 /// Returns the cumulative messages and bytes per class.
-pub fn traffic_by_class(totals: &network::TrafficTotals) -> Traffic {
+pub(crate) fn traffic_by_class(totals: &network::TrafficTotals) -> Traffic {
     TrafficClass::ALL.map(|class| {
         let counts = totals.class(class);
         [counts.messages, counts.bytes]
@@ -23,7 +23,7 @@ pub fn traffic_by_class(totals: &network::TrafficTotals) -> Traffic {
 
 /// The totals within a window. They keep accumulating if it reopens.
 #[derive(Clone, Debug, Default)]
-pub struct WindowTotals {
+pub(crate) struct WindowTotals {
     open: Option<(SimTime, Vec<Stats>, Traffic, Vec<Span>)>,
     /// The total time the window was open.
     pub length: Span,
@@ -44,7 +44,7 @@ pub struct WindowTotals {
 
 impl WindowTotals {
     /// Opens the window, taking the current totals as its baseline.
-    pub fn on_open(&mut self, now: SimTime, totals: &Totals<'_>) {
+    pub(crate) fn on_open(&mut self, now: SimTime, totals: &Totals<'_>) {
         self.was_open = true;
         self.open = Some((now, totals.nodes.to_vec(), traffic_by_class(totals.network), totals.links.to_vec()));
     }
@@ -76,7 +76,7 @@ impl WindowTotals {
     }
 
     /// Returns whether the window is open.
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.open.is_some()
     }
 
@@ -95,7 +95,7 @@ impl WindowTotals {
     }
 
     /// Closes the window, if it is open.
-    pub fn on_close(&mut self, now: SimTime, nodes: &[Stats], traffic: &Traffic, links: &[Span]) {
+    pub(crate) fn on_close(&mut self, now: SimTime, nodes: &[Stats], traffic: &Traffic, links: &[Span]) {
         let Some((opened_at, before, traffic_before, links_before)) = self.open.take() else { return };
         self.length = self.length + now.since(opened_at);
         self.intervals.push(opened_at..now);
@@ -119,7 +119,7 @@ impl WindowTotals {
 
 /// Returns the fraction of `loads` that deviate from their mean by at least `tolerance` (Dynamo §6.2), or 0 without
 /// load.
-pub fn imbalanced_fraction(loads: &[f64], tolerance: f64) -> f64 {
+pub(crate) fn imbalanced_fraction(loads: &[f64], tolerance: f64) -> f64 {
     let mean = loads.iter().sum::<f64>() / loads.len().max(1) as f64;
     if mean == 0.0 {
         return 0.0;

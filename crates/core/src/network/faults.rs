@@ -159,7 +159,7 @@ pub(super) struct Slowdown {
 
 impl Slowdown {
     /// Returns `delay_ns` with the slowdown applied.
-    pub fn apply(self, delay_ns: u64) -> Span {
+    pub(super) fn apply(self, delay_ns: u64) -> Span {
         let scaled = if self.factor == 1.0 { delay_ns } else { (delay_ns as f64 * self.factor).round() as u64 };
         Span(scaled.saturating_add(self.extra.0)).min(Span::MAX)
     }
@@ -177,16 +177,16 @@ pub(super) struct NetworkFaults {
 }
 
 impl NetworkFaults {
-    pub fn begin(&mut self, id: FaultId) {
+    pub(super) fn begin(&mut self, id: FaultId) {
         self.active.push(id);
     }
 
-    pub fn add_cut(&mut self, paths: &PathTable, id: FaultId, spec: &PartitionSpec) {
+    pub(super) fn add_cut(&mut self, paths: &PathTable, id: FaultId, spec: &PartitionSpec) {
         let directions = Directions::new(paths, spec);
         self.cuts.push(Cut { id, directions, ended_at: SimTime::MAX, retain_until: SimTime::MAX });
     }
 
-    pub fn add_link_fault(&mut self, paths: &PathTable, id: FaultId, spec: &PartitionSpec, degrade: Degrade) {
+    pub(super) fn add_link_fault(&mut self, paths: &PathTable, id: FaultId, spec: &PartitionSpec, degrade: Degrade) {
         assert!(
             (0.0..=1.0).contains(&degrade.loss)
                 && (0.0..=1.0).contains(&degrade.duplicate)
@@ -198,7 +198,7 @@ impl NetworkFaults {
         self.links.push(LinkFault { id, directions: Directions::new(paths, spec), degrade, extra });
     }
 
-    pub fn add_slow_nodes(&mut self, node_count: usize, id: FaultId, nodes: &[NodeId], factor: f64) {
+    pub(super) fn add_slow_nodes(&mut self, node_count: usize, id: FaultId, nodes: &[NodeId], factor: f64) {
         assert!(factor >= 0.0 && factor.is_finite(), "slowdown factor must be finite and non-negative, got {factor}");
         let mut is_slow = vec![false; node_count];
         for node in nodes {
@@ -208,7 +208,7 @@ impl NetworkFaults {
     }
 
     /// Heals a fault. `latest_arrival` is when the last message in flight arrives.
-    pub fn remove(&mut self, now: SimTime, id: FaultId, latest_arrival: SimTime) {
+    pub(super) fn remove(&mut self, now: SimTime, id: FaultId, latest_arrival: SimTime) {
         let NetworkFaults { active, cuts, links, slow, hits: _ } = self;
         active.retain(|other| *other != id);
         links.retain(|fault| fault.id != id);
@@ -221,31 +221,31 @@ impl NetworkFaults {
     }
 
     /// Returns whether no fault is active and no healed cut can affect a message in flight.
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.active.is_empty() && self.cuts.is_empty() && self.links.is_empty() && self.slow.is_empty()
     }
 
     /// Returns whether there are no cuts, either active or retained for in-flight messages.
     #[inline]
-    pub fn has_no_cuts(&self) -> bool {
+    pub(super) fn has_no_cuts(&self) -> bool {
         self.cuts.is_empty()
     }
 
-    pub fn hits(&self, id: FaultId) -> u64 {
+    pub(super) fn hits(&self, id: FaultId) -> u64 {
         self.hits.get(id.0 as usize).copied().unwrap_or(0)
     }
 
-    pub fn is_cut(&self, from: u32, to: u32) -> bool {
+    pub(super) fn is_cut(&self, from: u32, to: u32) -> bool {
         self.cuts.iter().any(|cut| cut.ended_at == SimTime::MAX && cut.directions.affects(from, to))
     }
 
     /// Returns whether a cut drops a message sent now. Counts a hit for each such cut.
-    pub fn drops_at_send(&mut self, from: u32, to: u32) -> bool {
+    pub(super) fn drops_at_send(&mut self, from: u32, to: u32) -> bool {
         self.drops(SimTime::MAX, from, to)
     }
 
     /// Returns whether a cut dropped a message while it was in flight. Counts a hit for each such cut.
-    pub fn drops_in_flight(&mut self, now: SimTime, sent_at: SimTime, from: u32, to: u32) -> bool {
+    pub(super) fn drops_in_flight(&mut self, now: SimTime, sent_at: SimTime, from: u32, to: u32) -> bool {
         // A cut that healed at the instant of sending did not drop the message.
         let after_send = SimTime(sent_at.0 + 1);
         let dropped = self.drops(after_send, from, to);
@@ -269,12 +269,18 @@ impl NetworkFaults {
     ///
     /// The path's own loss applies first, and each fault drops its fraction of the remainder. Raising the loss
     /// therefore drops a superset of the same messages.
-    pub fn should_drop(&mut self, base_probability: f64, sample: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
+    pub(super) fn should_drop(
+        &mut self,
+        base_probability: f64,
+        sample: impl FnOnce() -> f64,
+        from: u32,
+        to: u32,
+    ) -> bool {
         self.sample_event(base_probability, sample, from, to, |degrade| degrade.loss)
     }
 
     /// Returns whether a message is duplicated. Probabilities combine as in [`NetworkFaults::should_drop`].
-    pub fn should_duplicate(
+    pub(super) fn should_duplicate(
         &mut self,
         base_probability: f64,
         sample: impl FnOnce() -> f64,
@@ -312,7 +318,7 @@ impl NetworkFaults {
 
     /// Returns the slowdown of a message from `from` to `to`. Extra delays use bits derived from the message's
     /// `delay_bits`, so they leave its base delay unchanged.
-    pub fn slowdown(&self, from: u32, to: u32, delay_bits: u64) -> Slowdown {
+    pub(super) fn slowdown(&self, from: u32, to: u32, delay_bits: u64) -> Slowdown {
         let mut slowdown = Slowdown { factor: 1.0, extra: Span::ZERO };
         for fault in self.links.iter().filter(|fault| fault.directions.affects(from, to)) {
             slowdown.factor *= fault.degrade.slower;
@@ -330,7 +336,7 @@ impl NetworkFaults {
     }
 
     /// Counts a hit for each fault that slows the message down. A factor has no effect on a delay of zero.
-    pub fn count_slowdown(&mut self, delay_ns: u64, from: u32, to: u32) {
+    pub(super) fn count_slowdown(&mut self, delay_ns: u64, from: u32, to: u32) {
         for fault in &self.links {
             let adds_delay = (fault.degrade.slower != 1.0 && delay_ns > 0) || !fault.extra.is_zero();
             if adds_delay && fault.directions.affects(from, to) {

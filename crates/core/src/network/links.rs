@@ -62,7 +62,12 @@ pub(super) struct PathProperties<'a> {
 
 impl<'a> PathProperties<'a> {
     #[inline(always)]
-    pub fn resolve(paths: &'a PathTable, overrides: &'a [LinkOverride], from: u32, to: u32) -> PathProperties<'a> {
+    pub(super) fn resolve(
+        paths: &'a PathTable,
+        overrides: &'a [LinkOverride],
+        from: u32,
+        to: u32,
+    ) -> PathProperties<'a> {
         let class = paths.path_class(from, to);
         let defaults = paths.properties(class);
         let mut properties = PathProperties {

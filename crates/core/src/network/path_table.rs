@@ -75,7 +75,7 @@ pub(super) struct PathTable {
 impl PathTable {
     /// # Panics
     /// Panics if two regions are not connected, which `check` reports earlier.
-    pub fn new(config: &Config, topology: &Topology, cache: &SamplerCache) -> PathTable {
+    pub(super) fn new(config: &Config, topology: &Topology, cache: &SamplerCache) -> PathTable {
         let unrouted = topology.unrouted();
         assert!(unrouted.is_empty(), "no route between regions: {unrouted:?}");
         let regions = config.regions;
@@ -122,19 +122,19 @@ impl PathTable {
     }
 
     /// Returns the mean delay of `leg` between two locations, in nanoseconds.
-    pub fn mean_delay(&self, from: u32, to: u32, leg: Leg) -> f64 {
+    pub(super) fn mean_delay(&self, from: u32, to: u32, leg: Leg) -> f64 {
         self.mean_delay_for_hops(self.hops(self.path_class(from, to)), leg)
     }
 
     /// Returns the mean delay of `leg` over `hops`, in nanoseconds.
-    pub fn mean_delay_for_hops(&self, hops: &[u16], leg: Leg) -> f64 {
+    pub(super) fn mean_delay_for_hops(&self, hops: &[u16], leg: Leg) -> f64 {
         let sampler = |hop: &u16| usize::from(self.legs[usize::from(*hop)][leg.index()]);
         hops.iter().map(|hop| self.means[sampler(hop)]).sum()
     }
 
     /// Returns read round-trip times, in nanoseconds, that are exceeded with at most about probability `tail`. Rows are
     /// the coordinator's zone, plus one row for intra-rack round trips. Columns are the replica's region.
-    pub fn tail_round_trips(&self, tail: f64) -> Vec<Vec<u64>> {
+    pub(super) fn tail_round_trips(&self, tail: f64) -> Vec<Vec<u64>> {
         let quantiles: Vec<_> = self.dists.iter().map(|dist| dist.upper_quantile(tail)).collect();
         let tail_delay = |class: usize, leg: Leg| -> f64 {
             self.hops(class).iter().map(|&hop| quantiles[usize::from(self.legs[usize::from(hop)][leg.index()])]).sum()
@@ -148,7 +148,7 @@ impl PathTable {
     }
 
     /// Adds a delay and returns its index.
-    pub fn add_delay(&mut self, delay: &Delay, cache: &SamplerCache) -> u16 {
+    pub(super) fn add_delay(&mut self, delay: &Delay, cache: &SamplerCache) -> u16 {
         let mut previous = None;
         let legs: [usize; Leg::COUNT] = std::array::from_fn(|leg| {
             let dist = &delay.legs[leg];
@@ -206,7 +206,7 @@ impl PathTable {
 
     /// Returns the location of an endpoint; `group` is the client's group.
     #[inline]
-    pub fn location(&self, endpoint: Endpoint, group: GroupId) -> u32 {
+    pub(super) fn location(&self, endpoint: Endpoint, group: GroupId) -> u32 {
         match (endpoint.as_node(), endpoint.as_client()) {
             (Some(node), _) => {
                 debug_assert!(node.0 < self.node_count, "endpoint is not a node of this network");
@@ -222,7 +222,7 @@ impl PathTable {
 
     /// Returns the region of a location, or `None` for a client without a region.
     #[inline]
-    pub fn region(&self, location: u32) -> Option<u32> {
+    pub(super) fn region(&self, location: u32) -> Option<u32> {
         let regions = (self.zone_count - 1) / 2;
         let zone = self.locations[location as usize].zone;
         if zone < regions { Some(zone) } else { Some(zone - regions).filter(|&region| region < regions) }
@@ -230,7 +230,7 @@ impl PathTable {
 
     /// Returns the class of the path between two locations.
     #[inline]
-    pub fn path_class(&self, from: u32, to: u32) -> usize {
+    pub(super) fn path_class(&self, from: u32, to: u32) -> usize {
         let (from, to) = (self.locations[from as usize], self.locations[to as usize]);
         if from.zone == to.zone && from.rack == to.rack {
             self.zone_count as usize * self.zone_count as usize + from.zone as usize
@@ -240,20 +240,20 @@ impl PathTable {
     }
 
     #[inline]
-    pub fn hops(&self, class: usize) -> &[u16] {
+    pub(super) fn hops(&self, class: usize) -> &[u16] {
         &self.hops[class]
     }
 
-    pub fn properties(&self, class: usize) -> &ClassProperties {
+    pub(super) fn properties(&self, class: usize) -> &ClassProperties {
         &self.properties[class]
     }
 
-    pub fn is_lossless(&self) -> bool {
+    pub(super) fn is_lossless(&self) -> bool {
         self.properties.iter().all(|properties| properties.loss == 0.0)
     }
 
     /// Returns the loss probability if all paths share it and none has duplication, bandwidth limits or FIFO order.
-    pub fn uniform_loss(&self) -> Option<f64> {
+    pub(super) fn uniform_loss(&self) -> Option<f64> {
         let loss = self.properties.first().map_or(0.0, |properties| properties.loss);
         let mut classes = self.properties.iter();
         if !classes.all(|properties| {
@@ -266,7 +266,7 @@ impl PathTable {
 
     /// Returns each leg's delay sampler, if all paths share it. Considers node-client paths if `with_client`, and
     /// node-node paths otherwise.
-    pub fn uniform_samplers(&self, with_client: bool) -> [Option<Sampler>; Leg::COUNT] {
+    pub(super) fn uniform_samplers(&self, with_client: bool) -> [Option<Sampler>; Leg::COUNT] {
         let zones = self.zone_count as usize;
         let (nodes, clients) = self.locations.split_at(self.node_count as usize);
         let [nodes, clients] = [nodes, clients]
@@ -288,7 +288,7 @@ impl PathTable {
 
     /// Samples the delay of a path in `class`, in nanoseconds.
     #[inline(always)]
-    pub fn sample_class(&self, class: usize, leg: Leg, bits: u64) -> u64 {
+    pub(super) fn sample_class(&self, class: usize, leg: Leg, bits: u64) -> u64 {
         match self.single_hop_samplers[class][leg.index()] {
             NOT_SINGLE_HOP => self.sample(&self.hops[class], leg, bits),
             sampler => self.samplers[sampler as usize].sample(bits),
@@ -296,7 +296,7 @@ impl PathTable {
     }
 
     /// Samples the total delay over `hops`, in nanoseconds. The first hop uses `bits`; later hops use derived bits.
-    pub fn sample(&self, hops: &[u16], leg: Leg, bits: u64) -> u64 {
+    pub(super) fn sample(&self, hops: &[u16], leg: Leg, bits: u64) -> u64 {
         debug_assert!(!hops.is_empty(), "client-to-client paths are not supported");
         match hops {
             [hop] => self.samplers[usize::from(self.legs[usize::from(*hop)][leg.index()])].sample(bits),
@@ -305,18 +305,18 @@ impl PathTable {
     }
 
     /// Returns the index of the first delay equal to `hop`.
-    pub fn canonical_hop(&self, hop: u16) -> u16 {
+    pub(super) fn canonical_hop(&self, hop: u16) -> u16 {
         let legs = &self.legs[hop as usize];
         let first = self.legs.iter().position(|other| other == legs);
         first.map_or(hop, |first| first as u16)
     }
 
     /// Returns the sampler of `leg` for each hop, in order.
-    pub fn samplers(&self, hops: &[u16], leg: Leg) -> impl Iterator<Item = &Sampler> {
+    pub(super) fn samplers(&self, hops: &[u16], leg: Leg) -> impl Iterator<Item = &Sampler> {
         hops.iter().map(move |&hop| &self.samplers[self.legs[hop as usize][leg.index()] as usize])
     }
 
-    pub fn locations(&self, endpoints: &EndpointSet) -> LocationSet {
+    pub(super) fn locations(&self, endpoints: &EndpointSet) -> LocationSet {
         let mut set = LocationSet(vec![0; self.locations.len().div_ceil(64)]);
         for node in &endpoints.nodes {
             assert!(node.0 < self.node_count, "fault or link names an unknown node");
@@ -338,7 +338,7 @@ impl PathTable {
         set
     }
 
-    pub fn location_count(&self) -> usize {
+    pub(super) fn location_count(&self) -> usize {
         self.locations.len()
     }
 }
@@ -365,7 +365,7 @@ impl LocationSet {
     }
 
     #[inline]
-    pub fn contains(&self, location: u32) -> bool {
+    pub(super) fn contains(&self, location: u32) -> bool {
         self.0[location as usize / 64] >> (location % 64) & 1 == 1
     }
 }

@@ -208,7 +208,7 @@ impl Exchanges {
 
     /// Handles a message of the exchange that `op` names. Duplicate and late messages are ignored, except that late
     /// keys are stored.
-    pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: ExchangeMessage) {
+    pub(crate) fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: ExchangeMessage) {
         match (message, self.on_heard_from(cx, from, op)) {
             (ExchangeMessage::Roots(roots), None) => self.on_roots(cx, from, op, &roots),
             (ExchangeMessage::Keys { batch, items }, number) => self.on_keys(cx, (from, op, number), batch, items),

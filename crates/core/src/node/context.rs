@@ -42,7 +42,7 @@ pub(crate) enum PeriodicTask {
 impl Context<'_> {
     /// Returns the delay before the first round of a periodic task, above 0 and at most `period`. It is drawn for each
     /// node, incarnation and task, so that nodes do not run their rounds in step.
-    pub fn initial_offset(&self, task: PeriodicTask, period: Span) -> Span {
+    pub(crate) fn initial_offset(&self, task: PeriodicTask, period: Span) -> Span {
         let bits =
             self.shared.draws.bits(Purpose::Phase, u64::from(self.id.0), tag(task as u8, self.disk.incarnation, 0));
         Span(((u128::from(bits) * u128::from(period.0)) >> 64) as u64 + 1)
@@ -50,7 +50,7 @@ impl Context<'_> {
 
     /// Returns the placement of replicas in this node's view of the membership. It is cached until the view changes.
     #[inline(always)]
-    pub fn placement(&mut self) -> Rc<Placement> {
+    pub(crate) fn placement(&mut self) -> Rc<Placement> {
         match &self.memory.placement {
             Some(placement) if placement.view == self.disk.view.hash() => Rc::clone(placement),
             _ => self.refresh_placement(),
@@ -63,13 +63,13 @@ impl Context<'_> {
     }
 
     /// Returns whether this node is a coordinator inside a client library, and not a storage node (Dynamo §6.4).
-    pub fn is_client_coordinator(&self) -> bool {
+    pub(crate) fn is_client_coordinator(&self) -> bool {
         self.id.index() >= self.shared.config.capacity.len()
     }
 
     /// Increments the `passed_over` count of each suspected node among the first `n` of the preference list.
     #[inline]
-    pub fn count_skipped_owners(&mut self, preference_list: &[NodeId], n: u8) {
+    pub(crate) fn count_skipped_owners(&mut self, preference_list: &[NodeId], n: u8) {
         if !self.memory.detector.is_quiescent() {
             for &node in preference_list.iter().take(usize::from(n)) {
                 if !self.trusts(node) {
@@ -80,18 +80,18 @@ impl Context<'_> {
     }
 
     /// Returns whether storage neither takes time nor fails, so that no job has to go through its queue.
-    pub fn has_instant_storage(&self) -> bool {
+    pub(crate) fn has_instant_storage(&self) -> bool {
         self.shared.instant_storage && !self.hardware.has_disk_fault && self.hardware.disk_error.is_none()
     }
 
     /// Returns whether this node's failure detector considers `peer` alive. A node always trusts itself.
     #[inline]
-    pub fn trusts(&self, peer: NodeId) -> bool {
+    pub(crate) fn trusts(&self, peer: NodeId) -> bool {
         peer == self.id || self.memory.detector.trusts(peer)
     }
 
     /// Returns the nodes that are about to own `segment`, except joining nodes that have been silent for too long.
-    pub fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<NodeId, 2> {
+    pub(crate) fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<NodeId, 2> {
         let Some(gaining) = placement.gaining.get(&segment) else { return SmallVec::new() };
         let is_abandoned = |node| {
             !placement.ring.is_member(node) && self.memory.has_given_up_on_joiner(&self.shared.config, self.now, node)
@@ -100,12 +100,12 @@ impl Context<'_> {
     }
 
     /// Returns the time on this node's clock, including its skew, in nanoseconds.
-    pub fn local_clock_ns(&self) -> u64 {
+    pub(crate) fn local_clock_ns(&self) -> u64 {
         self.now.0.saturating_add_signed(self.hardware.skew)
     }
 
     /// Allocates an operation id for a background exchange, such as gossip or anti-entropy.
-    pub fn next_background_op(&mut self) -> OpId {
+    pub(crate) fn next_background_op(&mut self) -> OpId {
         self.disk.background_op_count += 1;
         OpId::background(self.id, self.disk.background_op_count)
     }

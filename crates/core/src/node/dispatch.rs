@@ -40,7 +40,7 @@ pub(super) struct StateMachines {
 }
 
 impl StateMachines {
-    pub fn new(incarnation: u32) -> StateMachines {
+    pub(super) fn new(incarnation: u32) -> StateMachines {
         StateMachines {
             requests: Requests::new(incarnation),
             handoff: Handoff::default(),
@@ -52,7 +52,7 @@ impl StateMachines {
     }
 
     #[inline]
-    pub fn handle(&mut self, cx: &mut Context, input: Input) {
+    pub(super) fn handle(&mut self, cx: &mut Context, input: Input) {
         match input {
             Input::Message { from, op, attempt, mut message } => self.receive(cx, (from, op, attempt), &mut message),
             Input::Timer(timer) => self.requests.on_timer(cx, timer),
@@ -91,7 +91,12 @@ impl StateMachines {
     /// Dispatches an incoming message. Nearly all messages belong to gets and puts, so those are handled here by
     /// reference, which saves a copy. The others go to `on_message`.
     #[inline(always)]
-    pub fn receive(&mut self, cx: &mut Context, (from, op, attempt): (Endpoint, OpId, u16), message: &mut Message) {
+    pub(super) fn receive(
+        &mut self,
+        cx: &mut Context,
+        (from, op, attempt): (Endpoint, OpId, u16),
+        message: &mut Message,
+    ) {
         if (!cx.memory.detector.is_quiescent() || cx.memory.filters_messages)
             && let Some(peer) = from.as_node()
             && !self.accept_message(cx, peer, message)
@@ -268,7 +273,7 @@ impl StateMachines {
         }
     }
 
-    pub fn on_background_timer(&mut self, cx: &mut Context, timer: BackgroundTimer) {
+    pub(super) fn on_background_timer(&mut self, cx: &mut Context, timer: BackgroundTimer) {
         match timer {
             BackgroundTimer::Storage(slot) => {
                 if let Some(result) = cx.on_storage_done(slot) {

@@ -26,7 +26,7 @@ pub(crate) enum Location {
 
 impl Location {
     /// Returns the region of a session, and its rack if it is in one.
-    pub fn region_and_rack(self, session: SessionId) -> Option<(u32, Option<u32>)> {
+    pub(crate) fn region_and_rack(self, session: SessionId) -> Option<(u32, Option<u32>)> {
         match self {
             Location::Fixed { region, rack } => Some((region, rack)),
             Location::Spread { regions } => Some((session.0 % regions, None)),
@@ -48,14 +48,14 @@ pub(crate) struct Geography {
 
 impl Geography {
     /// Keeps only those of `nodes` that are in the region of `node`, unless there are none.
-    pub fn prefer_region_of(&self, node: NodeId, nodes: &mut SmallVec<NodeId, 4>) {
+    pub(crate) fn prefer_region_of(&self, node: NodeId, nodes: &mut SmallVec<NodeId, 4>) {
         let is_near = |other: NodeId| self.regions[other.index()] == self.regions[node.index()];
         if nodes.iter().any(|&other| is_near(other)) {
             nodes.retain(|other| is_near(*other));
         }
     }
 
-    pub fn from_nodes(nodes: &[NodeSpec]) -> Geography {
+    pub(crate) fn from_nodes(nodes: &[NodeSpec]) -> Geography {
         Geography {
             regions: nodes.iter().map(|node| node.region).collect(),
             locations: nodes
@@ -67,24 +67,24 @@ impl Geography {
     }
 
     /// Registers the location of a coordinator inside a client, under the next node id.
-    pub fn add_coordinator(&mut self, location: Location) {
+    pub(crate) fn add_coordinator(&mut self, location: Location) {
         self.locations.push(location);
     }
 
-    pub fn set_distances(&mut self, distances: Vec<Vec<u64>>) {
+    pub(crate) fn set_distances(&mut self, distances: Vec<Vec<u64>>) {
         self.distances = distances;
     }
 
     /// Returns the region from which `coordinator` runs `op`. For a coordinator inside a client it depends on the
     /// session.
-    pub fn region_of(&self, coordinator: NodeId, op: OpId) -> u32 {
+    pub(crate) fn region_of(&self, coordinator: NodeId, op: OpId) -> u32 {
         self.locations[coordinator.index()].region_and_rack(op.session()).map_or(NO_REGION, |(region, _)| region)
     }
 
     /// Returns a key that sorts replicas by proximity: first the coordinator itself, then its rack, then its region,
     /// and then other regions by round-trip time.
     #[inline(always)]
-    pub fn proximity_key(&self, coordinator: NodeId, op: OpId, replica: NodeId) -> (u8, u64) {
+    pub(crate) fn proximity_key(&self, coordinator: NodeId, op: OpId, replica: NodeId) -> (u8, u64) {
         if replica == coordinator {
             return (0, 0);
         }

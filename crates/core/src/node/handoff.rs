@@ -122,7 +122,7 @@ impl Context<'_> {
 
 impl Handoff {
     /// Schedules the first scan when the process starts.
-    pub fn start(&mut self, cx: &mut Context) {
+    pub(super) fn start(&mut self, cx: &mut Context) {
         let Some(config) = cx.shared.config.hints else { return };
         let restarts_dispatcher = config.deliver == Deliver::SecondScan && cx.disk.incarnation > 0;
         if restarts_dispatcher {
@@ -136,14 +136,14 @@ impl Handoff {
     }
 
     /// Runs the periodic scan of the stored hints, and schedules the next scan.
-    pub fn on_scan_timer(&mut self, cx: &mut Context) {
+    pub(super) fn on_scan_timer(&mut self, cx: &mut Context) {
         self.scan(cx);
         let period = cx.shared.config.hints.and_then(|hints| hints.scan_every);
         cx.out.set_background_timer(period.expect("only periodic scans have a timer"), BackgroundTimer::HintScan);
     }
 
     /// Drops expired hints, and sends the other hints to the owners that this node believes to be up.
-    pub fn scan(&mut self, cx: &mut Context) {
+    pub(super) fn scan(&mut self, cx: &mut Context) {
         let Some(config) = cx.shared.config.hints else { return };
         expiry::expire(cx);
         let hints = &cx.disk.hints;
@@ -237,7 +237,7 @@ impl Handoff {
     }
 
     /// Returns whether a batch of the hints for `owner` is in flight or waits for its turn.
-    pub fn is_sending(&self, owner: NodeId) -> bool {
+    pub(super) fn is_sending(&self, owner: NodeId) -> bool {
         self.queued_routes().any(|route| route.owner == owner)
             || self.batches.values().any(|batch| batch.route.owner == owner && !batch.is_late)
     }
@@ -259,7 +259,7 @@ impl Handoff {
     }
 
     /// Handles the acknowledgement of a batch: deletes the delivered hints, and continues with the route's next batch.
-    pub fn on_ack(&mut self, cx: &mut Context, batch_number: u32) {
+    pub(super) fn on_ack(&mut self, cx: &mut Context, batch_number: u32) {
         // The acknowledgement may be a duplicate, or its batch was superseded or forgotten in a crash.
         let Some(batch) = self.batches.remove(&batch_number) else { return };
         self.pace_sampled_hints(cx, &batch);
@@ -313,27 +313,27 @@ impl Handoff {
     }
 
     /// Restarts the timeout of a batch, because its receiver has reported that it is still storing the batch.
-    pub fn on_progress(&mut self, now: SimTime, op: OpId) {
+    pub(super) fn on_progress(&mut self, now: SimTime, op: OpId) {
         // The report may be late, or be about a batch of a range transfer.
         if let Some(batch) = self.batches.get_mut(&op.number()) {
             batch.last_heard_at = now;
         }
     }
 
-    pub fn set_departure(&mut self, batch_number: u32, departs_at: SimTime) {
+    pub(super) fn set_departure(&mut self, batch_number: u32, departs_at: SimTime) {
         // The step that sent the batch may also have superseded it.
         if let Some(batch) = self.batches.get_mut(&batch_number) {
             batch.departs_at = departs_at;
         }
     }
 
-    pub fn departure(&self, batch_number: u32) -> Option<SimTime> {
+    pub(super) fn departure(&self, batch_number: u32) -> Option<SimTime> {
         self.batches.get(&batch_number).map(|batch| batch.departs_at)
     }
 
     /// Checks a batch for a timeout. The hints of a timed-out batch wait for the next scan, and the failure detector is
     /// notified.
-    pub fn on_retry_timer(&mut self, cx: &mut Context, batch_number: u32) {
+    pub(super) fn on_retry_timer(&mut self, cx: &mut Context, batch_number: u32) {
         // An acknowledgement does not cancel the timer of its batch.
         let Some(batch) = self.batches.get_mut(&batch_number) else { return };
         let due = batch.last_heard_at.max(batch.departs_at) + ACK_TIMEOUT;

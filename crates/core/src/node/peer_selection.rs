@@ -17,7 +17,7 @@ pub(super) struct PeerSelector {
 
 impl PeerSelector {
     /// Returns the policy's choice among `candidates`, which must be sorted. `purpose` identifies its random stream.
-    pub fn choose(
+    pub(super) fn choose(
         &mut self,
         cx: &mut Context,
         plugin: &Plugin<dyn PeerSelection>,

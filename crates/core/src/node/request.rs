@@ -197,7 +197,7 @@ fn unreachable_with_unique_ids(invariant: &str) {
 
 impl Requests {
     /// Creates an empty set of requests for one incarnation of the node's process.
-    pub fn new(incarnation: u32) -> Requests {
+    pub(crate) fn new(incarnation: u32) -> Requests {
         Requests { open: Slots::new(incarnation), scores: None, selector: None, hedge_delay: None, round_trips: None }
     }
 
@@ -252,7 +252,7 @@ impl Requests {
     }
 
     /// Handles the answer of the coordinator's own storage like the answer of any other replica.
-    pub fn on_local_response(&mut self, cx: &mut Context, response: Message) {
+    pub(crate) fn on_local_response(&mut self, cx: &mut Context, response: Message) {
         if !cx.shared.has_plain_writes
             && let Message::WriteAck { request, .. } | Message::NotOwner { request, .. } = response
         {
@@ -270,7 +270,7 @@ impl Requests {
     }
 
     /// Handles a refused connection: `from` has crashed, so the message `refused` fails without waiting for a timeout.
-    pub fn on_refused(&mut self, cx: &mut Context, from: NodeId, refused: Message) {
+    pub(crate) fn on_refused(&mut self, cx: &mut Context, from: NodeId, refused: Message) {
         match refused {
             Message::Read { request, vnode, part, .. } => {
                 self.on_read_response(cx, (from, vnode), (request, part), None, (0, Span::ZERO))
@@ -282,13 +282,13 @@ impl Requests {
         }
     }
 
-    pub fn discount_wait(&mut self, id: RequestId, is_client_waiting: impl Fn(OpId, u16) -> bool) {
+    pub(crate) fn discount_wait(&mut self, id: RequestId, is_client_waiting: impl Fn(OpId, u16) -> bool) {
         if let Some(request) = self.open.get_mut(id) {
             request.is_wait_counted |= !is_client_waiting(request.header.op, request.header.attempt);
         }
     }
 
-    pub fn on_timer(&mut self, cx: &mut Context, timer: Timer) {
+    pub(crate) fn on_timer(&mut self, cx: &mut Context, timer: Timer) {
         let id = timer.request();
         // The end of a request does not cancel a deadline that is a background timer.
         let Some(request) = self.open.get_mut(id) else { return };

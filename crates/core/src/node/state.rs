@@ -85,7 +85,7 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    pub fn new(shared: &Shared, id: NodeId, view: View) -> Disk {
+    pub(crate) fn new(shared: &Shared, id: NodeId, view: View) -> Disk {
         Disk {
             scheme: shared.config.versioning.scheme,
             table: Table::new(),
@@ -114,7 +114,7 @@ impl Disk {
     /// Returns the versions of `key` that this node answers a read with: its own copy, merged with its hints as a
     /// stand-in.
     #[inline(always)]
-    pub fn local_versions(&self, key: KeyId) -> Siblings {
+    pub(crate) fn local_versions(&self, key: KeyId) -> Siblings {
         let mut siblings = self.table.siblings(key);
         if !self.hints.is_empty() && self.serves_hints {
             self.merge_hints_into(key, &mut siblings);
@@ -123,7 +123,7 @@ impl Disk {
     }
 
     #[inline(never)]
-    pub fn merge_hints_into(&self, key: KeyId, siblings: &mut Siblings) {
+    pub(crate) fn merge_hints_into(&self, key: KeyId, siblings: &mut Siblings) {
         for version in self.hints.of_key(key) {
             siblings.apply(version, self.scheme, ClockScope::Write);
         }
@@ -131,7 +131,7 @@ impl Disk {
 
     /// Saves this node's last counter for `key` before `incoming` is stored. A truncated clock may lack this node's
     /// entry and still supersede the versions that have it. The next write coordinated here would then reuse a dot.
-    pub fn remember_own_counter(&mut self, key: KeyId, incoming: &Version) {
+    pub(crate) fn remember_own_counter(&mut self, key: KeyId, incoming: &Version) {
         let Scheme::VectorClock { max_entries: Some(_), .. } = self.scheme else { return };
         let me = self.actor;
         if incoming.clock().get(me) > 0 {
@@ -145,7 +145,7 @@ impl Disk {
     }
 
     /// Removes all versions of `key` except `retained`, and remembers this node's last clock counter for the key.
-    pub fn retain_versions(&mut self, shared: &Shared, key: KeyId, retained: Siblings) {
+    pub(crate) fn retain_versions(&mut self, shared: &Shared, key: KeyId, retained: Siblings) {
         // Counters outlive the versions that show them, or the next write coordinated here would reuse a dot.
         let counter = version::max_counter(self.table.get(key), self.actor);
         if counter > 0 && self.scheme != Scheme::LastWriteWins {
@@ -157,7 +157,7 @@ impl Disk {
     }
 
     /// Replaces the versions of `key` with `versions`, and updates the Merkle root.
-    pub fn set_key(&mut self, shared: &Shared, key: KeyId, versions: Siblings) {
+    pub(crate) fn set_key(&mut self, shared: &Shared, key: KeyId, versions: Siblings) {
         let old = versions_hash(self.table.get(key));
         let new = versions_hash(&versions);
         self.table.replace(key, versions);
@@ -166,14 +166,14 @@ impl Disk {
 
     /// Returns the roots of the Merkle trees. They are computed at the first call, and then maintained incrementally
     /// for as long as that is cheaper than recomputing them.
-    pub fn roots(&mut self, shared: &Shared) -> &MerkleRoots {
+    pub(crate) fn roots(&mut self, shared: &Shared) -> &MerkleRoots {
         self.root_updates_unread = 0;
         self.roots.get_or_insert_with(|| compute_roots(&self.table, shared))
     }
 
     /// Updates the root of a key's range after the hash of the key's versions has changed.
     #[inline(always)]
-    pub fn update_root(&mut self, shared: &Shared, key: KeyId, old: u64, new: u64) {
+    pub(crate) fn update_root(&mut self, shared: &Shared, key: KeyId, old: u64, new: u64) {
         if let Some(roots) = &mut self.roots
             && old != new
         {
@@ -200,7 +200,7 @@ impl Disk {
     }
 
     /// Reverts each key of `undo_log` to its earlier versions. Returns the number of keys.
-    pub fn undo(&mut self, shared: &Shared, undo_log: UndoLog) -> u64 {
+    pub(crate) fn undo(&mut self, shared: &Shared, undo_log: UndoLog) -> u64 {
         let count = undo_log.len() as u64;
         for (key, before) in undo_log {
             self.record_tombstones(shared, key, &before);
@@ -210,7 +210,7 @@ impl Disk {
     }
 
     /// Takes a new actor id after a loss of data, if the configuration says so, to avoid reusing clock counters.
-    pub fn renew_actor_id(&mut self, shared: &Shared) {
+    pub(crate) fn renew_actor_id(&mut self, shared: &Shared) {
         if shared.config.versioning.new_id_after_wipe && !mutant::is(Mutant::REUSES_IDENTITY_AFTER_WIPE) {
             self.actor = ActorId::new(self.actor.node(), self.actor.epoch() + 1);
         }
@@ -266,7 +266,7 @@ pub(crate) struct Memory {
 }
 
 impl Memory {
-    pub fn new(shared: &Shared, incarnation: u32) -> Memory {
+    pub(crate) fn new(shared: &Shared, incarnation: u32) -> Memory {
         let storage = &shared.config.storage;
         let (slices, read_latencies) = match storage.background {
             Background::Unlimited => (None, None),
@@ -303,7 +303,7 @@ impl Memory {
 
 impl Memory {
     /// Returns whether the joining node `joiner` has been silent for so long that this node sends it no more writes.
-    pub fn has_given_up_on_joiner(&self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
+    pub(crate) fn has_given_up_on_joiner(&self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
         let Some(timeout) = config.transfer.give_up_after else { return false };
         if self.detector.trusts(joiner) {
             return false;

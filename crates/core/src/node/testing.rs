@@ -22,9 +22,9 @@ use crate::ring::{self, Boundary, HashKind, Layout, NodeSpec, PartitionCount, Pl
 use crate::version::{self, NextCounter, Scheme, Siblings, Value, Version, Write, WriteId};
 
 /// The network delay of every message.
-pub const DELAY: Span = Span::from_ms(1);
+pub(crate) const DELAY: Span = Span::from_ms(1);
 
-pub const TRANSFER: Transfer = Transfer {
+pub(crate) const TRANSFER: Transfer = Transfer {
     confirm: true,
     batch: 1_000_000,
     throttle: None,
@@ -38,7 +38,7 @@ pub const TRANSFER: Transfer = Transfer {
 };
 
 /// A configuration with Dynamo's defaults and `n` replicas, but without periodic tasks.
-pub fn config(n: u8) -> Config {
+pub(crate) fn config(n: u8) -> Config {
     Config {
         seed: 1,
         n,
@@ -125,7 +125,7 @@ fn instant_storage() -> Storage {
 }
 
 /// A ring configuration whose nodes have equal capacity and share one rack.
-pub fn ring(seed: u64, n: u8, kind: RingKind, nodes: u32, initial_members: Vec<NodeId>) -> ring::Config {
+pub(crate) fn ring(seed: u64, n: u8, kind: RingKind, nodes: u32, initial_members: Vec<NodeId>) -> ring::Config {
     ring::Config {
         nodes: vec![NodeSpec { capacity: 1.0, rack: 0, region: 0 }; nodes as usize],
         kind,
@@ -141,7 +141,7 @@ pub fn ring(seed: u64, n: u8, kind: RingKind, nodes: u32, initial_members: Vec<N
 
 /// The setup of a membership test. Members gossip every second, spare nodes begin with an empty view, and range
 /// transfer is the only other background work.
-pub struct MembershipSetup {
+pub(crate) struct MembershipSetup {
     pub members: u32,
     pub spares: u32,
     pub kind: RingKind,
@@ -153,7 +153,7 @@ pub struct MembershipSetup {
 }
 
 impl MembershipSetup {
-    pub fn new(members: u32, spares: u32) -> MembershipSetup {
+    pub(crate) fn new(members: u32, spares: u32) -> MembershipSetup {
         MembershipSetup {
             members,
             spares,
@@ -169,7 +169,7 @@ impl MembershipSetup {
         }
     }
 
-    pub fn build(self) -> TestCluster {
+    pub(crate) fn build(self) -> TestCluster {
         let mut config = Config {
             seed: self.seed,
             versioning: Versioning { scheme: Scheme::Dotted, ..config(3).versioning },
@@ -196,7 +196,7 @@ enum Event {
 
 /// A network fault that a test injects for one message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MessageFault {
+pub(crate) enum MessageFault {
     /// The message is dropped.
     Drop,
     /// The message arrives on time, and a duplicate arrives after this extra delay.
@@ -206,7 +206,7 @@ pub enum MessageFault {
 }
 
 /// A test cluster: a few nodes, with their messages in flight and their timers.
-pub struct TestCluster {
+pub(crate) struct TestCluster {
     pub shared: Shared,
     pub nodes: Vec<Node>,
     pub now: SimTime,
@@ -234,19 +234,19 @@ pub struct TestCluster {
 
 impl TestCluster {
     /// Creates a cluster of `nodes` members, on a ring of `partitions` equal partitions.
-    pub fn new(config: Config, nodes: u32, partitions: u32) -> TestCluster {
+    pub(crate) fn new(config: Config, nodes: u32, partitions: u32) -> TestCluster {
         let (by, assignment) = (PartitionCount::Partitions(partitions), ring::Assignment::Striped);
         TestCluster::with_ring(config, RingKind::EqualPartitions { by, assignment }, nodes, 0)
     }
 
-    pub fn with_ring(config: Config, kind: RingKind, members: u32, spares: u32) -> TestCluster {
+    pub(crate) fn with_ring(config: Config, kind: RingKind, members: u32, spares: u32) -> TestCluster {
         let initial_members: Vec<NodeId> = (0..members).map(NodeId).collect();
         let layout = Layout::new(ring(config.seed, config.n, kind, members + spares, initial_members.clone()));
         TestCluster::with_layout(config, layout, &initial_members)
     }
 
     /// Creates a cluster on the ring layout that the test supplies, and starts all nodes.
-    pub fn with_layout(config: Config, layout: Layout, members: &[NodeId]) -> TestCluster {
+    pub(crate) fn with_layout(config: Config, layout: Layout, members: &[NodeId]) -> TestCluster {
         let node_count = layout.config().nodes.len() as u32;
         let shared = Shared::new(config, layout, members);
         let initial = View::below(shared.changes.initial_count());
@@ -278,12 +278,12 @@ impl TestCluster {
     }
 
     /// Adds `count` keys, each at the ring position to which its generated name hashes.
-    pub fn add_keys(&mut self, count: u32) -> Vec<KeyId> {
+    pub(crate) fn add_keys(&mut self, count: u32) -> Vec<KeyId> {
         self.add_keys_where(count, |_| true)
     }
 
     /// Adds `count` keys that all lie in segments selected by `wanted`.
-    pub fn add_keys_where(&mut self, count: u32, wanted: impl Fn(SegmentId) -> bool) -> Vec<KeyId> {
+    pub(crate) fn add_keys_where(&mut self, count: u32, wanted: impl Fn(SegmentId) -> bool) -> Vec<KeyId> {
         let mut keys = Vec::new();
         while keys.len() < count as usize {
             self.next_name += 1;
@@ -296,7 +296,7 @@ impl TestCluster {
     }
 
     /// Creates a version that supersedes `context`, as if node `coordinator` had coordinated it.
-    pub fn version(&mut self, coordinator: u32, context: &[Version], value: Value) -> Version {
+    pub(crate) fn version(&mut self, coordinator: u32, context: &[Version], value: Value) -> Version {
         self.writes += 1;
         let write = Write {
             actor: ActorId::new(NodeId(coordinator), 0),
@@ -311,12 +311,12 @@ impl TestCluster {
     }
 
     /// Stores a version on `node` without any event.
-    pub fn preload(&mut self, node: u32, key: KeyId, version: &Version) {
+    pub(crate) fn preload(&mut self, node: u32, key: KeyId, version: &Version) {
         self.nodes[node as usize].preload(&self.shared, key, version);
     }
 
     /// Lets a node handle an input, unless the node is down, and schedules its outputs.
-    pub fn deliver(&mut self, to: NodeId, input: Input) {
+    pub(crate) fn deliver(&mut self, to: NodeId, input: Input) {
         if self.down[to.index()] {
             return;
         }
@@ -347,7 +347,7 @@ impl TestCluster {
     }
 
     /// Calls `step` with the context of `node`, so that a test can reach internals. The outputs are dropped.
-    pub fn with_context<T>(&mut self, node: u32, step: impl FnOnce(&mut Context) -> T) -> T {
+    pub(crate) fn with_context<T>(&mut self, node: u32, step: impl FnOnce(&mut Context) -> T) -> T {
         let mut out = Outputs::default();
         let (_, mut cx) = self.nodes[node as usize].parts(&mut self.shared, self.now, &mut out);
         step(&mut cx)
@@ -355,7 +355,7 @@ impl TestCluster {
 
     /// Calls `step` with the context of `node`, to drive a state machine that the test owns. Returns the outputs other
     /// than timers, without delivering them.
-    pub fn outputs(&mut self, node: u32, step: impl FnOnce(&mut Context)) -> Vec<Output> {
+    pub(crate) fn outputs(&mut self, node: u32, step: impl FnOnce(&mut Context)) -> Vec<Output> {
         self.with_context(node, |cx| {
             step(cx);
             cx.out.drain().filter(|output| !matches!(output, Output::Wake { .. } | Output::Timer { .. })).collect()
@@ -390,7 +390,7 @@ impl TestCluster {
     }
 
     /// Delivers a client's request to `node`, and returns the id of the new operation.
-    pub fn send_request(&mut self, node: u32, message: Message) -> OpId {
+    pub(crate) fn send_request(&mut self, node: u32, message: Message) -> OpId {
         let op = OpId::of_session(SessionId(0), self.next_op);
         self.next_op += 1;
         self.deliver(NodeId(node), Input::Message { from: Endpoint::client(SessionId(0)), op, attempt: 0, message });
@@ -398,14 +398,14 @@ impl TestCluster {
     }
 
     /// Delivers a client's put to `node`, and returns the id of the new operation.
-    pub fn put(&mut self, node: u32, key: KeyId, value: u64, context: Siblings) -> OpId {
+    pub(crate) fn put(&mut self, node: u32, key: KeyId, value: u64, context: Siblings) -> OpId {
         let put = Put { value: Value::Blob(value), size: 10, context, client_stamp: 0, preferred: None };
         let (profile, forwarded) = (QuorumSettingsId(0), RequestId::NONE);
         self.send_request(node, Message::Put { key, profile, forwarded, again: false, put: put.into() })
     }
 
     /// Simulates all events up to and including the time `end`.
-    pub fn run_until(&mut self, end: SimTime) {
+    pub(crate) fn run_until(&mut self, end: SimTime) {
         while let Some(entry) = self.events.first_entry() {
             if entry.key().0 > end {
                 break;
@@ -432,27 +432,27 @@ impl TestCluster {
     }
 
     /// Simulates the next `span` of time.
-    pub fn run_for(&mut self, span: Span) {
+    pub(crate) fn run_for(&mut self, span: Span) {
         self.run_until(self.now + span);
     }
 
-    pub fn crash(&mut self, node: u32, fate: DiskFate) {
+    pub(crate) fn crash(&mut self, node: u32, fate: DiskFate) {
         self.nodes[node as usize].crash(&mut self.shared, fate);
         self.incarnations[node as usize] += 1;
         self.down[node as usize] = true;
     }
 
-    pub fn restart(&mut self, node: u32) {
+    pub(crate) fn restart(&mut self, node: u32) {
         self.down[node as usize] = false;
         self.deliver(NodeId(node), Input::Start);
     }
 
-    pub fn admin(&mut self, node: u32, admin: Admin) {
+    pub(crate) fn admin(&mut self, node: u32, admin: Admin) {
         self.deliver(NodeId(node), Input::Admin(admin));
     }
 
     /// Adds `keys` keys, and stores an initial version of each on its owners.
-    pub fn preload_keys(&mut self, keys: u32) {
+    pub(crate) fn preload_keys(&mut self, keys: u32) {
         for key in self.add_keys(keys) {
             // The author is a node that does not exist, so that no write of a test reuses one of these dots.
             let version = self.version(999, &[], Value::Blob(u64::from(key.0)));
@@ -463,13 +463,13 @@ impl TestCluster {
     }
 
     /// Returns the current and pending placement of replicas, in the view of `node`.
-    pub fn placement_of(&mut self, node: u32) -> Rc<Placement> {
+    pub(crate) fn placement_of(&mut self, node: u32) -> Rc<Placement> {
         let view = self.nodes[node as usize].view().clone();
         self.shared.placement(&view)
     }
 
     /// Returns the owners of `key` in the view of `node`.
-    pub fn owners(&mut self, node: u32, key: KeyId) -> Vec<NodeId> {
+    pub(crate) fn owners(&mut self, node: u32, key: KeyId) -> Vec<NodeId> {
         let ring = &self.placement_of(node).ring;
         ring.replicas_of(self.shared.keys.segment(key), ring.replicas()).to_vec()
     }
@@ -479,7 +479,7 @@ impl TestCluster {
     }
 
     /// Asserts that each key is stored on exactly its owners, in the view of `node`.
-    pub fn assert_keys_on_owners(&mut self, node: u32) {
+    pub(crate) fn assert_keys_on_owners(&mut self, node: u32) {
         for key in (0..self.shared.keys.len()).map(KeyId) {
             let mut owners = self.owners(node, key);
             owners.sort_unstable();
@@ -488,17 +488,17 @@ impl TestCluster {
     }
 
     /// Sums the statistic that `counter` selects over all nodes.
-    pub fn total(&self, counter: impl Fn(&Stats) -> u64) -> u64 {
+    pub(crate) fn total(&self, counter: impl Fn(&Stats) -> u64) -> u64 {
         self.nodes.iter().map(|node| counter(&node.stats)).sum()
     }
 
     /// Returns the versions of `key` in the table of `node`.
-    pub fn versions(&self, node: u32, key: KeyId) -> Siblings {
+    pub(crate) fn versions(&self, node: u32, key: KeyId) -> Siblings {
         Siblings::from(self.nodes[node as usize].versions(key))
     }
 
     /// Returns whether two nodes hold the same versions of all keys.
-    pub fn are_in_sync(&self, a: u32, b: u32) -> bool {
+    pub(crate) fn are_in_sync(&self, a: u32, b: u32) -> bool {
         (0..self.shared.keys.len())
             .map(KeyId)
             .all(|key| self.versions(a, key).same(self.nodes[b as usize].versions(key)))

@@ -91,23 +91,23 @@ pub(crate) struct Transfers {
 }
 
 impl Transfers {
-    pub fn receivers(&self) -> impl Iterator<Item = NodeId> + '_ {
+    pub(crate) fn receivers(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.source.receivers()
     }
 
     /// Returns when streaming begins or began for the latest membership step.
-    pub fn streaming_starts_at(&self) -> Option<SimTime> {
+    pub(crate) fn streaming_starts_at(&self) -> Option<SimTime> {
         self.stream_start.map(|(_, starts_at)| starts_at)
     }
 
     /// Returns when streaming begins or began for `step`, if that is this node's latest step.
-    pub fn streaming_start_of(&self, step: &RingTransition) -> Option<SimTime> {
+    pub(crate) fn streaming_start_of(&self, step: &RingTransition) -> Option<SimTime> {
         self.stream_start.filter(|(step_id, _)| *step_id == (step.from, step.to)).map(|(_, starts_at)| starts_at)
     }
 
     /// Returns the nodes that have yet to send this node, `me`, a range of a supervised `step`: those that must send
     /// it, and the one that this node has chosen.
-    pub fn unfinished_sources(&self, shared: &Shared, me: NodeId, step: &RingTransition) -> BTreeSet<NodeId> {
+    pub(crate) fn unfinished_sources(&self, shared: &Shared, me: NodeId, step: &RingTransition) -> BTreeSet<NodeId> {
         let has_begun = self.step.as_ref().is_some_and(|current| (current.from, current.to) == (step.from, step.to));
         let mut sources = BTreeSet::new();
         for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&me)) {
@@ -127,7 +127,13 @@ impl Transfers {
 
     /// Returns the nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range,
     /// or else, if `is_strict`, the nodes that lose it. The list is empty before streaming is due.
-    pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &RingTransition, is_strict: bool) -> Vec<NodeId> {
+    pub(crate) fn awaited_sources(
+        &self,
+        now: SimTime,
+        me: NodeId,
+        step: &RingTransition,
+        is_strict: bool,
+    ) -> Vec<NodeId> {
         if self.streaming_start_of(step).is_none_or(|starts_at| now < starts_at) {
             return Vec::new();
         }
@@ -143,7 +149,7 @@ impl Transfers {
 
     /// Checks whether a new ring has come into force, and if so starts handing over the data that this node no longer
     /// owns. Returns whether the ring is new, since owners may then have left.
-    pub fn check_ring(&mut self, cx: &mut Context, placement: &Placement) -> bool {
+    pub(crate) fn check_ring(&mut self, cx: &mut Context, placement: &Placement) -> bool {
         let is_new = self.ring_id != Some(placement.name);
         if is_new {
             ranges::on_new_ring(cx, &placement.ring);
@@ -166,7 +172,7 @@ impl Transfers {
 
     /// Checks which membership change is next to be streamed, and starts its transfers if it differs from the current
     /// one.
-    pub fn check_step(&mut self, cx: &mut Context, placement: &Placement) {
+    pub(crate) fn check_step(&mut self, cx: &mut Context, placement: &Placement) {
         // Two concurrent changes lead to the same ring in either order, by different steps.
         let step_id = |step: &Rc<RingTransition>| (step.from, step.to);
         let step =
@@ -232,7 +238,7 @@ impl Transfers {
         }
     }
 
-    pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: TransferMessage) {
+    pub(crate) fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: TransferMessage) {
         // Messages about a change that this node does not know yet are ignored. Their sender repeats them.
         let step_with_target = |to: u128| self.step.clone().filter(|step| step.to == to);
         match message {
@@ -327,12 +333,12 @@ impl Transfers {
 
     /// Handles a report that the batch `op`, which this node sent, is still being stored, and postpones its
     /// retransmission.
-    pub fn on_progress(&mut self, now: SimTime, op: OpId) {
+    pub(crate) fn on_progress(&mut self, now: SimTime, op: OpId) {
         self.source.on_progress(now, op);
     }
 
     /// Handles a report that the source `from` is still working on this node's ranges, and postpones its timeout.
-    pub fn on_source_progress(&mut self, now: SimTime, from: NodeId) {
+    pub(crate) fn on_source_progress(&mut self, now: SimTime, from: NodeId) {
         self.receiver.on_progress(now, from);
     }
 
@@ -343,7 +349,7 @@ impl Transfers {
     }
 
     /// Resumes sending when a throttle timer fires. `stream` identifies either a stream or the timer for leftovers.
-    pub fn resume(&mut self, cx: &mut Context, stream: u32) {
+    pub(crate) fn resume(&mut self, cx: &mut Context, stream: u32) {
         if self.source.leftover_timer.take_if(|timer| *timer == stream).is_some() {
             return self.send_requested_leftovers(cx);
         }
@@ -371,7 +377,7 @@ impl Transfers {
     }
 
     /// Continues a transfer after storage has finished the read or write numbered `job`.
-    pub fn on_stored(&mut self, cx: &mut Context, job: u32) {
+    pub(crate) fn on_stored(&mut self, cx: &mut Context, job: u32) {
         match self.tasks.remove(&job).expect("each task completes once") {
             Task::Read { stream, plan, .. } => self.source.on_read(cx, stream, plan),
             Task::Store(batch) => {
@@ -401,7 +407,7 @@ impl Transfers {
 
     /// Runs the periodic review of transfers, after the caller has checked the membership view. Offers are repeated,
     /// because some may have been lost, and to show receivers that a slow stream is still alive.
-    pub fn on_timer(&mut self, cx: &mut Context) {
+    pub(crate) fn on_timer(&mut self, cx: &mut Context) {
         self.source.review_leftovers(cx);
         reclaim::request_keys(cx);
         let step = self.step.clone();

@@ -79,18 +79,18 @@ pub(crate) struct PolicyInstance<T: ?Sized> {
 }
 
 impl<T: ?Sized> PolicyInstance<T> {
-    pub fn new(name: &str, policy: Box<T>, draws: Stream) -> PolicyInstance<T> {
+    pub(crate) fn new(name: &str, policy: Box<T>, draws: Stream) -> PolicyInstance<T> {
         PolicyInstance { name: name.into(), policy, context: PolicyContext { now: SimTime::ZERO, draws } }
     }
 
-    pub fn call<R>(&mut self, now: SimTime, call: impl FnOnce(&mut T, &mut PolicyContext) -> R) -> R {
+    pub(crate) fn call<R>(&mut self, now: SimTime, call: impl FnOnce(&mut T, &mut PolicyContext) -> R) -> R {
         self.context.now = now;
         catch_policy_panic(&self.name, || call(&mut self.policy, &mut self.context))
             .unwrap_or_else(|message| self.end(&message))
     }
 
     /// Ends the run because the policy has returned an invalid result, which `reason` describes.
-    pub fn fail(&self, reason: &str) -> ! {
+    pub(crate) fn fail(&self, reason: &str) -> ! {
         self.end(&failure_message(&self.name, reason))
     }
 

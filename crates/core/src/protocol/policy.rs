@@ -1,4 +1,4 @@
-//! Policies: decisions that a user's code may take in place of the simulator's.
+//! PolicySet: decisions that a user's code may take in place of the simulator's.
 //!
 //! A policy sees its arguments and a [`PolicyContext`], and cannot reach the rest of the run.
 

@@ -269,7 +269,7 @@ pub(crate) struct Peaks {
 }
 
 impl Peaks {
-    pub fn max(&self, other: &Peaks) -> Peaks {
+    pub(crate) fn max(&self, other: &Peaks) -> Peaks {
         Peaks {
             queue_length: self.queue_length.max(other.queue_length),
             hints_held: self.hints_held.max(other.hints_held),

@@ -47,7 +47,7 @@ pub fn cv(loads: &[f64]) -> f64 {
 }
 
 /// Returns Jain's fairness index, (Σx)² / (n Σx²): 1 for equal loads or no load, and 1/n if one node has all the load.
-pub fn jain_index(loads: &[f64]) -> f64 {
+pub(crate) fn jain_index(loads: &[f64]) -> f64 {
     let (sum, squares) = loads.iter().fold((0.0, 0.0), |(sum, squares), load| (sum + load, squares + load * load));
     if squares > 0.0 { sum * sum / (loads.len() as f64 * squares) } else { 1.0 }
 }

@@ -27,7 +27,7 @@ pub(super) struct Circle {
 impl Circle {
     /// Builds the circle from the members' tokens. `token_users` maps each node to the member that uses its tokens: the
     /// node itself, its replacement, or none.
-    pub fn from_tokens(layout: &Layout, token_users: &[Option<NodeId>]) -> Circle {
+    pub(super) fn from_tokens(layout: &Layout, token_users: &[Option<NodeId>]) -> Circle {
         let in_use = layout
             .tokens
             .iter()

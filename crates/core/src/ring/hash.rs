@@ -20,7 +20,7 @@ pub enum HashKind {
 }
 
 /// Returns the position of a key on the circle of 2^128 positions.
-pub fn position(kind: HashKind, key: &[u8]) -> u128 {
+pub(crate) fn position(kind: HashKind, key: &[u8]) -> u128 {
     match kind {
         HashKind::Md5 => u128::from_be_bytes(md5::compute(key).0),
         HashKind::Murmur3 => {

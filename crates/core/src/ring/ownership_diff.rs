@@ -30,7 +30,13 @@ type DiffsByNode = Map<NodeId, OwnershipDiff>;
 pub(crate) struct OwnershipDiffCache(VecDeque<([Weak<Ring>; 2], DiffsByNode)>);
 
 impl OwnershipDiffCache {
-    pub fn get_or_compute(&mut self, node: NodeId, layout: &Layout, old: &Rc<Ring>, new: &Rc<Ring>) -> OwnershipDiff {
+    pub(crate) fn get_or_compute(
+        &mut self,
+        node: NodeId,
+        layout: &Layout,
+        old: &Rc<Ring>,
+        new: &Rc<Ring>,
+    ) -> OwnershipDiff {
         let pair = [old, new].map(Rc::downgrade);
         let cached_index = self.0.iter().position(|(rings, _)| rings[0].ptr_eq(&pair[0]) && rings[1].ptr_eq(&pair[1]));
         if cached_index.is_none() {

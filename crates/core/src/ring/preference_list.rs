@@ -32,7 +32,7 @@ enum ReplicaRule<'a> {
 
 impl<'a> ListBuilder<'a> {
     /// Appends to `lists` the preference list of up to `length` nodes whose walk begins at the point `start`.
-    pub fn append_list(&mut self, start: usize, length: usize, lists: &mut Vec<NodeId>) {
+    pub(super) fn append_list(&mut self, start: usize, length: usize, lists: &mut Vec<NodeId>) {
         let ListBuilder { walk, rule, nodes, picked } = self;
         walk.restart_at(start);
         picked.clear();
@@ -64,7 +64,13 @@ impl<'a> ListBuilder<'a> {
     ///
     /// # Panics
     /// If the circle is empty.
-    pub fn new(circle: Vec<NodeId>, limits: WalkLimits, nodes: &'a [NodeSpec], spread: Spread, replicas: u32) -> Self {
+    pub(super) fn new(
+        circle: Vec<NodeId>,
+        limits: WalkLimits,
+        nodes: &'a [NodeSpec],
+        spread: Spread,
+        replicas: u32,
+    ) -> Self {
         assert!(!circle.is_empty(), "a circle has an owner");
         let mut is_present = vec![false; nodes.len()];
         for node in circle.iter().filter(|&&node| Some(node) != limits.excluded_node) {
@@ -87,7 +93,7 @@ impl<'a> ListBuilder<'a> {
     }
 
     /// Places `copies[region]` replicas in each region. An empty slice changes nothing.
-    pub fn with_region_replicas(mut self, copies: &[u32], spread: Spread) -> Self {
+    pub(super) fn with_region_replicas(mut self, copies: &[u32], spread: Spread) -> Self {
         if !copies.is_empty() {
             let present: Vec<&NodeSpec> = self.walk.all_nodes().iter().map(|node| &self.nodes[node.index()]).collect();
             self.rule = ReplicaRule::PerRegion(RegionalPicker::new(copies, &present, spread));
@@ -96,7 +102,7 @@ impl<'a> ListBuilder<'a> {
     }
 
     /// Returns the number of replicas in each list if regions have their own replication factors, and `None` otherwise.
-    pub fn regional_replica_count(&self) -> Option<usize> {
+    pub(super) fn regional_replica_count(&self) -> Option<usize> {
         match &self.rule {
             ReplicaRule::PerRegion(regional) => Some(regional.replica_count()),
             ReplicaRule::Clockwise | ReplicaRule::AcrossDomains { .. } => None,
@@ -104,28 +110,28 @@ impl<'a> ListBuilder<'a> {
     }
 
     /// Returns the number of distinct nodes on the circle, which is the maximum length of a list.
-    pub fn node_count(&self) -> usize {
+    pub(super) fn node_count(&self) -> usize {
         self.walk.node_count
     }
 
     /// Returns the owner of each point of the circle, in clockwise order.
-    pub fn circle(&self) -> &[NodeId] {
+    pub(super) fn circle(&self) -> &[NodeId] {
         &self.walk.circle
     }
 
     /// Replaces the owner of a point and returns the former owner. The new owner should be on the circle already,
     /// because the builder does not count nodes, racks and regions again.
-    pub fn set_owner(&mut self, point: usize, owner: NodeId) -> NodeId {
+    pub(super) fn set_owner(&mut self, point: usize, owner: NodeId) -> NodeId {
         std::mem::replace(&mut self.walk.circle[point], owner)
     }
 
     /// Exchanges the owners of two points.
-    pub fn swap_owners(&mut self, a: usize, b: usize) {
+    pub(super) fn swap_owners(&mut self, a: usize, b: usize) {
         self.walk.circle.swap(a, b);
     }
 
     /// Returns the number of points that were visited to build the last list.
-    pub fn points_visited(&self) -> usize {
+    pub(super) fn points_visited(&self) -> usize {
         self.walk.points_visited
     }
 }

@@ -28,7 +28,7 @@ pub(super) struct RegionalPicker {
 
 impl RegionalPicker {
     /// Creates a picker that selects `factors[region]` replicas per region among the nodes `present` on the circle.
-    pub fn new(factors: &[u32], present: &[&NodeSpec], spread: Spread) -> RegionalPicker {
+    pub(super) fn new(factors: &[u32], present: &[&NodeSpec], spread: Spread) -> RegionalPicker {
         let quota = |(&factor, region): (&u32, u32)| {
             let mut racks: Vec<u32> = present.iter().filter(|n| n.region == region).map(|node| node.rack).collect();
             let replicas = factor.min(racks.len() as u32);
@@ -42,13 +42,19 @@ impl RegionalPicker {
     }
 
     /// Returns the number of replicas in each preference list, summed over all regions.
-    pub fn replica_count(&self) -> usize {
+    pub(super) fn replica_count(&self) -> usize {
         self.initial.iter().map(|region| region.replicas as usize).sum()
     }
 
     /// Picks the replicas of all regions from the walk, at most `max`, and appends them to the empty list `picked`.
     #[inline]
-    pub fn pick_replicas(&mut self, walk: &mut RingWalker, nodes: &[NodeSpec], max: usize, picked: &mut Vec<NodeId>) {
+    pub(super) fn pick_replicas(
+        &mut self,
+        walk: &mut RingWalker,
+        nodes: &[NodeSpec],
+        max: usize,
+        picked: &mut Vec<NodeId>,
+    ) {
         self.remaining.clone_from(&self.initial);
         self.racks_used.clear();
         let count = self.replica_count().min(max);

@@ -8,7 +8,7 @@ use super::{Ring, change};
 
 impl Circle {
     /// Builds the circle for the layout's strategy. `partitions` gives each partition's owner under strategy 3.
-    pub fn from_strategy(
+    pub(super) fn from_strategy(
         layout: &Layout,
         members: &[NodeId],
         token_source: &[NodeId],

@@ -25,7 +25,7 @@ impl RingWalker {
     /// Returns the distinct node with this index (from 0) in clockwise order, walking only as far as necessary.
     /// Returns `None` if the walk ends before it finds that many nodes.
     #[inline(always)]
-    pub fn nth_node(&mut self, index: usize) -> Option<NodeId> {
+    pub(super) fn nth_node(&mut self, index: usize) -> Option<NodeId> {
         while self.found.in_order.len() <= index {
             let found_all = self.found.in_order.len() == self.node_count && !mutant::is(Mutant::LIST_REPEATS_NODE);
             if self.points_visited == self.limits.max_points || found_all {
@@ -44,7 +44,7 @@ impl RingWalker {
 
     /// Begins a new walk at a point of the circle.
     #[inline]
-    pub fn restart_at(&mut self, point: usize) {
+    pub(super) fn restart_at(&mut self, point: usize) {
         self.found.clear();
         self.start = point;
         self.points_visited = 0;
@@ -52,14 +52,14 @@ impl RingWalker {
 
     /// Creates a walker over `circle`, which has `node_count` distinct owners besides the excluded node. All node ids
     /// must be below `id_count`.
-    pub fn new(circle: Vec<NodeId>, limits: WalkLimits, node_count: usize, id_count: usize) -> RingWalker {
+    pub(super) fn new(circle: Vec<NodeId>, limits: WalkLimits, node_count: usize, id_count: usize) -> RingWalker {
         let limits = WalkLimits { max_points: limits.max_points.min(circle.len()), ..limits };
         let found = FoundNodes { in_order: Vec::new(), last_found_in: vec![0; id_count], walk_number: 0 };
         RingWalker { circle, limits, node_count, found, start: 0, points_visited: 0 }
     }
 
     /// Returns the nodes that a full turn finds, sorted by id.
-    pub fn all_nodes(&self) -> Vec<NodeId> {
+    pub(super) fn all_nodes(&self) -> Vec<NodeId> {
         let mut nodes: Vec<NodeId> =
             self.circle.iter().copied().filter(|&node| Some(node) != self.limits.excluded_node).collect();
         nodes.sort_unstable();
@@ -79,7 +79,7 @@ pub(super) struct WalkLimits {
 
 impl WalkLimits {
     /// The paper's walk, which ignores no node and may go once around the whole circle.
-    pub const NONE: WalkLimits = WalkLimits { excluded_node: None, max_points: usize::MAX };
+    pub(super) const NONE: WalkLimits = WalkLimits { excluded_node: None, max_points: usize::MAX };
 }
 
 /// The nodes that the current walk has found: an ordered set that is searched and cleared in constant time.

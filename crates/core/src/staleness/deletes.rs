@@ -29,11 +29,11 @@ pub(crate) struct SentDeletes {
 }
 
 impl SentDeletes {
-    pub fn with_tombstone_lifetime(tombstone_lifetime: Option<Span>) -> SentDeletes {
+    pub(crate) fn with_tombstone_lifetime(tombstone_lifetime: Option<Span>) -> SentDeletes {
         SentDeletes { tombstone_lifetime, by_key: KeyMap::default() }
     }
 
-    pub fn record_sent(&mut self, now: SimTime, key: KeyId, op: OpId, context: &[Version], scheme: Scheme) {
+    pub(crate) fn record_sent(&mut self, now: SimTime, key: KeyId, op: OpId, context: &[Version], scheme: Scheme) {
         if self.tombstone_lifetime.is_none() {
             return;
         }

@@ -23,7 +23,7 @@ struct Frontier {
 
 impl AckFrontiers {
     /// Adds an acknowledged version that does not supersede all earlier versions, the last of which was `previous`.
-    pub fn add(&mut self, key: KeyId, version: &Version, previous: Dot) {
+    pub(super) fn add(&mut self, key: KeyId, version: &Version, previous: Dot) {
         let tips = self.0.entry(key).or_insert_with(|| Frontier { dots: vec![previous], acks_since_snapshot: 0 });
         tips.dots.retain(|dot| !version.has_seen(*dot));
         tips.dots.push(version.dot());
@@ -31,12 +31,12 @@ impl AckFrontiers {
     }
 
     /// Clears a key's tips once one version supersedes all others.
-    pub fn remove(&mut self, key: KeyId) {
+    pub(super) fn remove(&mut self, key: KeyId) {
         self.0.remove(&key);
     }
 
     /// Returns a key's tips, unless the last snapshot is too recent.
-    pub fn snapshot_if_due(&mut self, key: KeyId) -> Option<Box<[Dot]>> {
+    pub(super) fn snapshot_if_due(&mut self, key: KeyId) -> Option<Box<[Dot]>> {
         let tips = self.0.get_mut(&key).filter(|tips| tips.acks_since_snapshot * TIPS_PER_ACK >= tips.dots.len())?;
         tips.acks_since_snapshot = 0;
         Some(tips.dots.as_slice().into())

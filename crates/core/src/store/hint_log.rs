@@ -17,19 +17,19 @@ fn search_queue(queue: &VecDeque<(HintKey, Hint)>, hint_key: HintKey) -> Result<
 
 impl HintLog {
     /// Appends a hint, whose sequence number must exceed all earlier ones.
-    pub fn push(&mut self, hint_key: HintKey, hint: Hint) {
+    pub(super) fn push(&mut self, hint_key: HintKey, hint: Hint) {
         self.0
             .entry((hint_key.owner, hint_key.key))
             .or_insert_with(|| VecDeque::with_capacity(1))
             .push_back((hint_key, hint));
     }
 
-    pub fn get(&self, hint_key: HintKey) -> Option<&Hint> {
+    pub(super) fn get(&self, hint_key: HintKey) -> Option<&Hint> {
         let queue = self.0.get(&(hint_key.owner, hint_key.key))?;
         Some(&queue[search_queue(queue, hint_key).ok()?].1)
     }
 
-    pub fn remove(&mut self, hint_key: HintKey) -> Option<Hint> {
+    pub(super) fn remove(&mut self, hint_key: HintKey) -> Option<Hint> {
         let queue = self.0.get_mut(&(hint_key.owner, hint_key.key))?;
         let (_, hint) = queue.remove(search_queue(queue, hint_key).ok()?)?;
         if queue.is_empty() {
@@ -39,7 +39,7 @@ impl HintLog {
     }
 
     /// Iterates over all hints at or after `first`, which need not exist.
-    pub fn iter_from(&self, first: HintKey) -> impl Iterator<Item = (&HintKey, &Hint)> {
+    pub(super) fn iter_from(&self, first: HintKey) -> impl Iterator<Item = (&HintKey, &Hint)> {
         let queues = self.0.range((first.owner, first.key)..).map(|(_, queue)| queue);
         queues
             .flat_map(move |queue| queue.range(search_queue(queue, first).unwrap_or_else(|next| next)..))

@@ -33,7 +33,7 @@ pub(crate) struct InitialValues {
 
 impl InitialValues {
     /// Preloads each key onto its replicas in `ring`. `segments` has the segment of each key, indexed by key id.
-    pub fn new(
+    pub(crate) fn new(
         segments: Vec<SegmentId>,
         replica_counts: Vec<u8>,
         ring: Rc<Ring>,
@@ -52,12 +52,12 @@ impl InitialValues {
     }
 
     /// Returns whether the run has no preloaded keys.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.segments.is_empty()
     }
 
     /// Returns the keys that have a preloaded value, in ascending order.
-    pub fn keys(&self) -> impl Iterator<Item = KeyId> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = KeyId> {
         (0..self.segments.len() as u32).map(KeyId).filter(|&key| self.segment(key).is_some())
     }
 
@@ -73,20 +73,20 @@ impl InitialValues {
 
     /// Returns the nodes that store a key when the run starts. Empty if the key is not preloaded.
     #[inline]
-    pub fn holders(&self, key: KeyId) -> &[NodeId] {
+    pub(crate) fn holders(&self, key: KeyId) -> &[NodeId] {
         let n = self.replica_counts.get(key.index()).map_or(self.ring.replicas(), |&count| count.into());
         self.segment(key).map_or(&[], |segment| self.ring.replicas_of(segment, n))
     }
 
     /// Returns the preloaded version of a key, if it has any. The version is created on first access.
-    pub fn get(&self, key: KeyId) -> Option<&Version> {
+    pub(crate) fn get(&self, key: KeyId) -> Option<&Version> {
         self.segment(key)?;
         Some(self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
 
     /// Returns the preloaded version of a key, if `node` stores the key when the run starts.
     #[inline]
-    pub fn get_on_node(&self, node: NodeId, key: KeyId) -> Option<&Version> {
+    pub(crate) fn get_on_node(&self, node: NodeId, key: KeyId) -> Option<&Version> {
         let is_replica = self.holders(key).contains(&node);
         is_replica.then(|| self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
@@ -98,7 +98,7 @@ impl InitialValues {
 
     /// Returns the hash of a key's preloaded version at `node`, or 0 if the node does not start with the key. Versions
     /// that are created only for hashing are not kept in memory.
-    pub fn hash_on_node(&self, node: NodeId, key: KeyId) -> u64 {
+    pub(crate) fn hash_on_node(&self, node: NodeId, key: KeyId) -> u64 {
         if !self.holders(key).contains(&node) {
             return 0;
         }
@@ -107,7 +107,7 @@ impl InitialValues {
     }
 
     /// Returns the keys that `node` stores when the run starts, in ascending order.
-    pub fn keys_on_node(&self, node: NodeId) -> &[KeyId] {
+    pub(crate) fn keys_on_node(&self, node: NodeId) -> &[KeyId] {
         let by_node = self.by_node.get_or_init(|| {
             let mut lists =
                 vec![Vec::new(); self.ring.members().iter().map(|node| node.index() + 1).max().unwrap_or(0)];
@@ -123,7 +123,7 @@ impl InitialValues {
 
     /// Returns the sorted keys whose replicas on `ring` may disagree: keys that were touched in some node's table, and
     /// keys that have a new replica. All other keys are still in their initial state at every replica.
-    pub fn possibly_divergent_keys<'a>(
+    pub(crate) fn possibly_divergent_keys<'a>(
         self: &Rc<Self>,
         tables: impl Iterator<Item = (NodeId, &'a Table)>,
         ring: &Ring,
@@ -141,7 +141,7 @@ impl InitialValues {
     }
 
     /// Returns the segments that have a replica on `ring` which was not their replica when the run started.
-    pub fn moved_segments(&self, ring: &Ring) -> impl Iterator<Item = SegmentId> {
+    pub(crate) fn moved_segments(&self, ring: &Ring) -> impl Iterator<Item = SegmentId> {
         let is_new = |segment, owner: &NodeId| !self.holders_of(segment).contains(owner);
         let segments = (0..if std::ptr::eq(ring, &*self.ring) { 0 } else { ring.segments() }).map(SegmentId);
         segments.filter(move |&segment| {
@@ -150,7 +150,7 @@ impl InitialValues {
     }
 
     /// Returns the number of preloaded keys at each node, for the node ids below `nodes`.
-    pub fn key_counts_by_node(&self, nodes: usize) -> Vec<u32> {
+    pub(crate) fn key_counts_by_node(&self, nodes: usize) -> Vec<u32> {
         let mut counts = vec![0; nodes];
         if !self.replica_counts.is_empty() {
             for node in self.keys().flat_map(|key| self.holders(key)) {
@@ -180,11 +180,11 @@ pub(crate) struct NodeInitialValues {
 
 impl NodeInitialValues {
     #[inline(never)]
-    pub fn get(&self, key: KeyId) -> Option<&Version> {
+    pub(crate) fn get(&self, key: KeyId) -> Option<&Version> {
         self.values.get_on_node(self.node, key)
     }
 
-    pub fn keys(&self) -> &[KeyId] {
+    pub(crate) fn keys(&self) -> &[KeyId] {
         self.values.keys_on_node(self.node)
     }
 }

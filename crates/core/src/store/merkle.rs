@@ -99,7 +99,7 @@ impl MerkleTree {
 ///
 /// # Panics
 /// If `theirs` is not twice as long as `indexes`.
-pub fn differing_children(mine: &MerkleTree, theirs: &[u64], level: u32, indexes: &[u32]) -> Vec<u32> {
+pub(crate) fn differing_children(mine: &MerkleTree, theirs: &[u64], level: u32, indexes: &[u32]) -> Vec<u32> {
     assert!(theirs.len() == 2 * indexes.len(), "every differing node has two children");
     let mut differing = Vec::new();
     for (&index, theirs) in indexes.iter().zip(theirs.as_chunks::<2>().0) {
@@ -115,7 +115,7 @@ pub fn differing_children(mine: &MerkleTree, theirs: &[u64], level: u32, indexes
 
 /// How two replicas disagree about one key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum KeyDiff {
+pub(crate) enum KeyDiff {
     /// Only the other replica has the key.
     MissingLocally(KeyId),
     /// Only this replica has the key.
@@ -125,7 +125,7 @@ pub enum KeyDiff {
 }
 
 /// Returns the differences between the keys of a leaf at two replicas. All lists are sorted by key.
-pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<KeyDiff> {
+pub(crate) fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<KeyDiff> {
     let mut differences = Vec::new();
     let mut i = 0;
     let mut j = 0;
@@ -157,7 +157,7 @@ pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<KeyDiff> 
 ///
 /// # Panics
 /// If `depth` is above 31.
-pub fn leaf_index(offset: u128, length: u128, depth: u32) -> u32 {
+pub(crate) fn leaf_index(offset: u128, length: u128, depth: u32) -> u32 {
     assert!(depth <= 31, "a tree has at most 2^31 leaves");
     let leaf_width = match (length, depth) {
         (0, 0) => return 0,
@@ -168,7 +168,7 @@ pub fn leaf_index(offset: u128, length: u128, depth: u32) -> u32 {
 }
 
 /// Returns the hash that a key with its versions contributes to a Merkle tree. It is 0 if the key has no version.
-pub fn entry_hash(key: KeyId, versions_hash: u64) -> u64 {
+pub(crate) fn entry_hash(key: KeyId, versions_hash: u64) -> u64 {
     if versions_hash == 0 {
         return 0;
     }

@@ -18,7 +18,7 @@ pub struct CausalContext {
 
 impl CausalContext {
     /// The causal past of a client that has read `versions`.
-    pub fn from_versions(versions: &[Version], scheme: Scheme) -> CausalContext {
+    pub(crate) fn from_versions(versions: &[Version], scheme: Scheme) -> CausalContext {
         if versions.len() > 1 && scheme == Scheme::Dotted {
             return CausalContext::from_dotted_versions(versions);
         }
@@ -52,12 +52,12 @@ impl CausalContext {
         self.scattered.to_vec()
     }
 
-    pub fn covers(&self, dot: Dot) -> bool {
+    pub(crate) fn covers(&self, dot: Dot) -> bool {
         self.clock.covers(dot) || self.scattered.contains(dot)
     }
 
     /// The greatest counter of `actor` in this causal past, even if smaller counters are missing.
-    pub fn max_counter(&self, actor: ActorId) -> u32 {
+    pub(crate) fn max_counter(&self, actor: ActorId) -> u32 {
         self.scattered.max_counter(actor).max(self.clock.get(actor))
     }
 
@@ -68,7 +68,7 @@ impl CausalContext {
     }
 
     /// Adds a version's own write, and all writes that the version has seen, to this causal past.
-    pub fn observe(&mut self, version: &Version, scheme: Scheme) {
+    pub(crate) fn observe(&mut self, version: &Version, scheme: Scheme) {
         self.clock.merge(version.clock());
         if let Scheme::Dotted = scheme {
             let Dot { actor, counter } = version.dot();

@@ -81,7 +81,7 @@ pub(super) fn next_timestamped(local: &[Version], context: &[Version], actor: Ac
 }
 
 /// The greatest counter of an actor in these versions.
-pub fn max_counter(versions: &[Version], actor: ActorId) -> u32 {
+pub(crate) fn max_counter(versions: &[Version], actor: ActorId) -> u32 {
     versions
         .iter()
         .map(|version| greatest_dot_counter(version, actor).max(untruncated_counter(version, actor)))
@@ -90,7 +90,7 @@ pub fn max_counter(versions: &[Version], actor: ActorId) -> u32 {
 }
 
 /// The greatest timestamp among the stored versions and the client's context. A Lamport clock continues from it.
-pub fn max_timestamp(local: &[Version], context: &[Version]) -> u64 {
+pub(crate) fn max_timestamp(local: &[Version], context: &[Version]) -> u64 {
     local.iter().chain(context).map(Version::stamp).max().unwrap_or(0)
 }
 

@@ -50,7 +50,7 @@ fn unpack_dot(key: u64) -> Dot {
 
 impl DotSet {
     /// Builds a set from `dots`. Sorted input is fastest.
-    pub fn from_dots(dots: &[Dot]) -> DotSet {
+    pub(crate) fn from_dots(dots: &[Dot]) -> DotSet {
         let leaves = dots.chunk_by(|dot, next| pack_dot(*dot) >> LEAF_BITS == pack_dot(*next) >> LEAF_BITS);
         leaves.fold(DotSet::default(), |all, dots| {
             let bitmap = dots.iter().fold(0, |bitmap, dot| bitmap | 1 << (pack_dot(*dot) & LEAF_MASK));
@@ -58,22 +58,22 @@ impl DotSet {
         })
     }
 
-    pub fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         self.0.as_ref().map_or(0, |node| node.len)
     }
 
     #[inline(always)]
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_none()
     }
 
     /// A hash of all dots, in constant time. It is part of the digest of a run, so it must not change.
-    pub fn hash(&self) -> u64 {
+    pub(crate) fn hash(&self) -> u64 {
         self.0.as_ref().map_or(0, |node| node.hash)
     }
 
     #[inline(never)]
-    pub fn contains(&self, dot: Dot) -> bool {
+    pub(crate) fn contains(&self, dot: Dot) -> bool {
         let key = pack_dot(dot);
         let mut set = self;
         while let Some(node) = set.0.as_ref().filter(|node| node.first <= key && key <= node.last) {
@@ -87,7 +87,7 @@ impl DotSet {
 
     /// The greatest counter of an actor; 0 if it has no dot.
     #[inline(never)]
-    pub fn max_counter(&self, actor: ActorId) -> u32 {
+    pub(crate) fn max_counter(&self, actor: ActorId) -> u32 {
         let mut set = self;
         while let Some(node) = &set.0 {
             let (first, last) = (unpack_dot(node.first), unpack_dot(node.last));
@@ -103,12 +103,12 @@ impl DotSet {
     }
 
     /// Visits all dots in ascending order.
-    pub fn for_each(&self, mut visit: impl FnMut(Dot)) {
+    pub(crate) fn for_each(&self, mut visit: impl FnMut(Dot)) {
         self.for_each_in(&(unpack_dot(0)..=unpack_dot(u64::MAX)), &mut visit);
     }
 
     /// Visits the dots of a range in ascending order.
-    pub fn for_each_in(&self, range: &RangeInclusive<Dot>, visit: &mut impl FnMut(Dot)) {
+    pub(crate) fn for_each_in(&self, range: &RangeInclusive<Dot>, visit: &mut impl FnMut(Dot)) {
         let Some(node) = &self.0 else { return };
         let first = pack_dot(*range.start()).max(node.first);
         let last = pack_dot(*range.end()).min(node.last);
@@ -126,14 +126,14 @@ impl DotSet {
     }
 
     /// All dots in ascending order.
-    pub fn to_vec(&self) -> Vec<Dot> {
+    pub(crate) fn to_vec(&self) -> Vec<Dot> {
         let mut dots = Vec::with_capacity(self.len() as usize);
         self.for_each(|dot| dots.push(dot));
         dots
     }
 
     /// Returns the union. Two subtrees are not traversed if they are shared, or if one has no gaps and spans the other.
-    pub fn union(&self, other: &DotSet) -> DotSet {
+    pub(crate) fn union(&self, other: &DotSet) -> DotSet {
         let (Some(mine), Some(theirs)) = (&self.0, &other.0) else {
             return if self.is_empty() { other.clone() } else { self.clone() };
         };
@@ -157,7 +157,7 @@ impl DotSet {
     }
 
     /// Advances `clock` over the dots that are contiguous with it, and returns the dots that remain uncovered.
-    pub fn compact_into(&self, clock: &mut Clock) -> DotSet {
+    pub(crate) fn compact_into(&self, clock: &mut Clock) -> DotSet {
         let Some(node) = &self.0 else { return DotSet::default() };
         let actor = unpack_dot(node.first).actor;
         let covered = pack_dot(Dot { actor, counter: clock.get(actor) });

@@ -70,13 +70,13 @@ impl PrefetchAddress {
     /// Returns the address of a version. For `None` it returns a dummy address that stays in the CPU cache, because
     /// prefetching an invalid address would cost a page table walk.
     #[inline(always)]
-    pub fn new(version: Option<&Version>) -> PrefetchAddress {
+    pub(crate) fn new(version: Option<&Version>) -> PrefetchAddress {
         static DUMMY: [u8; 256] = [0; 256];
         PrefetchAddress(version.map_or(DUMMY.as_ptr().cast(), |version| ref_counts_ptr(Rc::as_ptr(&version.0)).cast()))
     }
 
     #[inline(always)]
-    pub fn prefetch(self) {
+    pub(crate) fn prefetch(self) {
         prefetch(self.0);
     }
 }

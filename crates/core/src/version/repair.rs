@@ -6,7 +6,7 @@ use crate::kernel::ids::NodeId;
 use smallvec::SmallVec;
 
 /// Returns the versions in `reconciled` that are missing from `stored`.
-pub fn missing_versions(reconciled: &[Version], stored: &[Version]) -> Siblings {
+pub(crate) fn missing_versions(reconciled: &[Version], stored: &[Version]) -> Siblings {
     if let [only] = reconciled {
         let is_stored = stored.iter().any(|mine| mine.same(only) || mine.hash() == only.hash());
         return if is_stored { Siblings::new() } else { Siblings::one(only.clone()) };
@@ -19,7 +19,7 @@ pub fn missing_versions(reconciled: &[Version], stored: &[Version]) -> Siblings 
 }
 
 /// Plans read repair. For each stale replica, returns the index of its reply and the versions that it lacks.
-pub fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(usize, Siblings)> {
+pub(crate) fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(usize, Siblings)> {
     let reconciled = Siblings::merged(scheme, replies.iter().map(|(_, stored)| stored));
     let plan = replies.iter().map(|(_, stored)| missing_versions(&reconciled, stored)).enumerate();
     plan.filter(|(_, missing)| !missing.is_empty()).collect()

@@ -17,7 +17,7 @@ use super::session::{OperationRng, scale_to_range};
 
 /// The scheduled arrival of one operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ScheduledArrival {
+pub(crate) struct ScheduledArrival {
     pub at: SimTime,
     /// The index of the session in its group, from 0.
     pub session_index: u32,
@@ -28,7 +28,7 @@ pub struct ScheduledArrival {
 /// A group's arrival process. Open-loop groups and traces use it as an iterator; closed-loop groups use
 /// [`Arrivals::first_start`] and [`Arrivals::next_start`].
 #[derive(Clone, Debug)]
-pub struct Arrivals {
+pub(crate) struct Arrivals {
     source: Source,
     quota: Quota,
     start: SimTime,
@@ -79,7 +79,7 @@ impl Arrivals {
     ///
     /// # Panics
     /// If the group has no sessions, or its rate or a phase factor is negative or not finite.
-    pub fn new(config: &GroupConfig, group: GroupId, seed: u64) -> Arrivals {
+    pub(crate) fn new(config: &GroupConfig, group: GroupId, seed: u64) -> Arrivals {
         assert!(config.sessions > 0, "a group must have at least one session");
         let entity = u64::from(group.0);
         let source = match &config.arrival {
@@ -126,7 +126,7 @@ impl Arrivals {
     ///
     /// # Panics
     /// If the group is not closed-loop.
-    pub fn first_start(&mut self, session_index: u32) -> Option<SimTime> {
+    pub(crate) fn first_start(&mut self, session_index: u32) -> Option<SimTime> {
         let start = self.start;
         if self.closed().begins_at_start {
             return self.try_start(session_index, start);
@@ -142,14 +142,20 @@ impl Arrivals {
     ///
     /// # Panics
     /// If the group is not closed-loop.
-    pub fn next_start(&mut self, session_index: u32, ended_at: SimTime) -> Option<SimTime> {
+    pub(crate) fn next_start(&mut self, session_index: u32, ended_at: SimTime) -> Option<SimTime> {
         let think = self.closed().sample_think_time(session_index);
         self.try_start(session_index, ended_at + think)
     }
 
     /// Changes an open-loop group's rate, in operations per nanosecond. `cancelled` is an already scheduled arrival
     /// that will no longer happen.
-    pub fn change_rate(&mut self, rate: f64, phases: &[Phase], now: SimTime, cancelled: Option<ScheduledArrival>) {
+    pub(crate) fn change_rate(
+        &mut self,
+        rate: f64,
+        phases: &[Phase],
+        now: SimTime,
+        cancelled: Option<ScheduledArrival>,
+    ) {
         let Source::Open(open) = &mut self.source else { panic!("only open-loop groups have a rate") };
         if let Some(arrival) = cancelled {
             self.quota.refund(arrival.session_index);
@@ -295,7 +301,7 @@ impl Quota {
 
 /// Returns the expected number of operations that a group starts before `until`, excluding retries; `None` for
 /// closed-loop groups, where it depends on latency.
-pub fn expected_operations(config: &GroupConfig, until: SimTime) -> Option<f64> {
+pub(crate) fn expected_operations(config: &GroupConfig, until: SimTime) -> Option<f64> {
     let limit = config.operations.map_or(f64::INFINITY, |per_session| per_session as f64 * f64::from(config.sessions));
     let stop = config.stop.min(until);
     let total = match &config.arrival {

@@ -17,7 +17,7 @@ use super::zipf::Zipf;
 
 /// The key of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum KeySelection {
+pub(crate) enum KeySelection {
     Existing(KeyId),
     /// A new key, which the caller creates and reports to [`KeyChooser::on_key_created`].
     New,
@@ -25,7 +25,7 @@ pub enum KeySelection {
 
 /// A group's key generator.
 #[derive(Clone, Debug)]
-pub struct KeyChooser {
+pub(crate) struct KeyChooser {
     first: KeyId,
     kind: Kind,
 }
@@ -48,7 +48,7 @@ impl KeyChooser {
     ///
     /// # Panics
     /// If there are no keys, more keys are hot than exist, or a fraction or exponent is invalid.
-    pub fn new(choice: &KeyDistribution, first: KeyId) -> KeyChooser {
+    pub(crate) fn new(choice: &KeyDistribution, first: KeyId) -> KeyChooser {
         let count = match choice {
             KeyDistribution::Uniform { count }
             | KeyDistribution::Zipf { count, .. }
@@ -99,7 +99,7 @@ impl KeyChooser {
     /// With `latest`, writes cycle through the keys in order, and reads prefer recently written keys. With `new`, a
     /// write creates a key and a read uses an existing one; a read before the first write also creates a key.
     #[inline(always)]
-    pub fn pick(&mut self, rng: OperationRng, is_write: bool) -> KeySelection {
+    pub(crate) fn pick(&mut self, rng: OperationRng, is_write: bool) -> KeySelection {
         let bits = |draw_index| rng.bits(Purpose::Key, draw_index);
         let below = |draw_index, bound| rng.below(Purpose::Key, draw_index, bound);
         let index = match &mut self.kind {
@@ -136,7 +136,7 @@ impl KeyChooser {
     }
 
     /// Registers the key created for a [`KeySelection::New`].
-    pub fn on_key_created(&mut self, key: KeyId) {
+    pub(crate) fn on_key_created(&mut self, key: KeyId) {
         if let Kind::New { created } = &mut self.kind {
             created.push(key);
         }

@@ -4,7 +4,7 @@ use super::config::OperationKind;
 
 /// A compiled distribution over operation kinds.
 #[derive(Clone, Debug)]
-pub struct OperationMix {
+pub(crate) struct OperationMix {
     /// Each kind with the largest random `u64` that selects it.
     kinds: Vec<(OperationKind, u64)>,
 }
@@ -15,7 +15,7 @@ impl OperationMix {
     ///
     /// # Panics
     /// If a weight is negative or not finite, or if all of them are 0.
-    pub fn new(weights: &[(OperationKind, f64)]) -> OperationMix {
+    pub(crate) fn new(weights: &[(OperationKind, f64)]) -> OperationMix {
         if weights.is_empty() {
             return OperationMix { kinds: vec![(OperationKind::Get, u64::MAX)] };
         }
@@ -26,7 +26,7 @@ impl OperationMix {
 
     /// Returns the kind selected by 64 random bits.
     #[inline]
-    pub fn choose(&self, bits: u64) -> OperationKind {
+    pub(crate) fn choose(&self, bits: u64) -> OperationKind {
         let chosen = self.kinds.iter().find(|&&(_, threshold)| bits <= threshold);
         chosen.expect("thresholds cover the whole u64 range").0
     }
@@ -37,7 +37,7 @@ impl OperationMix {
 ///
 /// # Panics
 /// If a weight is negative or not finite, or if all of them are 0.
-pub fn cumulative_thresholds(weights: impl Iterator<Item = f64> + Clone) -> Vec<(usize, u64)> {
+pub(crate) fn cumulative_thresholds(weights: impl Iterator<Item = f64> + Clone) -> Vec<(usize, u64)> {
     const U64_RANGE: f64 = (1u128 << 64) as f64;
     let is_valid = weights.clone().all(|weight| weight >= 0.0 && weight.is_finite());
     assert!(is_valid, "weights must be finite and non-negative");

@@ -28,7 +28,7 @@ enum RealKeys {
 }
 
 impl SampledKeys {
-    pub fn new(real: &KeyDistribution, strata: &[Stratum], sample: u32) -> SampledKeys {
+    pub(super) fn new(real: &KeyDistribution, strata: &[Stratum], sample: u32) -> SampledKeys {
         let real = match *real {
             KeyDistribution::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
             KeyDistribution::ScrambledZipf { count, exponent } => {
@@ -45,7 +45,7 @@ impl SampledKeys {
     }
 
     #[inline(never)]
-    pub fn pick(&mut self, rng: OperationRng, is_write: bool) -> KeySelection {
+    pub(super) fn pick(&mut self, rng: OperationRng, is_write: bool) -> KeySelection {
         let real = match &mut self.real {
             RealKeys::Random(keys) => match keys.pick(rng, is_write) {
                 KeySelection::Existing(key) => u64::from(key.0),

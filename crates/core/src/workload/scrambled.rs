@@ -24,7 +24,7 @@ pub(super) struct ScrambledZipf {
 }
 
 impl ScrambledZipf {
-    pub fn new(count: u64, exponent: f64) -> ScrambledZipf {
+    pub(super) fn new(count: u64, exponent: f64) -> ScrambledZipf {
         let weight = |rank: u64| math::pow(rank as f64, -exponent);
         let total = (1..=DIRECTLY_SUMMED_RANKS).map(weight).sum::<f64>()
             + power_sum(exponent, DIRECTLY_SUMMED_RANKS + 1, RANK_COUNT);
@@ -40,13 +40,13 @@ impl ScrambledZipf {
 
     /// Returns the key index selected by 64 random bits.
     #[inline(never)]
-    pub fn sample(&self, bits: u64) -> u64 {
+    pub(super) fn sample(&self, bits: u64) -> u64 {
         hash(self.rank(bits)) % self.count
     }
 
     /// Samples with the same probabilities as `sample`, but numbers keys from the hottest down, as sampled runs
     /// require.
-    pub fn sample_by_popularity(&self, bits: u64) -> u64 {
+    pub(super) fn sample_by_popularity(&self, bits: u64) -> u64 {
         let rank = self.rank(bits);
         if rank < self.count { rank } else { hash(rank) % self.count }
     }

@@ -18,39 +18,39 @@ use super::mix::OperationMix;
 
 /// The random number source for one operation.
 #[derive(Clone, Copy, Debug)]
-pub struct OperationRng {
+pub(crate) struct OperationRng {
     keyed: Keyed,
     operation: u64,
 }
 
 impl OperationRng {
     /// Creates the source for a session's `number`-th operation.
-    pub const fn new(keyed: Keyed, session: SessionId, number: u32) -> OperationRng {
+    pub(crate) const fn new(keyed: Keyed, session: SessionId, number: u32) -> OperationRng {
         OperationRng { keyed, operation: (session.0 as u64) << 32 | number as u64 }
     }
 
     /// Returns 64 random bits. `draw_index` distinguishes several draws for one purpose.
     #[inline]
-    pub fn bits(self, purpose: Purpose, draw_index: u64) -> u64 {
+    pub(crate) fn bits(self, purpose: Purpose, draw_index: u64) -> u64 {
         self.keyed.bits(purpose, self.operation, draw_index)
     }
 
     /// Returns an integer in [0, bound), with a bias below bound / 2^64.
     #[inline]
-    pub fn below(self, purpose: Purpose, draw_index: u64, bound: u64) -> u64 {
+    pub(crate) fn below(self, purpose: Purpose, draw_index: u64, bound: u64) -> u64 {
         scale_to_range(self.bits(purpose, draw_index), bound)
     }
 }
 
 /// Maps 64 random bits monotonically to an integer in [0, bound).
 #[inline]
-pub fn scale_to_range(bits: u64, bound: u64) -> u64 {
+pub(crate) fn scale_to_range(bits: u64, bound: u64) -> u64 {
     ((u128::from(bits) * u128::from(bound)) >> 64) as u64
 }
 
 /// The state that the sessions of a group share.
 #[derive(Clone, Debug)]
-pub struct GroupState {
+pub(crate) struct GroupState {
     pub keys: KeyChooser,
     mix: OperationMix,
     value_size: Sampler,
@@ -62,7 +62,7 @@ impl GroupState {
     ///
     /// # Panics
     /// If a distribution is invalid, or all operation weights are 0.
-    pub fn new(config: &GroupConfig) -> GroupState {
+    pub(crate) fn new(config: &GroupConfig) -> GroupState {
         GroupState {
             keys: KeyChooser::new(&config.keys, config.first_key),
             mix: OperationMix::new(&config.mix),
@@ -74,7 +74,7 @@ impl GroupState {
 
 /// The sampled parameters of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct PlannedOperation {
+pub(crate) struct PlannedOperation {
     /// The operation's index within its session, from 0.
     pub number: u32,
     pub kind: OperationKind,
@@ -87,7 +87,7 @@ pub struct PlannedOperation {
 
 /// The operation generator of one client.
 #[derive(Clone, Copy, Debug)]
-pub struct Session {
+pub(crate) struct Session {
     keyed: Keyed,
     id: SessionId,
     operation_count: u32,
@@ -95,12 +95,12 @@ pub struct Session {
 
 impl Session {
     /// Creates session `id` for the given seed.
-    pub const fn new(seed: u64, id: SessionId) -> Session {
+    pub(crate) const fn new(seed: u64, id: SessionId) -> Session {
         Session { keyed: Keyed::new(seed), id, operation_count: 0 }
     }
 
     /// Samples the next operation.
-    pub fn next_operation(&mut self, group: &mut GroupState) -> PlannedOperation {
+    pub(crate) fn next_operation(&mut self, group: &mut GroupState) -> PlannedOperation {
         let (number, rng) = self.next_rng();
         let kind = group.mix.choose(rng.bits(Purpose::Mix, 0));
         let key = group.keys.pick(rng, kind != OperationKind::Get);
@@ -114,7 +114,7 @@ impl Session {
     }
 
     /// Samples an additional get of a multi-get.
-    pub fn next_get(&mut self, group: &mut GroupState) -> PlannedOperation {
+    pub(crate) fn next_get(&mut self, group: &mut GroupState) -> PlannedOperation {
         let (number, rng) = self.next_rng();
         PlannedOperation {
             number,
@@ -126,12 +126,12 @@ impl Session {
     }
 
     /// Allocates the next operation number, for a restarted update.
-    pub fn next_operation_number(&mut self) -> u32 {
+    pub(crate) fn next_operation_number(&mut self) -> u32 {
         self.next_rng().0
     }
 
     /// Plans the operation for a trace row.
-    pub fn operation_from_trace(
+    pub(crate) fn operation_from_trace(
         &mut self,
         trace: &Trace,
         row: u32,
@@ -157,7 +157,7 @@ impl Session {
     }
 
     /// Returns the delay between a `write_then_read`'s write response and its read.
-    pub fn read_back_delay(&self, operation: u32, group: &GroupState) -> Span {
+    pub(crate) fn read_back_delay(&self, operation: u32, group: &GroupState) -> Span {
         // Think times use draw index 0 of the same purpose.
         Span(group.read_after.sample(self.rng(operation).bits(Purpose::Think, 1)))
     }

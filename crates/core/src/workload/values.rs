@@ -11,11 +11,11 @@ use crate::version::{CounterValue, MergeRule, SetValue, Value};
 use super::config::{Data, OperationKind};
 use super::session::scale_to_range;
 
-pub use crate::version::value::WriterTotals;
+pub(crate) use crate::version::value::WriterTotals;
 
 /// The per-write inputs to [`build_value`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct WriteParams {
+pub(crate) struct WriteParams {
     /// An id unique within the run, used as the added item or the blob's content.
     pub unique_id: u32,
     /// The totals that the writing session has added to this counter so far. A stale read may lack some of them.
@@ -28,7 +28,7 @@ pub struct WriteParams {
 
 /// A new value.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct NewValue {
+pub(crate) struct NewValue {
     pub value: Value,
     pub size: u32,
     /// The item that was added to a set.
@@ -45,7 +45,7 @@ pub struct NewValue {
 /// # Panics
 /// If the operation is a read.
 #[inline(always)]
-pub fn build_value(
+pub(crate) fn build_value(
     data: Data,
     operation: OperationKind,
     merged: impl FnOnce() -> Value,

@@ -13,7 +13,7 @@ const HEAD_MAX: u64 = 1 << 16;
 
 /// A Zipf distribution over ranks from 0. Cloning is cheap: the table is shared.
 #[derive(Clone, Debug)]
-pub struct Zipf {
+pub(crate) struct Zipf {
     head: Arc<Head>,
     tail: Option<Tail>,
 }
@@ -43,7 +43,7 @@ impl Zipf {
     ///
     /// # Panics
     /// If `count` is 0, or the exponent is negative or not finite.
-    pub fn new(count: u64, exponent: f64) -> Zipf {
+    pub(crate) fn new(count: u64, exponent: f64) -> Zipf {
         assert!(count > 0, "count must be positive");
         assert!(exponent >= 0.0 && exponent.is_finite(), "Zipf exponent must be finite and non-negative");
         const U64_RANGE: f64 = (1u128 << 64) as f64;
@@ -82,7 +82,7 @@ impl Zipf {
 
     /// Samples a zero-based rank. `bits` must deterministically map each draw index to 64 random bits.
     #[inline]
-    pub fn sample(&self, bits: impl Fn(u64) -> u64) -> u64 {
+    pub(crate) fn sample(&self, bits: impl Fn(u64) -> u64) -> u64 {
         let position = bits(0);
         let head = &*self.head;
         let mut rank = head.guide[(position >> head.guide_shift) as usize] as usize;

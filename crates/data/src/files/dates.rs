@@ -18,7 +18,7 @@ pub(super) enum DateOrder {
 
 impl DateOrder {
     /// Infers the order that fits all these cells. If all cells have the same date, the order does not matter.
-    pub fn infer(cells: impl Iterator<Item = String>) -> DateOrder {
+    pub(super) fn infer(cells: impl Iterator<Item = String>) -> DateOrder {
         let mut first = None;
         let mut is_single_day = true;
         for cell in cells {

@@ -21,7 +21,7 @@ const CONVERSIONS: [&str; 7] =
 
 impl DelayKind {
     /// Returns `None` if the text mentions neither kind. If it mentions both, the first is taken as its subject.
-    pub fn from_text(text: &str) -> Option<DelayKind> {
+    pub(super) fn from_text(text: &str) -> Option<DelayKind> {
         let text = normalize(text);
         let mut terms = terms(&text);
         // In "ping (RTT/2)", ping is only the tool.

@@ -11,13 +11,13 @@ fn by_second(rows: &[TraceRow]) -> impl Iterator<Item = &[TraceRow]> {
 }
 
 /// Returns whether all times are whole seconds, and most rows share theirs with another row.
-pub fn has_truncated_times(rows: &[TraceRow]) -> bool {
+pub(super) fn has_truncated_times(rows: &[TraceRow]) -> bool {
     let singleton_count = || by_second(rows).filter(|rows| rows.len() == 1).count();
     rows.iter().all(|row| row.at.0.is_multiple_of(SECOND_NS)) && 2 * singleton_count() < rows.len()
 }
 
 /// Spreads the rows of each second evenly over that second, keeping their order.
-pub fn spread_evenly(rows: &[TraceRow]) -> Vec<TraceRow> {
+pub(super) fn spread_evenly(rows: &[TraceRow]) -> Vec<TraceRow> {
     let mut spread = Vec::with_capacity(rows.len());
     for second in by_second(rows) {
         let start = second[0].at.0 / SECOND_NS * SECOND_NS;

@@ -7,7 +7,7 @@ use crate::check::linear::Operation;
 
 /// The outcome of an operation, independent of the file format.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Completion {
+pub(crate) enum Completion {
     /// The operation took effect. The call includes its result.
     Ok(Call),
     /// The operation had no effect, or puts no constraint on the history.
@@ -18,7 +18,7 @@ pub enum Completion {
 
 /// The line of an event, and its process and time.
 #[derive(Clone, Copy)]
-pub struct EventInfo {
+pub(crate) struct EventInfo {
     pub line: u32,
     pub process: i64,
     pub at_ns: Option<u64>,
@@ -33,7 +33,7 @@ struct PendingOperation {
 
 /// Assembles operations from invocation and completion events. Each process has at most one operation in flight.
 #[derive(Default)]
-pub struct HistoryBuilder {
+pub(crate) struct HistoryBuilder {
     in_flight: BTreeMap<i64, PendingOperation>,
     /// The operations in order of invocation. The slot of an operation that had no effect is `None`.
     operations: Vec<Option<OperationRecord>>,
@@ -46,7 +46,13 @@ pub struct HistoryBuilder {
 
 impl HistoryBuilder {
     /// Records an invocation. `call` is the effect that the operation may have if no completion follows.
-    pub fn invoke(&mut self, event: EventInfo, key: String, call: Result<Call, FieldError>, problems: &mut Problems) {
+    pub(crate) fn invoke(
+        &mut self,
+        event: EventInfo,
+        key: String,
+        call: Result<Call, FieldError>,
+        problems: &mut Problems,
+    ) {
         let EventInfo { line, process, at_ns } = event;
         let call = match call {
             Ok(call) => call,
@@ -81,7 +87,7 @@ impl HistoryBuilder {
     }
 
     /// Records the completion of a process's operation. `end` receives the invoked call, and returns the outcome.
-    pub fn complete(
+    pub(crate) fn complete(
         &mut self,
         event: EventInfo,
         problems: &mut Problems,
@@ -130,7 +136,7 @@ impl HistoryBuilder {
         self.in_flight.remove(&process);
     }
 
-    pub fn finish(mut self, object: Object, mut notices: Vec<String>) -> History {
+    pub(crate) fn finish(mut self, object: Object, mut notices: Vec<String>) -> History {
         if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(|record| ends_before_start(record))
         {
             notices.push(format!(

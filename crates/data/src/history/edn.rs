@@ -12,14 +12,14 @@ const MAX_VALUES: usize = 1 << 25;
 
 /// A value and the line on which it starts.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Node<'a> {
+pub(crate) struct Node<'a> {
     /// The line number, from 1.
     pub line: u32,
     pub value: Edn<'a>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub enum Edn<'a> {
+pub(crate) enum Edn<'a> {
     Nil,
     Bool(bool),
     Int(i64),
@@ -36,7 +36,7 @@ pub enum Edn<'a> {
 
 impl<'a> Edn<'a> {
     /// Returns the value of a keyword in a map.
-    pub fn get(&self, keyword: &str) -> Option<&Edn<'a>> {
+    pub(crate) fn get(&self, keyword: &str) -> Option<&Edn<'a>> {
         let Edn::Map(entries) = self else { return None };
         let is_wanted = |key: &Node<'_>| key.value == Edn::Keyword(keyword);
         entries.iter().find(|(key, _)| is_wanted(key)).map(|(_, value)| &value.value)
@@ -44,7 +44,7 @@ impl<'a> Edn<'a> {
 }
 
 /// Returns whether a line begins with a tag or `#_`, rather than a shell-style comment.
-pub fn starts_with_tag(line: &str) -> bool {
+pub(crate) fn starts_with_tag(line: &str) -> bool {
     let Some(rest) = line.strip_prefix('#') else { return false };
     let tag = rest.split(['{', '[', '(', ' ']).next().unwrap_or(rest);
     let is_followed = rest[tag.len()..].trim_start().starts_with(['{', '[', '(']);
@@ -55,12 +55,12 @@ pub fn starts_with_tag(line: &str) -> bool {
 
 /// Parses all values of a text. A top-level list or vector is flattened into its elements. Stops at the first malformed
 /// value.
-pub fn read<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
+pub(crate) fn read<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
     read_all(Reader { rest: text, line: 1, ..Reader::default() }, problems)
 }
 
 /// Parses JSON in the same way. Its strings become keywords, unless they have escapes.
-pub fn read_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
+pub(crate) fn read_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
     read_all(Reader { rest: text, line: 1, is_json: true, ..Reader::default() }, problems)
 }
 
@@ -81,7 +81,7 @@ fn read_all<'a>(mut reader: Reader<'a>, problems: &mut Problems) -> Vec<Node<'a>
 
 /// An EDN syntax error.
 #[derive(Debug)]
-pub enum EdnError {
+pub(crate) enum EdnError {
     TooDeep,
     TooManyValues,
     EofInValue,
@@ -108,7 +108,7 @@ impl fmt::Display for EdnError {
 
 /// A streaming reader of EDN values.
 #[derive(Default)]
-pub struct Reader<'a> {
+pub(crate) struct Reader<'a> {
     rest: &'a str,
     line: u32,
     value_count: usize,
@@ -119,19 +119,19 @@ pub struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// Continues with the fields of a row of the same file.
-    pub fn begin_row(&mut self, row: &'a str, line: u32) {
+    pub(crate) fn begin_row(&mut self, row: &'a str, line: u32) {
         self.rest = row;
         self.line = line;
         self.is_row = true;
     }
 
     /// Returns the input that has not been read yet.
-    pub fn rest(&self) -> &'a str {
+    pub(crate) fn rest(&self) -> &'a str {
         self.rest
     }
 
     /// Reads the next value; `None` at the end of the text.
-    pub fn next_value(&mut self) -> Result<Option<Node<'a>>, EdnError> {
+    pub(crate) fn next_value(&mut self) -> Result<Option<Node<'a>>, EdnError> {
         self.skip_ignored(0, !self.is_row)?;
         if self.rest.is_empty() { Ok(None) } else { self.value(0).map(Some) }
     }
@@ -282,7 +282,7 @@ impl<'a> Reader<'a> {
 }
 
 /// Quotes and escapes a string for EDN.
-pub fn quote_string(text: &str) -> String {
+pub(crate) fn quote_string(text: &str) -> String {
     let escapes = [('\\', "\\\\"), ('"', "\\\""), ('\n', "\\n"), ('\t', "\\t"), ('\r', "\\r")];
     let escaped = |c: char| match escapes.iter().find(|(known, _)| *known == c) {
         Some((_, escape)) => escape.to_string(),

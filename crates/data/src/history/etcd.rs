@@ -10,7 +10,7 @@ use crate::check::linear::models::RegisterCall;
 
 /// Returns whether a log is like those of the corpus: no time or thread stands before the logger, and there is one
 /// register.
-pub fn is_etcd_corpus(text: &str) -> bool {
+pub(crate) fn is_etcd_corpus(text: &str) -> bool {
     let lines = || text.lines().filter(|line| !is_remark(line));
     let mut events = lines().filter(|line| jepsen_log::event_row(line).is_some()).peekable();
     if events.peek().is_some() { events.all(is_corpus_line) } else { lines().next().is_none_or(is_corpus_line) }
@@ -23,7 +23,7 @@ fn is_corpus_line(line: &str) -> bool {
     is_bare && !jepsen_log::event_row(line).and_then(fields).is_some_and(has_key)
 }
 
-pub fn parse(text: &str, problems: &mut Problems) -> History {
+pub(crate) fn parse(text: &str, problems: &mut Problems) -> History {
     let mut builder = HistoryBuilder::default();
     let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {

@@ -14,7 +14,7 @@ use super::{Call, FieldError, History, Object, Problems, is_remark};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use crate::measure::humanize::pluralize;
 
-pub fn parse(text: &str, problems: &mut Problems) -> History {
+pub(crate) fn parse(text: &str, problems: &mut Problems) -> History {
     if text.lines().any(is_row) {
         return parse_rows((1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)), problems);
     }
@@ -23,7 +23,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
 }
 
 /// Returns whether a text is JSON whose first events have Jepsen's fields.
-pub fn is_json(text: &str) -> bool {
+pub(crate) fn is_json(text: &str) -> bool {
     let head: String = text.lines().filter(|line| !is_remark(line)).flat_map(str::chars).take(65_536).collect();
     head.trim_start_matches(|c: char| c.is_whitespace() || "[{".contains(c)).starts_with('"')
         && ["\"process\"", "\"type\"", "\"f\""].iter().all(|field| head.contains(field))
@@ -57,7 +57,7 @@ fn parse_json_events<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>
 }
 
 /// Builds a history from rows of `history.txt`, each with its line number.
-pub fn parse_rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> History {
+pub(crate) fn parse_rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> History {
     let events = rows(numbered, problems);
     build_history(events, problems)
 }
@@ -124,7 +124,7 @@ fn build_history(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
 }
 
 /// Returns whether a line is one of Jepsen's `history.txt`: process, type, function, value and perhaps an error.
-pub fn is_row(line: &str) -> bool {
+pub(crate) fn is_row(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let process = words.next().is_some_and(|word| word == ":nemesis" || word.parse::<i64>().is_ok());
     process && matches!(words.next(), Some(":invoke" | ":ok" | ":fail" | ":info"))

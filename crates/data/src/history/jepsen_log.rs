@@ -8,7 +8,7 @@ use crate::measure::humanize::pluralize;
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 
 /// Splits a log line into the text before the logger's name and the message after it.
-pub fn split_log_line(line: &str) -> Option<(&str, &str)> {
+pub(super) fn split_log_line(line: &str) -> Option<(&str, &str)> {
     let (before, after) = LOGGERS.iter().find_map(|logger| line.split_once(logger))?;
     let message = after.strip_prefix(':').or_else(|| after.trim_start().strip_prefix("- ")).unwrap_or(after);
     // An EDN map may name the logger in a stack trace.
@@ -19,16 +19,16 @@ pub fn split_log_line(line: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns the `history.txt` row in a log line, if the line logs an event.
-pub fn event_row(line: &str) -> Option<&str> {
+pub(super) fn event_row(line: &str) -> Option<&str> {
     split_log_line(line).map(|(_, message)| message).filter(|message| jepsen::is_row(message))
 }
 
 /// Returns whether a line has a level and one of Jepsen's loggers.
-pub fn is_log_line(line: &str) -> bool {
+pub(super) fn is_log_line(line: &str) -> bool {
     line.contains("jepsen.") && line.split_whitespace().take(4).any(|word| ["INFO", "WARN"].contains(&word))
 }
 
-pub fn parse(text: &str, problems: &mut Problems) -> History {
+pub(super) fn parse(text: &str, problems: &mut Problems) -> History {
     let mut rows = Vec::new();
     let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
@@ -46,6 +46,6 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
     history
 }
 
-pub fn skipped_lines_notice(count: u32) -> Option<String> {
+pub(super) fn skipped_lines_notice(count: u32) -> Option<String> {
     if count > 0 { Some(format!("skipped {} without an event", pluralize(count, "log line"))) } else { None }
 }

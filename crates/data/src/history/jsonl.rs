@@ -14,12 +14,12 @@ use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use crate::input_error::InputError;
 
 /// The value of `format` in the first line of a file.
-pub const FORMAT: &str = "dynamo-sim history";
+pub(crate) const FORMAT: &str = "dynamo-sim history";
 /// The version that is written. Version 1 differs only in that it numbers the sessions of a group from 0.
-pub const VERSION: u64 = 2;
+pub(crate) const VERSION: u64 = 2;
 
 /// The pseudo-client that writes the initial value of a key.
-pub const INITIAL_VALUE_CLIENT: &str = "first value";
+pub(crate) const INITIAL_VALUE_CLIENT: &str = "first value";
 
 const RENUMBERING_NOTICE: &str = "this version 1 file numbers sessions from 0, but the output numbers them from 1, as \
     traces do (`NAME/0` is shown as `NAME/1`)";
@@ -76,7 +76,7 @@ const MAX_EVENT_BYTES: usize = 16 << 20;
 
 /// Parses a history of JSON lines. Also accepts an array of events, or multi-line events, as written by `jq` and
 /// pandas.
-pub fn parse(text: &str, problems: &mut Problems) -> History {
+pub(crate) fn parse(text: &str, problems: &mut Problems) -> History {
     let mut reader = Reader::default();
     let mut rest = text;
     let mut number = 1;

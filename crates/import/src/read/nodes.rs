@@ -37,9 +37,9 @@ pub struct NodeRow {
     pub line: usize,
     /// The address, which identifies and orders the nodes and is written to the scenario's `addresses`. Empty for the
     /// nodes of a manifest.
-    pub(in crate::import) address: String,
+    pub(crate) address: String,
     /// The host ID, which is used only to find nodes that are listed twice. It is empty if it was redacted.
-    pub(in crate::import) host_id: String,
+    pub(crate) host_id: String,
     /// The data centre; empty if the text does not name it.
     pub data_centre: String,
     /// The rack's name, which may be empty.

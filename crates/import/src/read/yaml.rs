@@ -41,38 +41,38 @@ pub(super) struct Entry {
 }
 
 impl Node {
-    pub fn from_text(text: &str, line: usize) -> Rc<Node> {
+    pub(super) fn from_text(text: &str, line: usize) -> Rc<Node> {
         Rc::new(Node { line, value: Value::Text(text.into()), depth: 0 })
     }
 
-    pub fn is_null(&self) -> bool {
+    pub(super) fn is_null(&self) -> bool {
         matches!(self.value, Value::Null)
     }
 
-    pub fn as_text(&self) -> Option<&str> {
+    pub(super) fn as_text(&self) -> Option<&str> {
         if let Value::Text(text) = &self.value { Some(text) } else { None }
     }
 
     /// Returns the items of a list, or an empty slice for any other node.
-    pub fn items(&self) -> &[Rc<Node>] {
+    pub(super) fn items(&self) -> &[Rc<Node>] {
         if let Value::List(items) = &self.value { items } else { &[] }
     }
 
     /// Returns the entries of a map, or an empty slice for any other node.
-    pub fn entries(&self) -> &[Entry] {
+    pub(super) fn entries(&self) -> &[Entry] {
         if let Value::Map(entries) = &self.value { entries } else { &[] }
     }
 
     /// Returns the value at a slash-separated path of keys, unless it is null. If a key is repeated, its last value
     /// wins.
-    pub fn get(&self, path: &str) -> Option<&Node> {
+    pub(super) fn get(&self, path: &str) -> Option<&Node> {
         let node = path.split('/').try_fold(self, |node, key| {
             node.entries().iter().rfind(|entry| entry.key == key).map(|entry| &*entry.node)
         });
         node.filter(|node| !node.is_null())
     }
 
-    pub fn text_at(&self, path: &str) -> Option<&str> {
+    pub(super) fn text_at(&self, path: &str) -> Option<&str> {
         self.get(path)?.as_text()
     }
 }

@@ -18,7 +18,7 @@ const MAX_ROTATED_LABEL_LENGTH: f64 = 130.0;
 const MAX_CROWDED_TICKS: usize = 6;
 
 /// Draws the ticks of the horizontal axis below a panel. Returns the height that they need beyond a single line.
-pub fn draw_x_ticks(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> f64 {
+pub(super) fn draw_x_ticks(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> f64 {
     let axis = placed.x_axis;
     placed.figure.open_group(&|| axis_attributes(axis, &axis.axis.label), canvas);
     let height = match (&axis.axis.scale, placed.x.category_width()) {

@@ -9,7 +9,7 @@ use crate::palette::GRAY;
 use crate::style::Style;
 
 /// Draws the bars of a line.
-pub fn draw(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
+pub(super) fn draw(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
     let style = Style::from_index(line.style);
     let half = placed.group_slots(LineKind::Bars).1 / 2.0;
     let top = placed.area.y;

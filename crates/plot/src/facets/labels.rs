@@ -48,7 +48,7 @@ fn draw_text(text: &str, rect: Rect, color: Color, canvas: &mut dyn Canvas) {
 
 /// Draws line labels in a column to the left or right of all markers, ordered like the line ends. Returns the labels'
 /// boxes.
-pub fn draw_label_column(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) -> Vec<Rect> {
+pub(super) fn draw_label_column(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) -> Vec<Rect> {
     let area = placed.area;
     let is_left = placed.figure.label_placement == LabelPlacement::Start;
     let mut ends: Vec<(&Line, CanvasPoint)> = Vec::new();
@@ -83,7 +83,11 @@ pub fn draw_label_column(placed: &PlacedPanel, annotations: &[Rect], canvas: &mu
 }
 
 /// Labels each line at a free position next to it, or else at the nearest free position. Returns the labels' boxes.
-pub fn draw_labels_along_lines(placed: &PlacedPanel, segments: &[Segment], canvas: &mut dyn Canvas) -> Vec<Rect> {
+pub(super) fn draw_labels_along_lines(
+    placed: &PlacedPanel,
+    segments: &[Segment],
+    canvas: &mut dyn Canvas,
+) -> Vec<Rect> {
     let lines: Vec<&Line> = placed.panel.named_lines().collect();
     let mut placer = LabelPlacer { area: placed.area, segments, paths: Vec::new(), occupied: Vec::new() };
     for line in &lines {
@@ -173,7 +177,7 @@ impl LabelPlacer<'_> {
 }
 
 /// Labels the markers that are named beside them, and those that a reader would assign to the wrong guide.
-pub fn label_marks(placed: &PlacedPanel, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
+pub(super) fn label_marks(placed: &PlacedPanel, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
     let guides = &placed.panel.guides;
     let is_named = placed.figure.label_placement == LabelPlacement::Beside;
     let is_near_wrong_guide = |dot: &Dot| {
@@ -271,7 +275,7 @@ fn add_point_label<'a>(labels: &mut Vec<Label<'a>>, new: Label<'a>) {
 }
 
 /// Draws the names of lines and the labels of points, each at the nearest free position.
-pub fn draw_free_labels(placed: &PlacedPanel, segments: &[Segment], canvas: &mut dyn Canvas) {
+pub(super) fn draw_free_labels(placed: &PlacedPanel, segments: &[Segment], canvas: &mut dyn Canvas) {
     let (labels, marks) = collect_labels(placed);
     // Labels may lie beside the plot area, but not on the axes or on the texts above it.
     let Rect { x, y, width: bounds_width, height } = placed.area;
@@ -312,7 +316,12 @@ fn open_label(label: &Label, class: &str, canvas: &mut dyn Canvas) {
 }
 
 /// Arranges the labels of shades without overlaps. Returns the rows from the bottom, with each label's left edge.
-pub fn shade_label_rows(shades: &[Shade], x: &AxisMapping, right: f64, figure_width: f64) -> Vec<Vec<(f64, String)>> {
+pub(super) fn shade_label_rows(
+    shades: &[Shade],
+    x: &AxisMapping,
+    right: f64,
+    figure_width: f64,
+) -> Vec<Vec<(f64, String)>> {
     let mut rows: Vec<Vec<(f64, String)>> = vec![Vec::new(); MAX_SHADE_LABEL_ROWS];
     for shade in shades {
         let text = truncate_line_name(&shade.label, figure_width);

@@ -52,7 +52,7 @@ struct Layout<'a> {
 }
 
 /// Adapts a figure to its sheet. This is done only once, whereas [`paint`] is repeated to find a height.
-pub fn prepare(mut figure: Facets, RenderOptions { sheet, force_legend }: RenderOptions) -> Facets {
+pub(crate) fn prepare(mut figure: Facets, RenderOptions { sheet, force_legend }: RenderOptions) -> Facets {
     if force_legend || figure.is_stacked && figure.needs_legend(&sheet) {
         figure.use_legend();
     }
@@ -74,7 +74,7 @@ pub fn prepare(mut figure: Facets, RenderOptions { sheet, force_legend }: Render
 }
 
 /// Draws the panels and the legend, with panels `stretch` times their usual height. Returns the last baseline.
-pub fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+pub(crate) fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     if figure.is_stacked {
         // A stack may be tall, so its legend comes first.
         let top = legend::draw(&figure.legend, frame, frame.top - 13.0, canvas);

@@ -16,7 +16,7 @@ const NEAR_X: f64 = 0.05;
 const LABEL_WIDTH_FRACTION: f64 = 0.25;
 
 /// Shortens the name of a line for a figure of width `figure_width`.
-pub fn truncate_line_name(name: &str, figure_width: f64) -> String {
+pub(super) fn truncate_line_name(name: &str, figure_width: f64) -> String {
     truncate(name, SMALL, LABEL_WIDTH_FRACTION * figure_width)
 }
 

@@ -20,12 +20,12 @@ use crate::svg::tooltip_attributes;
 /// The width and dash pattern of a connector whose slope is meaningless. It is thinner than any series line.
 const CONNECTOR_STROKE: (f64, Dashes) = (0.9, (1, 2));
 
-pub fn style(line: &Line) -> Style {
+pub(super) fn style(line: &Line) -> Style {
     Style::from_index(line.style)
 }
 
 /// Draws the lines of a panel in a grid, with all markers above all lines. Labels avoid the rectangles in `annotations`.
-pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) {
+pub(super) fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) {
     let lines = &placed.panel.lines;
     let limits = lines.iter().filter(|line| line.kind == LineKind::Limit);
     let limit_labels: Vec<_> = limits.filter_map(|line| draw_limit(placed, line, canvas)).collect();
@@ -47,7 +47,7 @@ pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas)
 }
 
 /// Draws the lines of a panel in a stack, each with its markers in a group that a page can hide. Returns the segments.
-pub fn draw_one_by_one(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> Vec<Segment> {
+pub(super) fn draw_one_by_one(placed: &PlacedPanel, canvas: &mut dyn Canvas) -> Vec<Segment> {
     let mut draw_order = Vec::from_iter(placed.panel.lines.iter().enumerate());
     // Bars and bounds lie behind the other lines. A pale dashed line is a reference, which must stay visible.
     draw_order.sort_by_key(|(_, line)| line.kind != LineKind::Bars && (line.kind != LineKind::Dashed || line.is_pale));
@@ -98,7 +98,7 @@ fn draw_limit(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Opt
 }
 
 /// Returns the dots of a line that have an infinite value, each with its arrow.
-pub fn arrows<'a>(placed: &PlacedPanel, line: &'a Line) -> Vec<(&'a Dot, Arrow)> {
+pub(super) fn arrows<'a>(placed: &PlacedPanel, line: &'a Line) -> Vec<(&'a Dot, Arrow)> {
     let candidates = line.dots.iter().filter(|dot| placed.figure.has_arrow_for(dot));
     let arrow = |dot: &Dot| {
         let arrow = Arrow::for_point(&dot.point, placed.dot_position(dot), &placed.plot_area())?;

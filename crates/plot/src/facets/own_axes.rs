@@ -45,7 +45,7 @@ struct Layout<'a> {
 }
 
 /// Draws the legend and the panels, which are `stretch` times their usual height. Returns the last baseline.
-pub fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+pub(super) fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     let layout = Layout::new(figure, frame, sheet, stretch);
     // The grid may be tall, so its legend comes first.
     let mut bottom = legend::draw(&figure.legend, frame, frame.top - 13.0, canvas) + 4.0;

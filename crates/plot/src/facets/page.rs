@@ -32,7 +32,7 @@ fn json_attribute(name: &str, json: &Json) -> String {
 
 /// Returns the SVG attributes of an axis for the page's script: the format of its values, and lists of ticks for other
 /// widths and zoom levels. Each list has about twice as many ticks as the one before, and the third is the one drawn.
-pub fn axis_attributes(placed: &PlacedAxis, label: &str) -> String {
+pub(super) fn axis_attributes(placed: &PlacedAxis, label: &str) -> String {
     let ticks = [0.25, 0.5, 1.0, 2.0, 4.0].map(|zoom| {
         let ticks = placed.grid_ticks(zoom).into_iter();
         ticks.map(|tick| json!([round_to_tenth(tick.position), tick.text])).collect::<Vec<_>>()
@@ -46,7 +46,7 @@ pub fn axis_attributes(placed: &PlacedAxis, label: &str) -> String {
 /// Returns the SVG attributes of a series: its name, and its points as `[x, y, left, top, interval of x, interval of y,
 /// label, setting, approximate]`. The last names the coordinates whose intervals are approximate, such as `"y"`.
 /// Missing values at the end of a point are omitted.
-pub fn series_attributes(placed: &PlacedPanel, line: &Line) -> String {
+pub(super) fn series_attributes(placed: &PlacedPanel, line: &Line) -> String {
     let position = if line.kind == LineKind::Bars { PlacedPanel::bar_tip } else { PlacedPanel::dot_position };
     let points = line.dots.iter().map(|dot| point_data(&dot.point, position(placed, dot))).collect();
     let mark = match line.kind {

@@ -11,18 +11,18 @@ use crate::palette::{BLACK, FINE_GRID, GRAY, GRID, PAPER, SHADE};
 use crate::sheet::TIGHT_LINE_HEIGHT;
 
 /// The height in which guides bend towards their labels.
-pub const GUIDE_BEND_HEIGHT: f64 = 8.0;
+pub(super) const GUIDE_BEND_HEIGHT: f64 = 8.0;
 /// The gap between the labels of two guides.
 const GUIDE_GAP: f64 = 6.0;
 const ZERO_BAND_COLORS: [Color; 2] = [Color::solid("tint", (242, 242, 242)), Color::solid("rule", (220, 228, 232))];
 
 /// Returns the width that the labels of the guides need in a single row.
-pub fn guide_labels_width(panel: &Facet) -> f64 {
+pub(super) fn guide_labels_width(panel: &Facet) -> f64 {
     panel.guides.iter().map(|guide| width(&guide.label, SMALL) + GUIDE_GAP).sum()
 }
 
 /// Returns the number of rows over which the guide labels are staggered.
-pub fn guide_label_rows(panel: &Facet, available_width: f64) -> usize {
+pub(super) fn guide_label_rows(panel: &Facet, available_width: f64) -> usize {
     for rows in 1..panel.guides.len() {
         let mut row_widths = vec![0.0; rows];
         for (index, guide) in panel.guides.iter().enumerate() {
@@ -41,7 +41,7 @@ fn annotation_lines(panel: &Facet, zero_band: usize, available_width: f64) -> Ve
 }
 
 /// Returns the height of a zero band, including the annotations below its markers.
-pub fn zero_band_height(panel: &Facet, zero_band: usize, available_width: f64) -> f64 {
+pub(super) fn zero_band_height(panel: &Facet, zero_band: usize, available_width: f64) -> f64 {
     let marks = if panel.dots().any(|dot| dot.zero_band == Some(zero_band)) {
         ZERO_BAND_HEIGHT
     } else {
@@ -51,7 +51,7 @@ pub fn zero_band_height(panel: &Facet, zero_band: usize, available_width: f64) -
 }
 
 /// Draws a panel with a grid line for each of `y_ticks`. In a stack, the horizontal axis is left to the caller.
-pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
+pub(super) fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
     if placed.figure.is_stacked {
         // A page clips this group to the panel, which the labels may leave.
         canvas.open(&|| "class=\"plane\"".into());

@@ -10,18 +10,18 @@ use crate::labels::Rect;
 use crate::sheet::TIGHT_LINE_HEIGHT;
 
 /// The gap between two panels.
-pub const PANEL_GAP: f64 = 10.0;
+pub(super) const PANEL_GAP: f64 = 10.0;
 /// The height of the part of a zero band that holds markers.
-pub const ZERO_BAND_HEIGHT: f64 = 17.0;
+pub(super) const ZERO_BAND_HEIGHT: f64 = 17.0;
 /// The padding between the ends of the vertical axis and the edges of a panel.
-pub const INSET: f64 = 6.0;
+pub(super) const INSET: f64 = 6.0;
 /// The fraction of a category's width that its bars or markers may fill.
 const FILL_FRACTION: f64 = 0.8;
 /// The maximum width of a tick's label, as a fraction of the figure width.
 const TICK_WIDTH_FRACTION: f64 = 0.45;
 
 /// An axis with its position on the sheet.
-pub struct PlacedAxis<'a> {
+pub(super) struct PlacedAxis<'a> {
     pub axis: &'a Axis,
     pub mapping: AxisMapping,
     /// The approximate distance between ticks.
@@ -32,7 +32,7 @@ pub struct PlacedAxis<'a> {
 }
 
 impl<'a> PlacedAxis<'a> {
-    pub fn vertical(axis: &'a Axis, mapping: AxisMapping, height: f64, figure_width: f64) -> PlacedAxis<'a> {
+    pub(super) fn vertical(axis: &'a Axis, mapping: AxisMapping, height: f64, figure_width: f64) -> PlacedAxis<'a> {
         // Every category keeps its name.
         let spacing = if mapping.category_width().is_some() { 1.0 } else { (height / 7.0).clamp(19.0, 40.0) };
         let max_label_width = TICK_WIDTH_FRACTION * figure_width;
@@ -40,7 +40,7 @@ impl<'a> PlacedAxis<'a> {
     }
 
     /// Creates a horizontal axis. `spacing` applies only to numbers, since categories need the width of their names.
-    pub fn horizontal(axis: &'a Axis, mapping: AxisMapping, spacing: f64, figure_width: f64) -> PlacedAxis<'a> {
+    pub(super) fn horizontal(axis: &'a Axis, mapping: AxisMapping, spacing: f64, figure_width: f64) -> PlacedAxis<'a> {
         let max_label_width = TICK_WIDTH_FRACTION * figure_width;
         let spacing = match &axis.scale {
             Scale::Names(names) => max_text_width(names, SMALL).min(max_label_width) + 14.0,
@@ -50,7 +50,7 @@ impl<'a> PlacedAxis<'a> {
     }
 
     /// Returns the labelled ticks that suit the axis when it is magnified `zoom` times.
-    pub fn ticks(&self, zoom: f64) -> Vec<Tick> {
+    pub(super) fn ticks(&self, zoom: f64) -> Vec<Tick> {
         let spacing = self.spacing / zoom;
         let mut ticks = match self.axis.scale {
             Scale::Names(_) => self.mapping.ticks(spacing),
@@ -63,7 +63,7 @@ impl<'a> PlacedAxis<'a> {
     }
 
     /// Like [`PlacedAxis::ticks`], but adds the unlabelled ticks of a logarithmic axis.
-    pub fn grid_ticks(&self, zoom: f64) -> Vec<Tick> {
+    pub(super) fn grid_ticks(&self, zoom: f64) -> Vec<Tick> {
         let minor = self.mapping.ticks(self.spacing / zoom).into_iter().filter(|tick| tick.text.is_empty());
         minor.chain(self.ticks(zoom)).collect()
     }
@@ -71,7 +71,7 @@ impl<'a> PlacedAxis<'a> {
 
 /// A panel with its position on the sheet.
 #[derive(Clone, Copy)]
-pub struct PlacedPanel<'a> {
+pub(super) struct PlacedPanel<'a> {
     pub figure: &'a Facets,
     pub figure_width: f64,
     pub panel: &'a Facet,
@@ -89,11 +89,11 @@ pub struct PlacedPanel<'a> {
 }
 
 impl PlacedPanel<'_> {
-    pub fn plot_area(&self) -> PlotArea<'_> {
+    pub(super) fn plot_area(&self) -> PlotArea<'_> {
         PlotArea { x: self.x, y: self.y }
     }
 
-    pub fn dot_position(&self, dot: &Dot) -> CanvasPoint {
+    pub(super) fn dot_position(&self, dot: &Dot) -> CanvasPoint {
         let (x, y) = self.plot_area().to_pixel(&dot.point);
         let x = self.off_axis_x(dot).unwrap_or(x);
         let zero_band = dot.zero_band.and_then(|zero_band| self.zero_bands[zero_band]);
@@ -102,12 +102,12 @@ impl PlacedPanel<'_> {
     }
 
     /// Returns the position of a bar's tip, which is clamped to the axes.
-    pub fn bar_tip(&self, dot: &Dot) -> CanvasPoint {
+    pub(super) fn bar_tip(&self, dot: &Dot) -> CanvasPoint {
         (self.x.to_pixel(dot.point.x) + self.offset.0, self.y.to_pixel(dot.point.y) + self.offset.1)
     }
 
     /// Returns how many lines of a kind stand side by side in a category, and the width of each.
-    pub fn group_slots(&self, kind: LineKind) -> (usize, f64) {
+    pub(super) fn group_slots(&self, kind: LineKind) -> (usize, f64) {
         let mut count = self.panel.lines.iter().filter(|line| line.kind == kind).count();
         if kind == LineKind::Bars && are_labeled_by_axis(self.panel, self.x_axis.axis) {
             count = 1;
@@ -122,7 +122,7 @@ impl PlacedPanel<'_> {
     }
 
     /// Returns the panel with the offset of the line at `index`, which moves its bars or markers beside the others.
-    pub fn for_line(&self, index: usize) -> Self {
+    pub(super) fn for_line(&self, index: usize) -> Self {
         let kind = self.panel.lines[index].kind;
         let (count, slot_width) = self.group_slots(kind);
         let rank = self.panel.lines[..index].iter().filter(|line| line.kind == kind).count() % count;
@@ -131,17 +131,17 @@ impl PlacedPanel<'_> {
         PlacedPanel { offset, ..*self }
     }
 
-    pub fn is_visible(&self, dot: &Dot) -> bool {
+    pub(super) fn is_visible(&self, dot: &Dot) -> bool {
         (self.x.contains(dot.point.x) || self.off_axis_x(dot).is_some())
             && (dot.zero_band.is_some() || self.y.contains(dot.point.y))
     }
 
     /// Returns the position of a dot whose guide is beyond the axis.
-    pub fn off_axis_x(&self, dot: &Dot) -> Option<f64> {
+    pub(super) fn off_axis_x(&self, dot: &Dot) -> Option<f64> {
         dot.guide.filter(|guide| self.panel.guides[*guide].x.is_infinite()).map(|guide| self.guide_x(guide))
     }
 
-    pub fn guide_x(&self, index: usize) -> f64 {
+    pub(super) fn guide_x(&self, index: usize) -> f64 {
         let guide = &self.panel.guides[index];
         let earlier = &self.panel.guides[..index];
         if guide.x.is_infinite() {
@@ -151,7 +151,7 @@ impl PlacedPanel<'_> {
         }
     }
 
-    pub fn off_axis_left(&self) -> f64 {
+    pub(super) fn off_axis_left(&self) -> f64 {
         self.area.x + self.area.width - off_axis_width(self.figure, self.panel.x_axis_index)
     }
 }
@@ -162,7 +162,7 @@ fn slot_width(guide: &Guide) -> f64 {
 }
 
 /// Returns the width of the strip for the guides beyond a horizontal axis. It is the same in all panels of that axis.
-pub fn off_axis_width(figure: &Facets, axis: usize) -> f64 {
+pub(super) fn off_axis_width(figure: &Facets, axis: usize) -> f64 {
     let panels = figure.panels().filter(|panel| panel.x_axis_index == axis);
     panels.map(|panel| panel.guides.iter().map(slot_width).sum()).fold(0.0, f64::max)
 }

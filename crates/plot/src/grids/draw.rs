@@ -43,7 +43,7 @@ struct CellStyle<'a> {
 }
 
 /// Draws the sections and the legend, with rows `stretch` times their usual height. Returns the last baseline.
-pub fn paint(figure: &Grids, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+pub(crate) fn paint(figure: &Grids, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     let columns = if sheet.is_slide() { section_columns(figure, frame) } else { 1 };
     let available_width = section_width(frame, columns);
     let scale = CellScale::new(figure);

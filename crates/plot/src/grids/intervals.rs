@@ -12,11 +12,11 @@ use crate::legend::{LegendEntry, LegendSymbol};
 /// The distance between an error bar and the edges of its cell.
 const MARGIN: f64 = 4.5;
 /// The height that an error bar takes from its cell's text.
-pub const HEIGHT: f64 = 6.0;
+pub(super) const HEIGHT: f64 = 6.0;
 
 /// The scale that all error bars of a figure share.
 #[derive(Clone, Copy)]
-pub struct CellScale {
+pub(super) struct CellScale {
     /// The value at the right edge of a cell.
     max: f64,
 }
@@ -28,13 +28,13 @@ fn error_bar(cell: &Cell) -> Option<((f64, f64), ErrorBar)> {
 
 impl CellScale {
     /// Returns `None` if no cell has an error bar.
-    pub fn new(figure: &Grids) -> Option<CellScale> {
+    pub(super) fn new(figure: &Grids) -> Option<CellScale> {
         let ends = figure.cells().filter_map(error_bar).flat_map(|((low, high), _)| [low, high]);
         let max = ends.filter(|end| end.is_finite()).reduce(f64::max)?;
         Some(CellScale { max })
     }
 
-    pub fn draw(self, cell: &Cell, area: Rect, color: Color, canvas: &mut dyn Canvas) {
+    pub(super) fn draw(self, cell: &Cell, area: Rect, color: Color, canvas: &mut dyn Canvas) {
         let Some(((low, high), bar)) = error_bar(cell) else { return };
         let x = |value: f64| area.x + MARGIN + (area.width - 2.0 * MARGIN) * (value / self.max).min(1.0);
         let y = area.y + area.height - MARGIN;
@@ -43,7 +43,7 @@ impl CellScale {
 }
 
 /// Returns the legend entries for the intervals of the cells.
-pub fn key(figure: &Grids) -> Vec<LegendEntry> {
+pub(super) fn key(figure: &Grids) -> Vec<LegendEntry> {
     let mut entries = intervals::key(&Vec::from_iter(figure.cells().filter_map(error_bar).map(|(_, bar)| bar)));
     if let Some(scale) = CellScale::new(figure) {
         let max = format_estimate(

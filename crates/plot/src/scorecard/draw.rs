@@ -18,7 +18,7 @@ const GREEN: usize = 2;
 const AMBER: usize = 4;
 
 /// Draws the whole scorecard, with its title and notes.
-pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+pub(crate) fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     sheet::heading(&layout.frame, canvas);
     table(card, layout, canvas);
     key(card, &layout.frame, layout.row_edges[layout.row_edges.len() - 1], canvas);
@@ -26,7 +26,7 @@ pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 }
 
 /// Draws the key to the error bars and pointed bars below `top`, and returns its bottom edge.
-pub fn key(card: &Scorecard, frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
+pub(super) fn key(card: &Scorecard, frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
     let cells = || card.rows.iter().flat_map(|row| row.cells.iter().zip(&card.columns));
     let mut entries = intervals::key(&Vec::from_iter(cells().filter_map(|(cell, column)| error_bar(cell, column))));
     if cells().any(|(cell, column)| exceeds_scale(cell, column)) {
@@ -36,7 +36,7 @@ pub fn key(card: &Scorecard, frame: &Frame, top: f64, canvas: &mut dyn Canvas) -
 }
 
 /// Draws the headings and the rows.
-pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+pub(super) fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
     let last = layout.row_edges[layout.row_edges.len() - 1];
     draw_headings(card, layout, canvas);

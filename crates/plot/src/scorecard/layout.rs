@@ -6,7 +6,7 @@ use crate::font::{BODY_SIZE, SMALL, min_wrap_width, width, wrapped};
 use crate::sheet::{Frame, LINE_HEIGHT, Sheet};
 
 /// The width of a verdict icon, including the gap after it.
-pub const VERDICT_ICON_WIDTH: f64 = 13.0;
+pub(super) const VERDICT_ICON_WIDTH: f64 = 13.0;
 /// The minimum length of a full bar beside its number. With less room, bars are drawn below their numbers.
 const MIN_BAR_LENGTH: f64 = 56.0;
 /// The maximum width of the row labels, as a fraction of the figure width.
@@ -17,9 +17,9 @@ const MIN_WIDTH_FOR_REMARKS: f64 = 640.0;
 const PADDING: f64 = 11.0;
 const MIN_PADDING: f64 = 2.0;
 /// The line height within a cell.
-pub const CELL_LINE_HEIGHT: f64 = 14.0;
+pub(super) const CELL_LINE_HEIGHT: f64 = 14.0;
 
-pub struct Layout {
+pub(crate) struct Layout {
     pub size: (f64, f64),
     pub frame: Frame,
     /// Left edge and width of each label.
@@ -38,7 +38,7 @@ pub struct Layout {
     pub notes_baseline: f64,
 }
 
-pub struct ColumnLayout {
+pub(crate) struct ColumnLayout {
     pub left: f64,
     pub width: f64,
     pub title: Vec<String>,
@@ -49,7 +49,7 @@ pub struct ColumnLayout {
 
 impl Layout {
     /// Lays out a scorecard, scaling its rows to the sheet's height as far as they stay legible.
-    pub fn new(card: &Scorecard, sheet: &Sheet) -> Layout {
+    pub(crate) fn new(card: &Scorecard, sheet: &Sheet) -> Layout {
         let frame = Frame::new(&card.title, &card.subtitle, &card.notes, sheet);
         let natural = Layout::padded(card, frame.clone(), PADDING);
         let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return natural };
@@ -59,12 +59,12 @@ impl Layout {
     }
 
     /// Lays out a table at the top of `frame`, with `stretch` times the usual padding of rows.
-    pub fn with_stretch(card: &Scorecard, frame: Frame, stretch: f64) -> Layout {
+    pub(crate) fn with_stretch(card: &Scorecard, frame: Frame, stretch: f64) -> Layout {
         Layout::padded(card, frame, (PADDING * stretch).max(MIN_PADDING))
     }
 
     /// Returns whether each column has room for its longest word.
-    pub fn fits_all_words(&self, card: &Scorecard) -> bool {
+    pub(crate) fn fits_all_words(&self, card: &Scorecard) -> bool {
         self.columns.iter().zip(min_column_widths(card)).all(|(column, minimum)| column.width >= minimum)
     }
 
@@ -129,14 +129,14 @@ impl Layout {
 }
 
 /// Returns the wrapped lines of a cell's text and of its note.
-pub fn cell_lines(cell: &Cell, column_layout: &ColumnLayout) -> [Vec<String>; 2] {
+pub(super) fn cell_lines(cell: &Cell, column_layout: &ColumnLayout) -> [Vec<String>; 2] {
     // A no-break space keeps a bound in brackets on one line.
     let lines = |text: &String| wrapped(&text.replace("(≤ ", "(≤\u{a0}"), SMALL, column_layout.width);
     [&cell.text, &cell.note].map(|text| lines(text).iter().map(|line| line.replace('\u{a0}', " ")).collect())
 }
 
 /// Returns the maximum line count among a row's labels and cells.
-pub fn row_line_count(row: &ScorecardRow, label_columns: &[(f64, f64)], columns: &[ColumnLayout]) -> usize {
+pub(super) fn row_line_count(row: &ScorecardRow, label_columns: &[(f64, f64)], columns: &[ColumnLayout]) -> usize {
     let labels = row
         .labels
         .iter()

@@ -10,7 +10,7 @@ use crate::sheet::{Frame, Sheet};
 const GAP: f64 = 12.0;
 
 /// Returns the fewest tables in which no word is cut off; `None` if one suffices, or if splitting does not help.
-pub fn split(card: &Scorecard, sheet: &Sheet) -> Option<Vec<Scorecard>> {
+pub(crate) fn split(card: &Scorecard, sheet: &Sheet) -> Option<Vec<Scorecard>> {
     let fits = |table: &Scorecard| Layout::new(table, sheet).fits_all_words(table);
     if fits(card) {
         return None;
@@ -35,7 +35,13 @@ fn with_columns(card: &Scorecard, range: Range<usize>) -> Scorecard {
 }
 
 /// Draws the tables into which `card` was split, and its key. Returns the bottom edge.
-pub fn paint(card: &Scorecard, tables: &[Scorecard], frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+pub(crate) fn paint(
+    card: &Scorecard,
+    tables: &[Scorecard],
+    frame: &Frame,
+    stretch: f64,
+    canvas: &mut dyn Canvas,
+) -> f64 {
     let mut top = frame.top;
     for table in tables {
         let layout = Layout::with_stretch(table, Frame { top, ..frame.clone() }, stretch);

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::names::is_named_after;
-use crate::results::files::create_directory;
-use crate::results::manifest::{MANIFEST, ManifestFile};
-use crate::results::run_dir::StoredResults;
-use crate::results::untrusted::{PARTIAL, is_file_name, read_metadata_file};
+use crate::files::create_directory;
+use crate::manifest::{MANIFEST, ManifestFile};
+use crate::run_dir::StoredResults;
+use crate::untrusted::{PARTIAL, is_file_name, read_metadata_file};
 
 /// The sibling folder that holds results of earlier builds.
 const BACKUP_FOLDER: &str = "earlier";

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use super::latest::existing_folders;
 use super::names::{default_folder, is_named_after, numbered_names};
 use super::replacement::FORCE;
-use crate::results::command::quoted;
-use crate::results::journal;
-use crate::results::provenance::Provenance;
-use crate::results::run_dir::StoredResults;
+use crate::command::quoted;
+use crate::journal;
+use crate::provenance::Provenance;
+use crate::run_dir::StoredResults;
 
 /// The kind of results that a command stores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum FolderKind {
+pub enum FolderKind {
     Run { seed: u64 },
     RunWithChaos { seed: u64 },
     Sweep,
@@ -44,7 +44,7 @@ impl FolderKind {
 }
 
 /// The command-line options that determine the output folder.
-pub(crate) struct FolderRequest<'a> {
+pub struct FolderRequest<'a> {
     pub kind: FolderKind,
     pub out: Option<&'a Path>,
     /// The name reserved for this scenario within a suite.
@@ -54,7 +54,7 @@ pub(crate) struct FolderRequest<'a> {
 }
 
 /// The runs that need a folder.
-pub(crate) struct NewRuns<'a> {
+pub struct NewRuns<'a> {
     pub scenario: &'a str,
     pub provenance: &'a Provenance,
     /// Returns whether these runs extend the finished sweep in a folder.
@@ -62,7 +62,7 @@ pub(crate) struct NewRuns<'a> {
 }
 
 /// The resolved output folder.
-pub(crate) struct ChosenFolder {
+pub struct ChosenFolder {
     pub path: PathBuf,
     /// The default folder, if it was skipped because it holds other results.
     pub occupied: Option<PathBuf>,
@@ -146,7 +146,7 @@ fn has_other_results(path: &Path, runs: &NewRuns<'_>) -> bool {
 }
 
 /// Returns whether a folder holds an interrupted sweep of exactly these runs.
-pub(crate) fn has_matching_journal(path: &Path, runs: &Provenance) -> bool {
+pub fn has_matching_journal(path: &Path, runs: &Provenance) -> bool {
     let Ok(found) = journal::read_provenance(&path.join(journal::NAME)) else { return false };
     found.header.shard.is_none() && found.differs(runs).is_none()
 }

@@ -1,22 +1,22 @@
 //! Searches a directory tree for finished and unfinished results.
 
-use crate::results::manifest::ManifestFile;
+use crate::manifest::ManifestFile;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::backup::is_backup;
-use crate::results::error::{Cause, StoredError, io_error};
-use crate::results::files::sorted_entries;
-use crate::results::journal::{self, COMPLETE};
-use crate::results::run_dir::{MANIFEST, StoredResults};
-use crate::results::summary::SUMMARY_FILE;
-use crate::results::unfinished::interruption_cause;
+use crate::error::{Cause, StoredError, io_error};
+use crate::files::sorted_entries;
+use crate::journal::{self, COMPLETE};
+use crate::run_dir::{MANIFEST, StoredResults};
+use crate::summary::SUMMARY_FILE;
+use crate::unfinished::interruption_cause;
 
 /// The maximum number of directories to search.
 const DIRECTORIES_MAX: usize = 50_000;
 
 #[derive(Default)]
-pub(crate) struct FoundResults {
+pub struct FoundResults {
     /// The directories of runs and sweeps, sorted.
     pub finished: Vec<PathBuf>,
     /// The directories with incomplete results, each with the reason.
@@ -107,8 +107,7 @@ impl FoundResults {
 }
 
 /// Returns whether a directory or one of its direct children has a manifest.
-#[cfg(feature = "cli")]
-pub(crate) fn has_results_nearby(path: &Path) -> bool {
+pub fn has_results_nearby(path: &Path) -> bool {
     let children = sorted_entries(path).unwrap_or_default();
     path.join(MANIFEST).exists() || children.iter().any(|name| path.join(name).join(MANIFEST).exists())
 }

@@ -6,17 +6,16 @@
 use std::path::{Path, PathBuf};
 
 use super::names::is_named_after;
-use crate::results::files::sorted_entries;
-#[cfg(feature = "cli")]
-use crate::results::files::{OutputError, replace};
-use crate::results::manifest::MANIFEST;
+use crate::files::sorted_entries;
+use crate::files::{OutputError, replace};
+use crate::manifest::MANIFEST;
 
 /// The file that lists folders in the order in which they were written. It exists only once a folder with a lower number
 /// has been written again. A folder that it lacks is later than those that it has.
 const LIST: &str = "latest.txt";
 
 /// The finished results that one command has stored for different versions of a scenario.
-pub(crate) struct Versions {
+pub struct Versions {
     /// The folders, the latest last.
     folders: Vec<PathBuf>,
 }
@@ -52,8 +51,7 @@ impl Versions {
 }
 
 /// Records that `folder` has just been written.
-#[cfg(feature = "cli")]
-pub(crate) fn mark_as_latest(folder: &Path) -> Result<(), OutputError> {
+pub fn mark_as_latest(folder: &Path) -> Result<(), OutputError> {
     let Some(versions) = Versions::find(folder).filter(|versions| !versions.is_latest(folder)) else {
         return Ok(());
     };

@@ -7,14 +7,11 @@
 //! | Which results does a folder hold, and which are current? | `finder`, `latest`, `suite`, `pairing` |
 
 mod backup;
-#[cfg(feature = "cli")]
-pub(crate) mod destination;
-pub(crate) mod finder;
+pub mod destination;
+pub mod finder;
 #[cfg(not(target_family = "wasm"))]
-pub(crate) mod latest;
-pub(crate) mod names;
-#[cfg(feature = "cli")]
-pub(crate) mod pairing;
-pub(crate) mod replacement;
-#[cfg(feature = "cli")]
-pub(crate) mod suite;
+pub mod latest;
+pub mod names;
+pub mod pairing;
+pub mod replacement;
+pub mod suite;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// The files that a run, a sweep or a shard may write, apart from the copies of data files.
-pub(crate) const RESULT_FILES: [&str; 22] = [
+pub const RESULT_FILES: [&str; 22] = [
     "differences.csv",
     "distributions.csv",
     "histograms.csv",
@@ -29,13 +29,12 @@ pub(crate) const RESULT_FILES: [&str; 22] = [
 ];
 
 /// Returns the folder for a scenario's results when the user names none.
-#[cfg(any(feature = "cli", not(target_family = "wasm")))]
-pub(crate) fn default_folder(scenario: &str) -> std::path::PathBuf {
+pub fn default_folder(scenario: &str) -> std::path::PathBuf {
     Path::new("results").join(scenario)
 }
 
 /// Returns the infinite sequence `NAME`, `NAME-2`, `NAME-3`, …
-pub(crate) fn numbered_names(name: &str) -> impl Iterator<Item = String> {
+pub fn numbered_names(name: &str) -> impl Iterator<Item = String> {
     (1_u64..).map(move |number| if number == 1 { name.into() } else { format!("{name}-{number}") })
 }
 

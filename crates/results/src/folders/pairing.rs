@@ -9,15 +9,15 @@ use std::path::Path;
 
 use super::destination::FolderKind;
 use super::suite::{ResultStatus, SuiteFolder};
-use crate::results::command::quoted;
-use crate::results::manifest::ManifestFile;
+use crate::command::quoted;
+use crate::manifest::ManifestFile;
 
 /// The maximum number of commands suggested for one scenario.
 const COMMANDS_MAX: usize = 8;
 
 /// Finished results on one side of a comparison.
 #[derive(Clone, Copy)]
-pub(crate) struct Candidate<'a> {
+pub struct Candidate<'a> {
     /// The index among the results on this side.
     pub index: usize,
     /// The folder that the user specified.
@@ -28,12 +28,12 @@ pub(crate) struct Candidate<'a> {
 }
 
 /// One entry in the comparison of two folders.
-pub(crate) struct Pairing {
+pub struct Pairing {
     pub name: String,
     pub status: PairStatus,
 }
 
-pub(crate) enum PairStatus {
+pub enum PairStatus {
     /// The indices of the two results.
     Both {
         old: usize,
@@ -49,7 +49,7 @@ pub(crate) enum PairStatus {
 }
 
 /// Pairs results by scenario name, and by folder if a scenario has several.
-pub(crate) fn pair_results(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pairing> {
+pub fn pair_results(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pairing> {
     let mut scenarios: BTreeMap<&str, ScenarioResults<'_>> = BTreeMap::new();
     for results in old {
         scenarios.entry(results.scenario).or_default().old.push(*results);

@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::backup;
+use crate::command::assignments;
 use crate::encoding::Encoded;
+use crate::files::{OutputError, is_ignorable, output_error, sorted_entries};
+use crate::journal;
+use crate::manifest::{MANIFEST, ManifestFile};
 use crate::measure::humanize::pluralize;
-use crate::results::command::assignments;
-use crate::results::files::{OutputError, is_ignorable, output_error, sorted_entries};
-use crate::results::journal;
-use crate::results::manifest::{MANIFEST, ManifestFile};
-use crate::results::provenance::{Build, Provenance, sanitize_for_terminal};
-use crate::results::unfinished::{self, Leftovers};
-use crate::results::untrusted::{PARTIAL, is_file_name, read_metadata_file};
+use crate::provenance::{Build, Provenance, sanitize_for_terminal};
+use crate::unfinished::{self, Leftovers};
+use crate::untrusted::{PARTIAL, is_file_name, read_metadata_file};
 
-pub(crate) const FORCE: &str = "--force";
+pub const FORCE: &str = "--force";
 
 /// What a command may overwrite.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Permission<'a> {
+pub enum Permission<'a> {
     OverwriteAll,
     /// Only results of the same runs. `force_advice` holds the options that the error message suggests for overwriting
     /// anyway, and they must target exactly this folder.
@@ -29,7 +29,7 @@ pub(crate) enum Permission<'a> {
 }
 
 /// The contents of a folder before new runs are written to it.
-pub(in crate::results) struct FolderContents<'a> {
+pub(crate) struct FolderContents<'a> {
     path: &'a Path,
     runs: &'a Provenance,
     manifest: Option<ManifestFile>,
@@ -42,7 +42,7 @@ pub(in crate::results) struct FolderContents<'a> {
 }
 
 impl<'a> FolderContents<'a> {
-    pub fn read(path: &'a Path, runs: &'a Provenance) -> Result<FolderContents<'a>, OutputError> {
+    pub(crate) fn read(path: &'a Path, runs: &'a Provenance) -> Result<FolderContents<'a>, OutputError> {
         let entries = sorted_entries(path).map_err(output_error(path))?;
         // If there is a manifest, the list of unfinished files is stale: its command has finished, or had not removed
         // anything yet.
@@ -67,7 +67,7 @@ impl<'a> FolderContents<'a> {
     }
 
     /// Fails if the folder holds anything that `permission` does not allow overwriting.
-    pub fn check_permission(&self, permission: Permission<'_>) -> Result<(), OutputError> {
+    pub(crate) fn check_permission(&self, permission: Permission<'_>) -> Result<(), OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(()) };
         let conflict = match &self.manifest {
             _ if self.is_effectively_empty => None,
@@ -98,7 +98,10 @@ impl<'a> FolderContents<'a> {
 
     /// Backs up the folder's results if another build produced them from the same scenario, unless `permission` allows
     /// overwriting everything. Returns that build and the backup's path.
-    pub fn back_up_other_build(&self, permission: Permission<'_>) -> Result<Option<(Build, PathBuf)>, OutputError> {
+    pub(crate) fn back_up_other_build(
+        &self,
+        permission: Permission<'_>,
+    ) -> Result<Option<(Build, PathBuf)>, OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(None) };
         let Some(manifest) = &self.manifest else { return Ok(None) };
         if !manifest.is_superseded_by(self.runs) {
@@ -118,7 +121,7 @@ impl<'a> FolderContents<'a> {
     }
 
     /// Describes what would be lost if the new runs started over here.
-    pub fn describe_losses(&self) -> Vec<String> {
+    pub(crate) fn describe_losses(&self) -> Vec<String> {
         let mut losses = Vec::new();
         if let Some(manifest) = &self.manifest
             && manifest.describe_mismatch(self.runs).is_some()
@@ -140,12 +143,12 @@ impl<'a> FolderContents<'a> {
 }
 
 /// Formats the note printed when a command overwrites earlier results.
-pub(crate) fn replacement_note(losses: &str, folder: &Path) -> String {
+pub fn replacement_note(losses: &str, folder: &Path) -> String {
     format!("note: overwriting {losses} in {}", folder.display())
 }
 
 /// Returns the error for an interrupted sweep that blocks `runs`, including the ways to proceed.
-pub(crate) fn interrupted_sweep_error(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
+pub fn interrupted_sweep_error(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
     let reason = match journal::read_provenance(&path.join(journal::NAME)) {
         Ok(found) if found.build() != Build::current() => format!(
             "contains an interrupted sweep from {}; use merge --partial to write results for its finished runs, or \
@@ -165,7 +168,7 @@ pub(crate) fn interrupted_sweep_error(path: &Path, runs: &Provenance, force_advi
 
 /// Returns whether `path` is one of the files of the finished results in its folder. Those results could not be opened
 /// if it were overwritten.
-pub(crate) fn is_result_file(path: &Path) -> bool {
+pub fn is_result_file(path: &Path) -> bool {
     let manifest = read_raw_manifest(path.parent().unwrap_or(Path::new("")));
     manifest["scenario_hash"].is_string() && listed_files(&manifest).iter().any(|name| path.ends_with(name))
 }

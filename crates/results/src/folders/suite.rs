@@ -7,20 +7,20 @@ use std::path::Path;
 
 use super::finder::has_results_nearby;
 use super::names::is_named_after;
-use crate::results::files::{OutputError, replace};
-use crate::results::manifest::MANIFEST;
+use crate::files::{OutputError, replace};
+use crate::manifest::MANIFEST;
 
 /// The file that lists each folder that a suite has written since the last `--force`. If the file is missing, no folder
 /// counts as outdated.
-pub(crate) const LIST: &str = "renewed.txt";
+pub const LIST: &str = "renewed.txt";
 
 /// The `--out` folder of a suite.
 #[derive(Clone, Copy)]
-pub(crate) struct SuiteFolder<'a>(pub &'a Path);
+pub struct SuiteFolder<'a>(pub &'a Path);
 
 /// The status of a result folder according to the list.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ResultStatus {
+pub enum ResultStatus {
     Current,
     Outdated,
     Unrecorded,

@@ -46,7 +46,11 @@ pub(super) struct StoredRow {
 pub(super) type StoredValues = (Values, UnknownValues);
 
 impl StoredRow {
-    pub fn new(columns: StoredValues, windows: Vec<(String, StoredValues)>, unavailability: Option<f64>) -> StoredRow {
+    pub(super) fn new(
+        columns: StoredValues,
+        windows: Vec<(String, StoredValues)>,
+        unavailability: Option<f64>,
+    ) -> StoredRow {
         let (columns, unknown) = columns;
         let mut unknown_in_windows = Vec::new();
         let window = |(name, (known, unknown)): (String, StoredValues)| {
@@ -69,7 +73,7 @@ pub struct Codec {
     /// The column names seen so far that this build has no metric for.
     unknown: BTreeSet<String>,
     unknown_in_windows: BTreeSet<String>,
-    pub(crate) checks: Arc<Checks>,
+    pub checks: Arc<Checks>,
     settings: usize,
     seeds: (u64, u64),
     /// The interned reasons of inconclusive findings.
@@ -109,7 +113,7 @@ impl Codec {
     }
 
     /// Narrows `"all"` in the expectations to the properties that the last journal's build may have checked.
-    pub(in crate::results) fn restrict_to_checked_properties(&self, campaign: &mut Campaign) {
+    pub(crate) fn restrict_to_checked_properties(&self, campaign: &mut Campaign) {
         for expectation in &mut campaign.expectations {
             if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
                 for asserted in properties.iter_mut() {
@@ -121,23 +125,23 @@ impl Codec {
     }
 
     /// Returns a property that the campaign needs but the last journal's runs did not check.
-    pub(in crate::results) fn unchecked_property(&self) -> Option<Property> {
+    pub(crate) fn unchecked_property(&self) -> Option<Property> {
         self.checks.properties.iter().copied().find(|property| !self.last_layout.may_have_checked(*property))
     }
 
     /// Returns the properties in the last journal that this build does not know.
-    pub(in crate::results) fn unknown_properties(&self) -> Vec<String> {
+    pub(crate) fn unknown_properties(&self) -> Vec<String> {
         let names = self.last_layout.schema.findings.iter().flatten();
         names.filter(|name| Property::from_name(name).is_none()).cloned().collect()
     }
 
     /// Returns the columns read so far that this build has no metric for.
-    pub(in crate::results) fn unknown_columns(&self) -> Vec<String> {
+    pub(crate) fn unknown_columns(&self) -> Vec<String> {
         self.unknown.iter().cloned().collect()
     }
 
     /// Returns the per-window columns read so far that this build has no metric for.
-    pub(in crate::results) fn unknown_window_columns(&self) -> Vec<String> {
+    pub(crate) fn unknown_window_columns(&self) -> Vec<String> {
         self.unknown_in_windows.iter().cloned().collect()
     }
 
@@ -197,7 +201,7 @@ impl Codec {
     }
 
     /// Decodes a line that `encode` produced, or returns `None` if it is not a run of this campaign.
-    pub(crate) fn decode_current(&mut self, text: &[u8]) -> Option<Record> {
+    pub fn decode_current(&mut self, text: &[u8]) -> Option<Record> {
         self.decode(text, &Arc::clone(&self.current_layout))
     }
 

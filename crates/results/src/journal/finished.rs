@@ -10,10 +10,10 @@ use super::formats::decode_latencies;
 use super::header_line::HeaderLine;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};
-use crate::results::error::{Cause, StoredError};
+use crate::error::{Cause, StoredError};
 
 /// A journal whose hash the caller has verified. Runs are decoded on demand.
-pub(crate) struct FinishedJournal<'a> {
+pub struct FinishedJournal<'a> {
     path: PathBuf,
     layout: Layout,
     /// The text and the line number of each run, by setting and seed.
@@ -53,7 +53,7 @@ fn decode_run(json: &Json, layout: &Layout) -> Option<(Row, Distributions)> {
 }
 
 /// Calls `visit` with each run's setting, seed, metrics and latencies. Holds only one line in memory at a time.
-pub(in crate::results) fn for_each_run(
+pub(crate) fn for_each_run(
     path: &Path,
     journal: impl std::io::BufRead,
     visit: &mut dyn FnMut(usize, u64, Row, Distributions),
@@ -70,7 +70,7 @@ pub(in crate::results) fn for_each_run(
 }
 
 /// Calls `visit` with each run and its full row, decoded for the campaign of `codec`.
-pub(in crate::results) fn for_each_record<E: From<StoredError>>(
+pub(crate) fn for_each_record<E: From<StoredError>>(
     path: &Path,
     journal: impl std::io::BufRead,
     codec: &mut Codec,
@@ -91,9 +91,8 @@ fn read_header_and_lines(
     path: &Path,
     journal: impl std::io::BufRead,
 ) -> Result<(HeaderLine, impl Iterator<Item = Result<Json, StoredError>>), StoredError> {
-    let mut lines = journal
-        .split(b'\n')
-        .map(move |line| line.map(|line| parse_line(&line)).map_err(crate::results::error::io_error(path)));
+    let mut lines =
+        journal.split(b'\n').map(move |line| line.map(|line| parse_line(&line)).map_err(crate::error::io_error(path)));
     let head =
         HeaderLine::parse(&lines.next().transpose()?.unwrap_or_default()).map_err(|cause| cause.at_line(path, 1))?;
     Ok((head, lines))

@@ -10,10 +10,8 @@ use super::{format1, formats_to_13};
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::runs::facts::FactValue;
 use crate::campaign::runs::result::Checks;
+use crate::legacy_text::{add_subjects_from_legacy_text, ineffective_faults_from_legacy_text, kinds_from_legacy_text};
 use crate::measure::MetricValue;
-use crate::results::legacy_text::{
-    add_subjects_from_legacy_text, ineffective_faults_from_legacy_text, kinds_from_legacy_text,
-};
 
 pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     let format = layout.schema.format;

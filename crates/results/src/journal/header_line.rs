@@ -8,12 +8,10 @@ use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::encoding::Encoded;
+use crate::error::Cause;
+use crate::manifest::SamplingRule;
 use crate::measure::Metric;
-use crate::results::error::Cause;
-use crate::results::manifest::SamplingRule;
-use crate::results::provenance::{
-    DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, sanitize_for_terminal,
-};
+use crate::provenance::{DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, sanitize_for_terminal};
 
 /// The released journal formats. A format also fixes how distributions are stored: the histogram cells, and the
 /// numbering of operations and outcomes.
@@ -72,7 +70,7 @@ pub(super) struct Schema {
 
 impl Schema {
     /// Returns the schema that this build writes. It names the answers, facts and findings if `checks` is given.
-    pub fn current(checks: Option<&Checks>) -> Schema {
+    pub(super) fn current(checks: Option<&Checks>) -> Schema {
         Schema {
             format: Format::Nineteen,
             columns: Metric::all().iter().map(Metric::column).collect(),
@@ -101,7 +99,7 @@ impl Schema {
     }
 
     /// For formats that store no property names, returns all properties of that release, in its order.
-    pub fn released_properties(&self) -> Option<Vec<String>> {
+    pub(super) fn released_properties(&self) -> Option<Vec<String>> {
         match self.format {
             Format::One => Some(split_words(include_str!("released/1-properties.txt"))),
             Format::Five => Some(split_words(include_str!("released/5-properties.txt"))),
@@ -156,7 +154,7 @@ pub(super) struct HeaderLine {
 }
 
 impl HeaderLine {
-    pub fn to_json(&self) -> Json {
+    pub(super) fn to_json(&self) -> Json {
         let HeaderLine { provenance: Provenance { header, mark, data, sampling, recorded, .. }, schema } = self;
         let mut json = json!({
             "journal": schema.format as u8,
@@ -183,7 +181,7 @@ impl HeaderLine {
 
     /// # Errors
     /// Fails if the line is not a journal header, or has an unknown format.
-    pub fn parse(json: &Json) -> Result<HeaderLine, Cause> {
+    pub(super) fn parse(json: &Json) -> Result<HeaderLine, Cause> {
         let header = parse_header(json).ok_or(Cause::NotAJournal)?;
         let program = sanitize_for_terminal(&header.program);
         let (schema, mark) = match json["journal"].as_u64().ok_or(Cause::NotAJournal)? {

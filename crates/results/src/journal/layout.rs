@@ -34,7 +34,7 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub fn new(schema: Schema) -> Layout {
+    pub(super) fn new(schema: Schema) -> Layout {
         let names = |metric: Metric| [(metric.to_string(), metric.clone()), (metric.column(), metric)];
         let metrics = Metric::all().into_iter().flat_map(names).collect();
         let released_properties = schema.released_properties();
@@ -51,12 +51,17 @@ impl Layout {
         Layout { schema, queries: answered, columns, window_columns, metrics, released_properties }
     }
 
-    pub fn column(&self, name: &str) -> JournalColumn {
+    pub(super) fn column(&self, name: &str) -> JournalColumn {
         resolve_column(&self.metrics, name)
     }
 
     /// Returns the stored answers in the order of `wanted`, or `None` if they do not fit this journal's schema.
-    pub fn answers(&self, wanted: &BTreeSet<Query>, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
+    pub(super) fn answers(
+        &self,
+        wanted: &BTreeSet<Query>,
+        stored: Vec<MetricValue>,
+        row: &Row,
+    ) -> Option<Vec<MetricValue>> {
         let Some(names) = &self.schema.answers else {
             // Positions match, because queries are sorted and released metrics keep their order.
             if stored.len() == wanted.len() {
@@ -87,7 +92,7 @@ impl Layout {
     }
 
     /// Returns a line's facts in the order of `wanted`, or `None` if they do not fit this journal's schema.
-    pub fn facts(&self, wanted: &Checks, line: &Json) -> Option<Vec<FactValue>> {
+    pub(super) fn facts(&self, wanted: &Checks, line: &Json) -> Option<Vec<FactValue>> {
         let stored = line["facts"].as_array().map_or(&[][..], Vec::as_slice);
         let names = self.schema.facts.as_ref();
         if names.map_or(wanted.facts.len(), Vec::len) != stored.len() {
@@ -109,7 +114,7 @@ impl Layout {
     }
 
     /// Returns the stored findings in the order of `wanted`, or `None` if they do not fit this journal's schema.
-    pub fn findings(&self, wanted: &Checks, stored: Vec<PropertyResult>) -> Option<Vec<PropertyResult>> {
+    pub(super) fn findings(&self, wanted: &Checks, stored: Vec<PropertyResult>) -> Option<Vec<PropertyResult>> {
         match (&self.schema.findings, &self.released_properties) {
             (Some(names), _) if names.len() != stored.len() => None,
             (Some(names), _) => {
@@ -125,7 +130,7 @@ impl Layout {
     }
 
     /// Returns whether the build that wrote the journal may have checked `property`.
-    pub fn may_have_checked(&self, property: Property) -> bool {
+    pub(super) fn may_have_checked(&self, property: Property) -> bool {
         let names = self.schema.findings.as_ref().or(self.released_properties.as_ref());
         names.is_none_or(|names| names.iter().any(|name| name == property.name()))
     }

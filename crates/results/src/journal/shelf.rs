@@ -12,10 +12,10 @@ use super::formats::{decode_latencies, decode_row};
 use super::layout::Layout;
 use super::{Checksum, TRAILER_LEN, open};
 use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
-use crate::results::error::{Cause, StoredError, io_error};
-use crate::results::files::OutputError;
-use crate::results::line_endings::restore_line;
-use crate::results::untrusted;
+use crate::error::{Cause, StoredError, io_error};
+use crate::files::OutputError;
+use crate::line_endings::restore_line;
+use crate::untrusted;
 
 /// Reads the rows of a journal on demand.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl Shelf {
     }
 
     /// Stores one run in memory in journal encoding, so that it reads back exactly as it would from disk.
-    pub(crate) fn in_memory(record: &Record, codec: &Codec) -> Arc<Shelf> {
+    pub fn in_memory(record: &Record, codec: &Codec) -> Arc<Shelf> {
         let medium = Backing::Memory(codec.encode(record));
         let layout = Arc::clone(&codec.current_layout);
         Arc::new(Shelf { path: super::FINISHED.into(), backing: medium, layout })

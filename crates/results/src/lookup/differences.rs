@@ -8,7 +8,7 @@ use super::{Cell, MetricReader, ResultFiles, Statistic};
 type PairedDifference = (usize, usize, f64, f64, f64);
 
 /// The paired differences, keyed by the metric's column name.
-pub(crate) struct PairedDifferences<'a>(BTreeMap<&'a str, Vec<PairedDifference>>);
+pub struct PairedDifferences<'a>(BTreeMap<&'a str, Vec<PairedDifference>>);
 
 impl<'a> MetricReader<'a> {
     pub fn differences(&self) -> PairedDifferences<'a> {

@@ -7,15 +7,15 @@ use crate::campaign::aggregate::Row;
 use crate::campaign::aggregate::subsets::stored_client_subsets;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
+use crate::error::StoredError;
 use crate::measure::metrics::{Distribution, Metric, MetricOp, OpClass};
 use crate::measure::{RunMetrics, Scope};
-use crate::results::error::StoredError;
-use crate::results::tables::to_csv;
+use crate::tables::to_csv;
 
 const FILE: &str = "distributions.csv";
 
 /// Returns the file's name and contents: the samples requested in `row`, and those that runs store by default.
-pub(in crate::results) fn build_file(config: &RunConfig, measured: &RunMetrics, row: &Row) -> (&'static str, Vec<u8>) {
+pub(crate) fn build_file(config: &RunConfig, measured: &RunMetrics, row: &Row) -> (&'static str, Vec<u8>) {
     let mut packed_samples = std::collections::BTreeMap::from_iter(row.samples.iter().cloned());
     let clients: Vec<_> = [None].into_iter().chain(stored_client_subsets(config).into_iter().map(Some)).collect();
     let has_failures = measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number() != Some(1.0);

@@ -1,6 +1,6 @@
 //! Finds the fault window with the highest failure rate.
 
-use crate::results::settings_table::in_window;
+use crate::settings_table::in_window;
 use std::collections::BTreeSet;
 
 use super::{Cell, MetricReader, ResultFiles};

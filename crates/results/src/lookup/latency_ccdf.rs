@@ -2,14 +2,14 @@
 //! latency in milliseconds and the fraction of operations that are slower.
 
 use super::{MetricReader, ResultFiles};
-use crate::results::reader::{Row, RunFiles, Table};
+use crate::reader::{Row, RunFiles, Table};
 
 /// A curve ends where fewer than this many operations are slower.
-pub(crate) const MIN_SLOWER_OPERATIONS: f64 = 10.0;
+pub const MIN_SLOWER_OPERATIONS: f64 = 10.0;
 
 impl RunFiles {
     /// Returns the latency CCDF of one kind of operation.
-    pub(crate) fn latency_ccdf(&self, op: &str) -> Vec<[f64; 2]> {
+    pub fn latency_ccdf(&self, op: &str) -> Vec<[f64; 2]> {
         ccdf_points(&Vec::from_iter(self.histograms.rows()), &Vec::from_iter(self.latency.rows()), op)
     }
 }

@@ -5,11 +5,11 @@ pub(super) mod distributions;
 mod fault_windows;
 mod latency_ccdf;
 mod runs;
-pub(crate) mod series;
+pub mod series;
 mod single_window;
 mod step_labels;
 mod tables;
-pub(crate) mod tidy_tables;
+pub mod tidy_tables;
 
 use super::command::{assignments, quoted};
 use super::error::{StoredError, io_error};
@@ -17,26 +17,26 @@ use super::file_store::Store;
 use super::journal::FINISHED;
 use super::manifest::ManifestFile;
 use super::reader::{Results, Row, RunFiles, SweepFiles};
-pub(crate) use crate::campaign::aggregate::slice::MetricSlice;
+pub use crate::campaign::aggregate::slice::MetricSlice;
 use crate::campaign::aggregate::slice::SettingSlice;
 use crate::campaign::harms::CheckHarmKind;
-pub(crate) use crate::campaign::runs::series::FaultSpan;
-pub(crate) use crate::campaign::statistics::cell::{
+pub use crate::campaign::runs::series::FaultSpan;
+pub use crate::campaign::statistics::cell::{
     Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic, ValueWithInterval, ZeroMeaning,
 };
 use crate::campaign::statistics::estimate::TAIL_95;
-pub(crate) use crate::campaign::statistics::reduction::ReduceOptions;
+pub use crate::campaign::statistics::reduction::ReduceOptions;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
-pub(crate) use crate::measure::samples::Samples;
-use crate::results::settings_table::{Column, requested};
+pub use crate::measure::samples::Samples;
 use crate::scenario::Draft;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::catalog::NameCatalog;
 use crate::scenario::show::custom_figure::POOLED_PREFIX;
 use crate::scenario::show::entry::ShowEntry;
 use crate::scenario::sweep::axis_paths;
-pub(crate) use latency_ccdf::MIN_SLOWER_OPERATIONS;
+use crate::settings_table::{Column, requested};
+pub use latency_ccdf::MIN_SLOWER_OPERATIONS;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -44,7 +44,7 @@ use tidy_tables::TidyTable;
 
 /// An error from querying stored results.
 #[derive(Debug)]
-pub(crate) enum LookupError {
+pub enum LookupError {
     /// The name is invalid, or the metric was not stored.
     InvalidQuery(InputError),
     Unreadable(StoredError),
@@ -63,7 +63,7 @@ impl From<StoredError> for LookupError {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) enum ResultFiles<'a> {
+pub enum ResultFiles<'a> {
     Run(&'a RunFiles),
     Sweep(&'a SweepFiles),
 }
@@ -91,7 +91,7 @@ impl<'a> From<&'a Results> for ResultFiles<'a> {
 }
 
 /// Answers metric queries from the stored results of a run or sweep.
-pub(crate) struct MetricReader<'a> {
+pub struct MetricReader<'a> {
     manifest: &'a ManifestFile,
     store: &'a Store,
     pub files: ResultFiles<'a>,

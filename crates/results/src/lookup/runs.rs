@@ -11,20 +11,20 @@ use crate::campaign::aggregate::{Distributions, Row, Values};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
+use crate::error::{Cause, StoredError};
+use crate::journal::{FINISHED, finished};
 use crate::measure::{Metric, MetricValue};
-use crate::results::error::{Cause, StoredError};
-use crate::results::journal::{FINISHED, finished};
-use crate::results::outcomes::{Outcome, builder};
-use crate::results::reader::SweepFiles;
-use crate::results::summary::{SingleRunSummary, Value};
-use crate::results::upgrade::rows::upgrade_row;
+use crate::outcomes::{Outcome, builder};
+use crate::reader::SweepFiles;
+use crate::summary::{SingleRunSummary, Value};
+use crate::upgrade::rows::upgrade_row;
 
 /// A callback that receives a run's setting, seed, metrics and latencies.
 type RunVisitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 
 impl MetricReader<'_> {
     /// Rebuilds the outcome table, for result formats that do not store all of it.
-    pub(in crate::results) fn rebuild_outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
+    pub(crate) fn rebuild_outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
         let compares_phases = matches!(self.files, ResultFiles::Sweep(sweep) if !sweep.values.phases.is_empty());
         let options = builder::TableOptions { compares_phases, has_throughput: false, allows_approximation: false };
         let table = builder::build_table(options, |visit| {

@@ -9,10 +9,10 @@ use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 use crate::check::expectation::Query;
+use crate::command::assignments;
 use crate::kernel::time::Span;
 use crate::measure::metrics::Distribution;
 use crate::measure::{Metric, MetricValue};
-use crate::results::command::assignments;
 use crate::scenario::show::custom_figure::check_series;
 use crate::scenario::values::scalars::duration_text;
 
@@ -39,12 +39,14 @@ pub struct SeriesPoint {
 
 impl SeriesPoint {
     /// Returns the number of operations behind this latency, including failures.
-    pub(crate) fn operation_count(&self, metric: &Metric) -> u64 {
+    #[doc(hidden)]
+    pub fn operation_count(&self, metric: &Metric) -> u64 {
         self.samples + if metric.distribution().is_some_and(Distribution::includes_failures) { 0 } else { self.failed }
     }
 
     /// Reduces one bucket across the runs of a setting.
-    pub(crate) fn reduce_bucket(runs: &[SeriesPoint], metric: &Metric, rule: ReduceOptions) -> Cell {
+    #[doc(hidden)]
+    pub fn reduce_bucket(runs: &[SeriesPoint], metric: &Metric, rule: ReduceOptions) -> Cell {
         reduce(
             metric,
             &runs.iter().map(|run| run_contribution(metric, run)).collect::<Vec<_>>(),
@@ -63,7 +65,7 @@ fn run_contribution(metric: &Metric, run: &SeriesPoint) -> RunContribution {
 }
 
 /// The points of each series, ordered by setting, seed and time.
-pub(crate) type SeriesByQuery = BTreeMap<Query, Vec<SeriesPoint>>;
+pub type SeriesByQuery = BTreeMap<Query, Vec<SeriesPoint>>;
 
 impl MetricReader<'_> {
     fn canonical_series_query(&self, query: &Query) -> Query {
@@ -153,7 +155,7 @@ impl MetricReader<'_> {
 }
 
 /// Returns a note with advice if some buckets have too few samples for their series.
-pub(crate) fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
+pub fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
     let mut runs = Vec::new();
     for (query, points) in series {
         runs.extend(points.chunk_by(|_, next| next.at_ms > 0.0).map(|run| (query, query.metric.samples_needed(), run)));

@@ -7,8 +7,8 @@ use super::{LookupError, MetricReader, ValueWithInterval};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::results::reader::{SweepFiles, Table};
-use crate::results::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX, to_csv};
+use crate::reader::{SweepFiles, Table};
+use crate::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX, to_csv};
 
 /// Returns the metrics that the figures need. The first two are the harms.
 fn figure_metrics() -> Vec<Metric> {

@@ -16,7 +16,7 @@ pub(super) struct StepNames {
 }
 
 impl StepNames {
-    pub fn add_script(&mut self, spec: &Spec) {
+    pub(super) fn add_script(&mut self, spec: &Spec) {
         for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.disturbs()) {
             if let Some(name) = &step.name {
                 self.fault_names.insert(name.to_string());

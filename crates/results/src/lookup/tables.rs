@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use super::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
 use crate::measure::Metric;
-use crate::results::reader::{Row, Table};
-use crate::results::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX};
+use crate::reader::{Row, Table};
+use crate::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX};
 
 /// The name of the window that covers the whole run.
 const WHOLE_RUN: &str = "all";

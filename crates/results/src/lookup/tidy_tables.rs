@@ -7,13 +7,13 @@ use dynamo_sim_data::tidy_csv::{self, TidyCsvWriter};
 
 use crate::campaign::aggregate::{Aggregate, Row};
 use crate::campaign::runs::series::FaultSpan;
-use crate::results::summary::SettingSummary;
-use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;
+use crate::summary::SettingSummary;
+use crate::tables::{axes, of_setting};
 
 /// A long-format table, with one row per value.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TidyTable {
+pub enum TidyTable {
     Slices,
     Series,
 }
@@ -79,7 +79,7 @@ impl TidyTable {
 }
 
 /// Records in each setting the faults that occur at the same time in all of its runs, to within one bucket.
-pub(in crate::results) fn add_common_faults(settings: &mut [SettingSummary], aggregate: &Aggregate) -> io::Result<()> {
+pub(crate) fn add_common_faults(settings: &mut [SettingSummary], aggregate: &Aggregate) -> io::Result<()> {
     for setting in settings {
         let mut common: Option<Vec<FaultSpan>> = None;
         for run in aggregate.setting_runs(setting.setting as u32) {

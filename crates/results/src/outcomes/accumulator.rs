@@ -149,11 +149,11 @@ pub(super) fn round_bounds(bounds: Option<(f64, f64)>) -> Vec<Option<f64>> {
 }
 
 impl OutcomeAccumulator {
-    pub fn new(classes: &'static [OpClass], compares_phases: bool) -> OutcomeAccumulator {
+    pub(super) fn new(classes: &'static [OpClass], compares_phases: bool) -> OutcomeAccumulator {
         OutcomeAccumulator { classes, compares_phases, sample_factor: 1, rows: Vec::new() }
     }
 
-    pub fn add_run(&mut self, run: &RunData<'_>) {
+    pub(super) fn add_run(&mut self, run: &RunData<'_>) {
         for window in [Window::Whole].into_iter().chain(Window::PHASES) {
             self.add_to_row(window, ALL_CLIENTS, run);
             for clients in &run.clients {
@@ -166,7 +166,7 @@ impl OutcomeAccumulator {
         }
     }
 
-    pub fn add_to_row(&mut self, window: Window, clients: &str, run: &RunData<'_>) {
+    pub(super) fn add_to_row(&mut self, window: Window, clients: &str, run: &RunData<'_>) {
         let scopes = run.scopes(window, clients);
         if scopes.is_empty() {
             return;
@@ -180,7 +180,7 @@ impl OutcomeAccumulator {
     }
 
     /// Adds the pooled latencies of all runs, for runs that were added without latencies.
-    pub fn add_pooled_latencies(&mut self, latencies: &Distributions) {
+    pub(super) fn add_pooled_latencies(&mut self, latencies: &Distributions) {
         for row in &mut self.rows {
             for sum in &mut row.classes {
                 if add_latencies(&mut sum.pool, latencies, sum.class, &[row.window.to_filter(&row.clients)]) {
@@ -191,7 +191,7 @@ impl OutcomeAccumulator {
     }
 
     /// Creates empty interval accumulators for the second pass.
-    pub fn interval_accumulators(&self, allows_approximation: bool) -> Vec<IntervalAccumulator<'_>> {
+    pub(super) fn interval_accumulators(&self, allows_approximation: bool) -> Vec<IntervalAccumulator<'_>> {
         let mut intervals = Vec::new();
         for row in self.rows.iter().filter(|row| row.clients == ALL_CLIENTS) {
             for sum in row.classes.iter().filter(|sum| QUORUM_OPS.contains(&sum.class) && sum.is_pooled()) {
@@ -207,7 +207,7 @@ impl OutcomeAccumulator {
         intervals
     }
 
-    pub fn outcomes(&self, setting: usize, intervals: &[IntervalAccumulator<'_>]) -> Vec<Outcome> {
+    pub(super) fn outcomes(&self, setting: usize, intervals: &[IntervalAccumulator<'_>]) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
         for row in self.rows.iter().filter(|row| !row.failures.is_empty()) {
             let mut outcome = row.to_outcome(setting);
@@ -235,7 +235,7 @@ impl OutcomeAccumulator {
 }
 
 impl IntervalAccumulator<'_> {
-    pub fn add_run(&mut self, run: &RunData<'_>) {
+    pub(super) fn add_run(&mut self, run: &RunData<'_>) {
         let mut pool = LatencyPool::default();
         add_latencies(&mut pool, run.latencies, self.class, &run.scopes(self.window, ALL_CLIENTS));
         for percentile in &mut self.percentiles {

@@ -21,7 +21,7 @@ const SINGLE_RUN_CLASSES: [OpClass; 5] = [GETS, PUTS, UPDATES, OpClass::Single(M
 
 /// The optional parts of a sweep's table.
 #[derive(Clone, Copy)]
-pub(in crate::results) struct TableOptions {
+pub(crate) struct TableOptions {
     /// Whether figures compare the phases, which requires confidence intervals.
     pub compares_phases: bool,
     /// Whether some clients are closed-loop, so that throughput is a result rather than an input.
@@ -35,7 +35,7 @@ type RunVisitor<'a> = dyn FnMut(usize, &Row, &Distributions) + 'a;
 
 /// Selects the rows to store under `outcomes` in `summary.json`. Drops the rows that exist only to build other parts of
 /// the summary: they overlap the remaining rows, so operations would be counted twice.
-pub(in crate::results) fn filter_for_storage(mut table: Vec<Outcome>) -> Vec<Outcome> {
+pub(crate) fn filter_for_storage(mut table: Vec<Outcome>) -> Vec<Outcome> {
     let has_phases = table.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After));
     table.retain(|outcome| match outcome.window {
         Window::Whole => true,
@@ -48,7 +48,7 @@ pub(in crate::results) fn filter_for_storage(mut table: Vec<Outcome>) -> Vec<Out
     table
 }
 
-pub(in crate::results) fn build_run_table(config: &RunConfig, measured: &RunMetrics) -> Vec<Outcome> {
+pub(crate) fn build_run_table(config: &RunConfig, measured: &RunMetrics) -> Vec<Outcome> {
     let open_scope = |narrow: &QueryFilter| scope(config, narrow).filter(|scope| measured.was_open(scope.window));
     let mut sums = OutcomeAccumulator::new(&SINGLE_RUN_CLASSES, false);
     sums.add_run(&RunData {
@@ -65,7 +65,7 @@ pub(in crate::results) fn build_run_table(config: &RunConfig, measured: &RunMetr
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(in crate::results) fn build_sweep_table(
+pub(crate) fn build_sweep_table(
     aggregate: &Aggregate,
     advice: &Advice,
     mut options: TableOptions,
@@ -98,7 +98,7 @@ pub(in crate::results) fn build_sweep_table(
 ///
 /// # Errors
 /// Propagates errors from `visit_runs`.
-pub(in crate::results) fn build_table<E>(
+pub(crate) fn build_table<E>(
     TableOptions { compares_phases, has_throughput, allows_approximation }: TableOptions,
     visit_runs: impl Fn(&mut RunVisitor<'_>) -> Result<(), E>,
 ) -> Result<Vec<Outcome>, E> {

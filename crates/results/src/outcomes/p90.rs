@@ -6,7 +6,7 @@ use crate::measure::metrics::{OpClass, Stat};
 
 /// Returns whether P90 differs twofold between two of the `outcomes` whose P50 and P99 do not. Only outcomes of the same
 /// window and clients are compared.
-pub(crate) fn reveals_difference(outcomes: &[&Outcome], class: OpClass) -> bool {
+pub fn reveals_difference(outcomes: &[&Outcome], class: OpClass) -> bool {
     let mut rows = Vec::new();
     for outcome in outcomes {
         let percentiles = [Stat::P50, Stat::P90, Stat::P99].map(|stat| outcome.latency(class, stat).value.ok());

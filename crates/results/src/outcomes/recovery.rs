@@ -39,7 +39,7 @@ fn are_latencies_unchanged(table: &[Outcome], later: &Outcome, class: OpClass) -
 }
 
 /// Returns whether a view may omit an outcome: it is after the fault, with no harm and unchanged latencies.
-pub(crate) fn is_back_to_normal(table: &[Outcome], outcome: &Outcome) -> bool {
+pub fn is_back_to_normal(table: &[Outcome], outcome: &Outcome) -> bool {
     outcome.window == Window::After
         && !outcome.has_harm()
         && CLASSES.into_iter().all(|class| are_latencies_unchanged(table, outcome, class))

@@ -6,7 +6,7 @@ use crate::kernel::math::sqrt;
 use crate::measure::metrics::{OpClass, Stat};
 
 /// Returns whether only the maximum can show how much a fault slowed down some operations.
-pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass) -> bool {
+pub fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass) -> bool {
     let has_fault = match outcome.window {
         Window::During | Window::After | Window::FromFault => true,
         Window::Before => false,
@@ -17,7 +17,7 @@ pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass
 
 /// Chooses one percentile (including failures) at which to compare all `outcomes`: the one for which the most outcomes
 /// have enough samples, or the highest such percentile on a tie.
-pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
+pub fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
     let measured = || {
         outcomes.iter().filter_map(|outcome| outcome.operation(class)).filter(|operations| operations.has_latencies())
     };
@@ -29,7 +29,7 @@ pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option
 
 /// The operations that a percentile is computed over.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PercentileBasis {
+pub enum PercentileBasis {
     /// Only successful operations, as in tables.
     Successes,
     /// All operations with failures ranked last, as in grids and figures.
@@ -38,7 +38,7 @@ pub(crate) enum PercentileBasis {
 
 /// Returns the number of seeds that would give every setting a P99.9 for `class` in each window, or `None` if there are
 /// already enough. `run_count` returns a setting's number of runs.
-pub(crate) fn seeds_for_p999(
+pub fn seeds_for_p999(
     table: &[Outcome],
     class: OpClass,
     basis: PercentileBasis,

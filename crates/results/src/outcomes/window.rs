@@ -4,7 +4,7 @@ use crate::check::expectation::QueryFilter;
 use crate::encoding::keyed;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Window {
+pub enum Window {
     Whole,
     Before,
     During,

@@ -13,7 +13,7 @@ use crate::scenario::Loaded;
 /// The number of varying metrics that are stored.
 const VARYING_MAX: usize = 3;
 
-pub(in crate::results) struct MetricColumns {
+pub(crate) struct MetricColumns {
     /// The column of the ranking metric, then those for the axes, then those for the steps. Mechanisms that were idle
     /// in every setting are omitted.
     pub mechanisms: Vec<Column>,
@@ -23,7 +23,7 @@ pub(in crate::results) struct MetricColumns {
 
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(in crate::results) fn metric_columns(
+pub(crate) fn metric_columns(
     loaded: &Loaded,
     aggregate: &Aggregate,
     ranked: Option<&Query>,

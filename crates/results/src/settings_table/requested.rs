@@ -12,7 +12,7 @@ use crate::scenario::Loaded;
 
 impl Column {
     /// Builds the column for a requested metric, even if it has no data.
-    pub(crate) fn from_slice(slice: &MetricSlice) -> Column {
+    pub fn from_slice(slice: &MetricSlice) -> Column {
         Column {
             asked: true,
             in_settle: slice.omitted_settle_count(),
@@ -21,7 +21,7 @@ impl Column {
     }
 
     /// Builds one column from the cells of a metric in several parts of a run.
-    pub(crate) fn from_slices(slices: &[MetricSlice]) -> Column {
+    pub fn from_slices(slices: &[MetricSlice]) -> Column {
         let mut column = Column::from_slice(&slices[0]);
         for slice in &slices[1..] {
             column.cells.extend(Column::from_slice(slice).cells);
@@ -39,7 +39,7 @@ impl Column {
     }
 
     /// Appends this column to a table, merging it with an existing column for the same query.
-    pub(crate) fn merge_into(self, columns: &mut Vec<Column>) {
+    pub fn merge_into(self, columns: &mut Vec<Column>) {
         let existing =
             columns.iter().position(|existing| (&existing.of, &existing.narrowed) == (&self.of, &self.narrowed));
         let column = match existing.map(|index| columns.remove(index)) {
@@ -90,7 +90,7 @@ pub(super) fn record_settle_counts(loaded: &Loaded, columns: &mut [Column], aggr
     Ok(())
 }
 
-pub(in crate::results) fn run_columns(loaded: &Loaded, run: &Record) -> Vec<Column> {
+pub(crate) fn run_columns(loaded: &Loaded, run: &Record) -> Vec<Column> {
     let mut slices = empty_slices(loaded, &loaded.show_config.columns, 1);
     for slice in &mut slices {
         slice.add(0, 0, &run.row, &run.distributions);
@@ -100,7 +100,7 @@ pub(in crate::results) fn run_columns(loaded: &Loaded, run: &Record) -> Vec<Colu
 
 /// Hides the empty, zero and duplicate columns that were requested only as part of a topic (a group of metrics).
 /// `by_name` has the queries of each requested name.
-pub(in crate::results) fn hide_idle_topic_columns(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
+pub(crate) fn hide_idle_topic_columns(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
     let mut visible = Vec::new();
     for queries in by_name {
         let is_named = |column: &&Column| column.query().is_some_and(|query| queries.contains(&query));

@@ -14,7 +14,7 @@ use crate::check::expectation::{Query, QueryFilter};
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::{MessageClass, MetricOp, Stat};
-use crate::results::overview::significantly_exceeds;
+use crate::overview::significantly_exceeds;
 use crate::scenario::Loaded;
 use crate::scenario::show::catalog::FAULT_PHASES;
 
@@ -26,7 +26,6 @@ const MIN_OUTAGE_RATE: f64 = 0.05;
 record! {
     /// A subset of each run's operations, selected by window and by clients.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-    #[non_exhaustive]
     pub struct ColumnScope {
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: Option<String> [Sparse],

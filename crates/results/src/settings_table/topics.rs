@@ -21,7 +21,7 @@ struct Relevance {
 ///
 /// # Errors
 /// Fails if the run data cannot be read.
-pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<String>> {
+pub(crate) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<String>> {
     let measured = aggregate.metrics();
     let mut metrics: Vec<_> = Topic::ALL.iter().flat_map(|topic| topic.metrics()).collect();
     metrics.retain(|metric| measured.contains(metric));
@@ -57,7 +57,7 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
 
 impl Column {
     /// Returns whether the column was measured, and is zero wherever it was.
-    pub(crate) fn is_zero(&self) -> bool {
+    pub fn is_zero(&self) -> bool {
         !self.has_activity() && self.cells.iter().any(|cell| cell.value == Some(0.0))
     }
 
@@ -68,7 +68,7 @@ impl Column {
 }
 
 /// Hides a topic's empty, zero and duplicate columns. If that would hide all, the first measured one stays visible.
-pub(crate) fn hide_idle(columns: &mut [Column]) {
+pub fn hide_idle(columns: &mut [Column]) {
     let mut previous: &[StoredCell] = &[];
     for column in columns.iter_mut() {
         let is_duplicate =

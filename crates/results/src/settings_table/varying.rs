@@ -124,7 +124,7 @@ pub(super) struct MetricVariation {
 }
 
 impl MetricVariation {
-    pub fn new(metric: &Metric, mut numbers: Numbers) -> MetricVariation {
+    pub(super) fn new(metric: &Metric, mut numbers: Numbers) -> MetricVariation {
         // Runs store no count for a disabled mechanism.
         if metric.is_additive() {
             for number in numbers.iter_mut().flatten() {

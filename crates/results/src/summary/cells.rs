@@ -6,16 +6,16 @@ use crate::campaign::harms::{CheckHarmKind, HarmKind, ruled_out_by, zero_guarant
 use crate::campaign::statistics::cell::{Cell, ZeroMeaning};
 use crate::check::Property;
 use crate::measure::Metric;
-use crate::results::settings_table::Column;
+use crate::settings_table::Column;
 
 impl SettingSummary {
     /// Returns the rate of one of this setting's harms.
-    pub(crate) fn harm_cell(&self, harm: &Harm) -> Cell {
+    pub fn harm_cell(&self, harm: &Harm) -> Cell {
         harm.cell(self.rules_out(harm.kind.to_check_kind()))
     }
 
     /// Annotates a harm rate with the meaning of a zero.
-    pub(crate) fn annotate_harm_zero(&self, kind: HarmKind, rate: Cell) -> Cell {
+    pub fn annotate_harm_zero(&self, kind: HarmKind, rate: Cell) -> Cell {
         Cell { meaning_if_zero: Some(self.zero_meaning(self.rules_out(kind.to_check_kind()))), ..rate }
     }
 
@@ -24,7 +24,7 @@ impl SettingSummary {
     }
 
     /// Annotates a cell with the meaning of a zero, if the metric is a harm or a success rate.
-    pub(crate) fn annotate_zero(&self, metric: &Metric, cell: Cell) -> Cell {
+    pub fn annotate_zero(&self, metric: &Metric, cell: Cell) -> Cell {
         let needed = zero_guarantees(metric);
         let is_guaranteed = |property: &Property| {
             self.guarantees.iter().any(|guarantee| guarantee.guaranteed && guarantee.property == property.name())
@@ -41,7 +41,7 @@ impl SettingSummary {
 
 impl SweepSummary {
     /// Returns a setting's cell in one of the summary's columns.
-    pub(crate) fn cell(&self, column: &Column, setting: usize) -> Cell {
+    pub fn cell(&self, column: &Column, setting: usize) -> Cell {
         let cell = column.cell(setting);
         let metric = Metric::from_path(&column.of);
         let kind = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of);

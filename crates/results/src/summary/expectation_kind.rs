@@ -8,7 +8,7 @@ const ALL_PROPERTIES: &str = "all properties";
 record! {
     /// The metric or the property of an expectation.
     #[derive(Clone, PartialEq, Debug, Default)]
-    pub(crate) struct ExpectationSubject {
+    pub struct ExpectationSubject {
         pub metric: Option<String> [Sparse],
         /// The name of the property, or `all properties`.
         pub property: Option<String> [Sparse],
@@ -64,9 +64,8 @@ fn upper_limit(expectation: &Expectation) -> Option<(f64, Option<String>)> {
     Some((expectation.bound_at(bound, 0)?, window))
 }
 
-#[cfg(feature = "cli")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ExpectationKind<'a> {
+pub enum ExpectationKind<'a> {
     /// The named property must hold.
     Holds(&'a str),
     /// A run must violate the named property.
@@ -75,7 +74,6 @@ pub(crate) enum ExpectationKind<'a> {
     Metric,
 }
 
-#[cfg(feature = "cli")]
 impl ExpectationKind<'_> {
     /// Every property that the configuration guarantees must hold.
     pub const ALL_HOLD: ExpectationKind<'static> = ExpectationKind::Holds(ALL_PROPERTIES);

@@ -15,7 +15,7 @@ use crate::scenario::sweep::original_axis_name;
 record! {
     /// The formatted parts of an expectation's output line.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub(crate) struct ExpectationText {
+    pub struct ExpectationText {
         /// The metric, with its baseline if any: `get.latency.p99, buffer=on / buffer=off`.
         pub measure: String,
         /// The metric alone; empty if its baseline is a different metric. Since format 15.
@@ -32,7 +32,7 @@ record! {
 record! {
     /// The value that an expectation measured in one seed.
     #[derive(Clone, PartialEq, Debug)]
-    pub(crate) struct SeedValue {
+    pub struct SeedValue {
         /// Null for a duration that never ended.
         pub value: Option<f64>,
         pub words: String,

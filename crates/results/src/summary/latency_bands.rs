@@ -16,14 +16,14 @@ use crate::scenario::{Loaded, Setting};
 const BANDS: [u64; 4] = [1, 10, 100, 1_000];
 
 /// Returns `None` unless the breakdown was requested.
-pub(in crate::results) fn summarize_run(loaded: &Loaded, run: &RunResult) -> Option<TailSummary> {
+pub(crate) fn summarize_run(loaded: &Loaded, run: &RunResult) -> Option<TailSummary> {
     let mut summary = empty_summary(loaded)?;
     add_setting(&mut summary, &loaded.settings[run.setting as usize], &run.tail, 1);
     Some(summary)
 }
 
 /// Returns `None` unless the breakdown was requested.
-pub(in crate::results) fn summarize_sweep(loaded: &Loaded, aggregate: &Aggregate) -> Option<TailSummary> {
+pub(crate) fn summarize_sweep(loaded: &Loaded, aggregate: &Aggregate) -> Option<TailSummary> {
     let mut summary = empty_summary(loaded)?;
     for setting in &loaded.settings {
         let Some(distributions) = aggregate.distributions(setting.number) else { continue };

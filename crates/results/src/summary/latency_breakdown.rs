@@ -1,14 +1,12 @@
 //! The latency breakdown types stored in `summary.json`.
 
 pub use crate::cluster::critical_path::Component as LatencyComponent;
-use crate::encoding::{keyed, record};
-
-keyed!(LatencyComponent, LatencyComponent::ALL, LatencyComponent::name);
+use crate::encoding::record;
 
 record! {
     /// The latency breakdowns of a run or a sweep.
     #[derive(Clone, PartialEq, Debug, Default)]
-    pub(crate) struct TailSummary {
+    pub struct TailSummary {
         /// The requested windows.
         pub shown_windows: Vec<String>,
         /// One entry per setting, window and operation type.

@@ -3,13 +3,13 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 mod cells;
-pub(crate) mod expectation_kind;
-pub(crate) mod expectation_text;
+pub mod expectation_kind;
+pub mod expectation_text;
 pub(super) mod latency_bands;
-pub(crate) mod latency_breakdown;
-pub(crate) mod replicas;
-pub(crate) mod run_summary;
-pub(crate) mod script;
+pub mod latency_breakdown;
+pub mod replicas;
+pub mod run_summary;
+pub mod script;
 
 use crate::campaign::verdicts::checklist::Omission;
 use crate::check::query::REGION_PREFIX;
@@ -40,7 +40,7 @@ use crate::campaign::runs::unfinished::UnfinishedTime;
 use crate::campaign::verdicts::decision::Decision;
 use crate::check::{Property, Verdict};
 use crate::cluster::notice::Notice;
-use crate::encoding::{Encoded, Named, SchemaMismatch, keyed, record};
+use crate::encoding::{Encoded, Named, SchemaMismatch, record};
 use crate::measure::Metric;
 use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::Unit;
@@ -49,7 +49,7 @@ use crate::protocol::config::Quorum;
 use crate::scenario::analysis::quorums::write_spread::WriteSpread;
 use crate::scenario::show::options::FigureOptions;
 
-pub(crate) const SUMMARY_FILE: &str = "summary.json";
+pub const SUMMARY_FILE: &str = "summary.json";
 
 /// The summary of a result directory.
 #[derive(Clone, PartialEq, Debug)]
@@ -61,7 +61,6 @@ pub enum Summary {
 record! {
     /// The metrics and verdicts of one run.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SingleRunSummary {
         /// Always 1; the format version of the results is in the manifest.
         pub format: u32,
@@ -84,17 +83,17 @@ record! {
         pub steps: Vec<StepOutcome>,
         pub expect: Vec<RunExpectation>,
         /// The requested checks that have no verdict. Since format 13.
-        pub(crate) left_out: Vec<Omission> [Sparse],
+        pub left_out: Vec<Omission> [Sparse],
         /// The properties that the run was checked for.
         pub properties: Vec<PropertyOutcome>,
         pub notices: Vec<String>,
         /// The notices in this file that get special treatment in output, by kind. Since format 8.
-        pub(crate) notice_kinds: NoticeKinds [Sparse],
+        pub notice_kinds: NoticeKinds [Sparse],
         /// The guarantees that the configuration gives its clients.
         pub guarantees: Vec<PropertyGuarantee> [Defaulted],
         /// The failure domains that acknowledged writes are certain to reach. Present only if a policy places the
         /// replicas, because otherwise they follow from the scenario. Since format 17.
-        pub(crate) write_spreads: Vec<WriteSpread> [Sparse],
+        pub write_spreads: Vec<WriteSpread> [Sparse],
         /// The scenario's description.
         pub about: String [Sparse],
         /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
@@ -108,32 +107,31 @@ record! {
         /// The requested metrics, with one cell each. Since format 10.
         pub columns: Vec<Column> [Sparse],
         /// The figures declared in `show`. Since format 10.
-        pub(crate) figures: Vec<FigureOptions> [Sparse],
+        pub figures: Vec<FigureOptions> [Sparse],
         /// The rules of `show.style`. Since format 12.
-        pub(crate) styles: Vec<String> [Sparse],
+        pub styles: Vec<String> [Sparse],
         /// Whether the scenario declares its focus with `show`. Since format 10.
-        pub(crate) has_show: bool [Sparse],
+        pub has_show: bool [Sparse],
         /// The faults and changes that figures shade, if there are series or membership changes. Since format 10.
         pub shaded: Vec<FaultSpan> [Sparse],
         /// The latency breakdown, if requested. Since format 15.
-        pub(crate) tail: Option<latency_breakdown::TailSummary> [Sparse],
+        pub tail: Option<latency_breakdown::TailSummary> [Sparse],
         /// The steps of a script with up to 15 operations. Since format 10.
-        pub(crate) script: Vec<script::ScriptLine> [Sparse],
+        pub script: Vec<script::ScriptLine> [Sparse],
         /// A description of what was simulated. Since format 13.
-        pub(crate) setup: Option<Setup> [Sparse],
+        pub setup: Option<Setup> [Sparse],
         /// Client-observed outcomes, by phase and group. Since format 13.
-        pub(crate) outcomes: Vec<Outcome> [Sparse],
+        pub outcomes: Vec<Outcome> [Sparse],
         /// The durations that had not ended when the run did. Since format 14.
         pub(crate) unfinished_times: Vec<UnfinishedTime> [Sparse],
         /// Missing if no fault has ended. Since format 15.
-        pub(crate) replicas: Option<replicas::ReplicaStatus> [Sparse],
+        pub replicas: Option<replicas::ReplicaStatus> [Sparse],
     }
 }
 
 record! {
     /// One occurrence of a fault.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct FaultOutcome {
         pub step: String,
         pub kind: String,
@@ -171,7 +169,6 @@ record! {
 record! {
     /// The result of a script step.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct StepOutcome {
         pub step: String,
         pub outcome: Option<String> [Sparse],
@@ -191,7 +188,6 @@ record! {
 record! {
     /// The verdict on an expectation in a single run.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct RunExpectation {
         pub text: String,
         pub value: Option<Value> [Sparse],
@@ -201,20 +197,19 @@ record! {
         pub because: String [Sparse],
         pub claim: Option<String> [Sparse],
         /// Since format 8.
-        pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
+        pub subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// The display text of a metric expectation. Since format 10.
-        pub(crate) words: Option<expectation_text::ExpectationText> [Sparse],
+        pub words: Option<expectation_text::ExpectationText> [Sparse],
         /// `because` without the value or property name, if it repeats either. Since format 15.
-        pub(crate) short_reason: Option<String> [Sparse],
+        pub short_reason: Option<String> [Sparse],
         /// A more detailed form of `held`. Since format 11.
-        pub(crate) decision: Option<Decision> [Sparse],
+        pub decision: Option<Decision> [Sparse],
     }
 }
 
 record! {
     /// A property that a run was checked for.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct PropertyOutcome {
         pub name: String,
         pub asserted: bool,
@@ -228,7 +223,6 @@ record! {
 record! {
     /// The settings, verdicts and advice of a sweep.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SweepSummary {
         /// Always 1; the format version of the results is in the manifest.
         pub format: u32,
@@ -245,7 +239,7 @@ record! {
         pub skipped: Vec<SkippedSetting>,
         pub expect: Vec<SweepExpectation>,
         /// The requested checks that have no verdict, other than `skipped`. Since format 13.
-        pub(crate) left_out: Vec<Omission> [Sparse],
+        pub left_out: Vec<Omission> [Sparse],
         /// The Pareto frontier, if any settings compete.
         pub frontier: Option<Frontier> [Sparse],
         /// The sentences that describe the frontier.
@@ -254,16 +248,16 @@ record! {
         pub failed: Vec<FailedRun> [Sparse],
         pub notices: Vec<String>,
         /// The notices in this file that get special treatment in output, by kind. Since format 8.
-        pub(crate) notice_kinds: NoticeKinds [Sparse],
+        pub notice_kinds: NoticeKinds [Sparse],
         /// Sorted by setting, then by kind.
         pub harms: Vec<Harm> [Defaulted],
         /// The recommendation, if there are bounds.
         pub answer: Option<Answer> [Sparse],
         /// Whether views omit `answer`, because no choice was requested and there are too few seeds for one. Since
         /// format 10.
-        pub(crate) is_answer_hidden: bool [Sparse],
+        pub is_answer_hidden: bool [Sparse],
         /// Whether the program chose the number of seeds, to reach a choice or a precision. Since format 14.
-        pub(crate) chooses_its_seeds: bool [Sparse],
+        pub chooses_its_seeds: bool [Sparse],
         /// Present if a precision was requested.
         pub precision: Option<Precision> [Sparse],
         /// The `--details` table, starting with the columns that distinguish the settings.
@@ -272,9 +266,9 @@ record! {
         pub tail_latencies: Vec<Column> [Sparse],
         /// If R or W varies and there are faults, each setting's outcomes without faults (before the first fault, or in
         /// the whole run if the setting has none) and from the first fault on. Since format 12.
-        pub(crate) phases: Vec<Phase> [Sparse],
+        pub phases: Vec<Phase> [Sparse],
         /// If R or W varies and there are too few reads or writes for P99.9, the seeds needed. Since format 12.
-        pub(crate) seeds_for_p999: Option<u64> [Sparse],
+        pub seeds_for_p999: Option<u64> [Sparse],
         /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
         pub assumes_one_worker: bool [Sparse],
         /// Whether any run simulated only a sample of its keys and operations. Since format 9.
@@ -291,34 +285,33 @@ record! {
         /// The first ten runs that individually violate an expectation or a step. Since format 12.
         pub violating_runs: Vec<ViolatingRun> [Sparse],
         /// The latency breakdown, if requested. Since format 15.
-        pub(crate) tail: Option<latency_breakdown::TailSummary> [Sparse],
+        pub tail: Option<latency_breakdown::TailSummary> [Sparse],
         /// The figures declared in `show`. Since format 10.
-        pub(crate) figures: Vec<FigureOptions> [Sparse],
+        pub figures: Vec<FigureOptions> [Sparse],
         /// The rules of `show.style`. Since format 12.
-        pub(crate) styles: Vec<String> [Sparse],
+        pub styles: Vec<String> [Sparse],
         /// Whether the scenario declares its focus with `show`. Since format 10.
-        pub(crate) has_show: bool [Sparse],
+        pub has_show: bool [Sparse],
         /// A description of what was simulated. Since format 13.
-        pub(crate) setup: Option<Setup> [Sparse],
+        pub setup: Option<Setup> [Sparse],
         /// Client-observed outcomes, by setting, phase and group. Since format 13.
-        pub(crate) outcomes: Vec<Outcome> [Sparse],
+        pub outcomes: Vec<Outcome> [Sparse],
         /// The metric that ranks the settings, and one for each mechanism that an axis or step involves. Since
         /// format 13.
-        pub(crate) mechanisms: Vec<Column> [Sparse],
+        pub mechanisms: Vec<Column> [Sparse],
         /// The active topics, most relevant first. Since format 14.
-        pub(crate) topics: Vec<String> [Sparse],
+        pub topics: Vec<String> [Sparse],
         /// Up to three metrics besides `mechanisms`: those that differ most between the settings. This and the next
         /// field exist since format 17.
-        pub(crate) varying: Vec<Column> [Sparse],
+        pub varying: Vec<Column> [Sparse],
         /// The column names of the latencies that the frontier also compares during faults.
-        pub(crate) frontier_during: Vec<String> [Sparse],
+        pub frontier_during: Vec<String> [Sparse],
     }
 }
 
 record! {
     /// An axis of a sweep.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct AxisSummary {
         pub name: String,
         pub values: Vec<String>,
@@ -331,18 +324,18 @@ record! {
         /// Whether the points are cases that must all pass.
         pub cases: bool [Sparse],
         /// The path of the field that the axis sets, if the axis is named after that field. Since format 16.
-        pub(crate) path: Option<String> [Sparse],
+        pub path: Option<String> [Sparse],
     }
 }
 
 impl SweepSummary {
     /// Returns the heading of an axis in a table.
-    pub(crate) fn axis_heading(&self, axis: &AxisSummary) -> String {
+    pub fn axis_heading(&self, axis: &AxisSummary) -> String {
         self.group_axis_label(&axis.name).unwrap_or_else(|| axis.label())
     }
 
     /// Returns a label such as `batch.rate` if the axis varies only one of several client groups.
-    pub(crate) fn group_axis_label(&self, name: &str) -> Option<String> {
+    pub fn group_axis_label(&self, name: &str) -> Option<String> {
         let axis = self.axes.iter().find(|axis| axis.name == name)?;
         let path = axis.path.as_deref()?;
         let (group, _) = path.strip_prefix("clients.")?.split_once('.')?;
@@ -376,7 +369,6 @@ impl AxisSummary {
 record! {
     /// A setting of a sweep.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SettingSummary {
         pub setting: usize,
         /// The setting's value on each axis.
@@ -392,7 +384,7 @@ record! {
         pub guarantees: Vec<PropertyGuarantee> [Defaulted],
         /// The failure domains that acknowledged writes are certain to reach. Present only if a policy places the
         /// replicas, because otherwise they follow from the scenario. Since format 17.
-        pub(crate) write_spreads: Vec<WriteSpread> [Sparse],
+        pub write_spreads: Vec<WriteSpread> [Sparse],
         /// `N=3 R=1 W=2`, and `axis=value` for other axes.
         pub name: String [Defaulted],
         pub runs: usize [Defaulted],
@@ -402,10 +394,10 @@ record! {
         /// The totals of harms not listed in `harms`, by kind. Zeros are omitted. Since format 8.
         pub other_harms: Named<u64> [Sparse],
         /// The number of runs with each of those harms. Since format 14.
-        pub(crate) runs_with_other_harms: Named<usize> [Sparse],
+        pub runs_with_other_harms: Named<usize> [Sparse],
         /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs.
         /// Missing if the runs had no checker. Since format 15.
-        pub(crate) keys_in_repair: Option<u64> [Sparse],
+        pub keys_in_repair: Option<u64> [Sparse],
         /// If there are series, the faults that occur at the same time in all runs. Since format 10.
         pub faults: Vec<FaultSpan> [Sparse],
         /// Whether there are additional faults that differ between runs.
@@ -413,9 +405,9 @@ record! {
         /// The number of replicas in each region, if N is given by region. Since format 10.
         pub per_region: Vec<u32> [Sparse],
         /// Whether the runs end when their load does. Since format 10.
-        pub(crate) lacks_settle: bool [Sparse],
+        pub lacks_settle: bool [Sparse],
         /// The steps of a short script, in a sweep of a few single runs. Since format 10.
-        pub(crate) script: Vec<script::ScriptLine> [Sparse],
+        pub script: Vec<script::ScriptLine> [Sparse],
         /// Notices about this setting and its runs. Of those that differ only in their numbers, the first is kept.
         pub notices: Vec<String> [Sparse],
         /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
@@ -428,7 +420,6 @@ record! {
 record! {
     /// A step that violated its own expectations.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct ViolatedStep {
         pub setting: u32,
         pub seed: u64,
@@ -450,13 +441,13 @@ record! {
 
 impl Levels {
     /// The separator between the levels in `r` or `w`, if client groups use different ones.
-    pub(crate) const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
+    #[doc(hidden)]
+    pub const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
 }
 
 record! {
     /// A combination of axis values that was not run.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SkippedSetting {
         pub values: Named<String>,
         pub because: String,
@@ -466,7 +457,6 @@ record! {
 record! {
     /// The verdict on an expectation in one setting.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct SweepExpectation {
         pub text: String,
         pub setting: usize,
@@ -481,22 +471,21 @@ record! {
         /// The first seed that violated it. Since format 8.
         pub seed: Option<u64> [Sparse],
         /// Since format 8.
-        pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
+        pub subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// The display text of a metric expectation. Since format 10.
-        pub(crate) words: Option<expectation_text::ExpectationText> [Sparse],
+        pub words: Option<expectation_text::ExpectationText> [Sparse],
         /// `because` without the value or property name, if it repeats either. Since format 15.
-        pub(crate) short_reason: Option<String> [Sparse],
+        pub short_reason: Option<String> [Sparse],
         /// A more detailed form of `held`. Since format 11.
-        pub(crate) decision: Option<Decision> [Sparse],
+        pub decision: Option<Decision> [Sparse],
         /// The lowest and highest values, if seeds were checked individually and none is named. Since format 11.
-        pub(crate) seeds_range: Vec<expectation_text::SeedValue> [Sparse],
+        pub seeds_range: Vec<expectation_text::SeedValue> [Sparse],
     }
 }
 
 record! {
     /// A run that violates an expectation.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    #[non_exhaustive]
     pub struct ViolatingRun {
         pub setting: usize,
         pub seed: u64,
@@ -506,7 +495,6 @@ record! {
 record! {
     /// A run in which the simulator failed.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct FailedRun {
         pub setting: u32,
         pub seed: u64,
@@ -517,7 +505,7 @@ record! {
 }
 
 /// Returns the JSON Schema of `summary.json` and `manifest.json`.
-pub(crate) fn schema() -> Json {
+pub fn schema() -> Json {
     json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "dynamo-sim results",
@@ -538,25 +526,25 @@ impl SingleRunSummary {
     }
 
     /// Returns the count of a harm, if it occurred.
-    pub(crate) fn harm_count(&self, kind: CheckHarmKind) -> Option<u64> {
+    pub fn harm_count(&self, kind: CheckHarmKind) -> Option<u64> {
         Some(kind.events(&|metric| self.metric(metric))?.count).filter(|count| *count > 0)
     }
 
     /// Returns a whole-run metric, if it has a value.
-    pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
+    pub fn metric(&self, metric: &Metric) -> Option<f64> {
         self.metrics.get(&metric.column())?.as_f64()
     }
 }
 
 impl SettingSummary {
     /// Returns a label such as `N=3` or `N=3 per region`.
-    pub(crate) fn n_label(&self) -> String {
+    pub fn n_label(&self) -> String {
         format!("N={}", crate::campaign::replica_count_label(self.n, &self.per_region))
     }
 
     /// Adds the keys that differed at the end of a run (`divergent_keys.end`) to `keys_in_repair`, unless the run
     /// determined that they differ permanently.
-    pub(in crate::results) fn count_keys_in_repair(&mut self, metric_value: impl Fn(&Metric) -> Option<f64>) {
+    pub(crate) fn count_keys_in_repair(&mut self, metric_value: impl Fn(&Metric) -> Option<f64>) {
         let Some(divergent) = metric_value(&Metric::DivergentKeysEnd) else { return };
         let total = self.keys_in_repair.get_or_insert(0);
         if metric_value(&Metric::DivergentKeysLasting).is_none() {
@@ -565,23 +553,23 @@ impl SettingSummary {
     }
 
     /// Returns whether the runs had the checker, without which `other_harms` are unknown.
-    pub(crate) fn has_checker(&self) -> bool {
+    pub fn has_checker(&self) -> bool {
         self.keys_in_repair.is_some()
     }
 
     /// Returns the kinds in `other_harms`, with their totals.
-    pub(crate) fn other_harm_totals(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
+    pub fn other_harm_totals(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
         CheckHarmKind::non_headline().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
     }
 
     /// Returns whether the configuration rules out a harm.
-    pub(crate) fn rules_out(&self, kind: CheckHarmKind) -> bool {
+    pub fn rules_out(&self, kind: CheckHarmKind) -> bool {
         let property = kind.declaration().ruled_out_by.map(|property| property.name());
         self.guarantees.iter().any(|guarantee| guarantee.guaranteed && Some(&*guarantee.property) == property)
     }
 
     /// Returns the caveat to add when reporting that this harm is ruled out, if any.
-    pub(crate) fn caveat(&self, kind: CheckHarmKind) -> Option<String> {
+    pub fn caveat(&self, kind: CheckHarmKind) -> Option<String> {
         if kind != CheckHarmKind::StaleReads || !self.rules_out(kind) || self.rules_out(CheckHarmKind::LostWrites) {
             return None;
         }
@@ -589,10 +577,9 @@ impl SettingSummary {
     }
 }
 
-#[cfg(feature = "cli")]
 impl Summary {
     /// Returns the requested checks that have no verdict.
-    pub(crate) fn omissions(&self) -> Vec<Omission> {
+    pub fn omissions(&self) -> Vec<Omission> {
         match self {
             Summary::Run(run) => run.left_out.clone(),
             Summary::Sweep(sweep) => {
@@ -602,9 +589,8 @@ impl Summary {
     }
 }
 
-#[cfg(feature = "cli")]
 impl SkippedSetting {
-    pub(crate) fn omission(&self) -> Omission {
+    pub fn omission(&self) -> Omission {
         let values: Vec<_> = self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
         Omission::new(
             &values.join(", "),
@@ -617,8 +603,7 @@ impl SkippedSetting {
 impl SweepSummary {
     /// Returns the first violating runs, whose commands are shown in output and reports. A sweep that seeks a
     /// recommendation expects violations, so one is enough.
-    #[cfg(feature = "cli")]
-    pub(crate) fn runs_to_replay(&self) -> impl Iterator<Item = &ViolatingRun> {
+    pub fn runs_to_replay(&self) -> impl Iterator<Item = &ViolatingRun> {
         self.violating_runs.iter().take(if self.answer.is_none() || self.is_answer_hidden { 3 } else { 1 })
     }
 
@@ -643,7 +628,7 @@ impl SweepSummary {
     }
 
     /// Returns the summary for display, without `answer` if that is hidden.
-    pub(crate) fn for_display(&self) -> Cow<'_, SweepSummary> {
+    pub fn for_display(&self) -> Cow<'_, SweepSummary> {
         if self.is_answer_hidden {
             Cow::Owned(SweepSummary { answer: None, ..self.clone() })
         } else {
@@ -652,38 +637,38 @@ impl SweepSummary {
     }
 
     /// Returns whether every run of a setting ended with an error of the simulator or of a policy.
-    pub(crate) fn has_failed(&self, setting: usize) -> bool {
+    pub fn has_failed(&self, setting: usize) -> bool {
         let failed = self.failed.iter().filter(|run| run.setting as usize == setting).count();
         failed > 0 && failed >= self.settings[setting].runs
     }
 
     /// Returns whether all operations of the sweep are steps in its settings' stored scripts.
-    pub(crate) fn is_script(&self) -> bool {
+    pub fn is_script(&self) -> bool {
         let steps = |setting: usize| self.settings.get(setting).map_or(0, |setting| setting.script.len() as u64);
         self.settings.iter().all(|setting| !setting.script.is_empty())
             && self.harms.iter().all(|harm| harm.operations <= steps(harm.setting))
     }
 
     /// Returns whether any operation failed or never ended.
-    pub(crate) fn has_failures(&self) -> bool {
+    pub fn has_failures(&self) -> bool {
         self.harms.iter().any(|harm| harm.kind.to_check_kind() == CheckHarmKind::FailedOperations && harm.total > 0)
     }
 
     /// Returns the total of a failure reason, loss cause or rarer harm across all runs, or `None` for 0.
-    pub(crate) fn total(&self, metric: &Metric) -> Option<f64> {
+    pub fn total(&self, metric: &Metric) -> Option<f64> {
         self.totals.get(&metric.column())?.as_f64()
     }
-    pub(crate) fn has_cases(&self) -> bool {
+    pub fn has_cases(&self) -> bool {
         self.axes.iter().any(|axis| axis.cases)
     }
 
     /// Returns the name of a setting.
-    pub(crate) fn setting_name(&self, setting: usize) -> &str {
+    pub fn setting_name(&self, setting: usize) -> &str {
         self.settings.get(setting).map_or("", |setting| &setting.name)
     }
 
     /// Returns the assumed delays of all settings, without duplicates.
-    pub(crate) fn assumed_delays(&self) -> Vec<String> {
+    pub fn assumed_delays(&self) -> Vec<String> {
         let mut paths: Vec<String> = Vec::new();
         for path in self.settings.iter().flat_map(|setting| &setting.assumed_delays) {
             if !paths.contains(path) {
@@ -761,55 +746,22 @@ impl Encoded for Value {
     }
 }
 
-impl Encoded for Verdict {
-    const HAS_NULL: bool = true;
-
-    fn encode(&self) -> Json {
-        run_summary::verdict_to_bool(*self).encode()
-    }
-
-    fn decode(json: &Json) -> Result<Verdict, SchemaMismatch> {
-        Ok(match Option::decode(json)? {
-            Some(true) => Verdict::Held,
-            Some(false) => Verdict::Broken,
-            None => Verdict::NotJudged,
-        })
-    }
-
-    fn schema() -> Json {
-        json!({ "type": ["boolean", "null"] })
-    }
-}
-
-const UNITS: [Unit; 7] =
-    [Unit::Count, Unit::Fraction, Unit::Ms, Unit::Bytes, Unit::PerSecond, Unit::PerOp, Unit::Ratio];
-
-keyed!(Unit, UNITS, Unit::name);
-keyed!(Quorum, [Quorum::Strict, Quorum::Sloppy], quorum_key);
-
-const fn quorum_key(quorum: Quorum) -> &'static str {
-    match quorum {
-        Quorum::Strict => "strict",
-        Quorum::Sloppy => "sloppy",
-    }
-}
-
 impl SingleRunSummary {
-    pub(crate) fn typed_notices(&self) -> Vec<Notice> {
+    pub fn typed_notices(&self) -> Vec<Notice> {
         self.notice_kinds.notices(&self.notices)
     }
 
-    pub(crate) fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
+    pub fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
         self.notices.extend(self.notice_kinds.record_all(notices));
     }
 }
 
 impl SweepSummary {
-    pub(crate) fn typed_notices(&self) -> Vec<Notice> {
+    pub fn typed_notices(&self) -> Vec<Notice> {
         self.notice_kinds.notices(&self.notices)
     }
 
-    pub(crate) fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
+    pub fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
         self.notices.extend(self.notice_kinds.record_all(notices));
     }
 }

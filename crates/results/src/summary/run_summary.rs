@@ -2,7 +2,7 @@
 
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::in_flight;
-use crate::results::setup::Setup;
+use crate::setup::Setup;
 use serde_json::Value as Json;
 
 use super::expectation_text::ExpectationText;
@@ -30,14 +30,14 @@ use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{FilterDimension, Unit};
 use crate::measure::{Metric, RunMetrics, Scope};
+use crate::outcomes::builder;
+use crate::overview::RunOverview;
 use crate::protocol::disk::DiskFate;
-use crate::results::outcomes::builder;
-use crate::results::overview::RunOverview;
-use crate::results::settings_table::requested;
-use crate::results::summary::expectation_kind::ExpectationSubject;
 use crate::scenario::analysis::quorums::write_spread::write_spreads;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::Spec;
+use crate::settings_table::requested;
+use crate::summary::expectation_kind::ExpectationSubject;
 
 /// The contents of a run's summary other than its metrics.
 #[derive(Clone, Copy, Debug)]
@@ -58,17 +58,13 @@ pub fn number(value: f64, unit: Unit) -> Json {
 }
 
 /// Returns the metrics of a scope that `filter` accepts.
-pub(in crate::results) fn scope_metrics(
-    measured: &RunMetrics,
-    scope: &Scope,
-    filter: fn(&Metric) -> bool,
-) -> Named<Value> {
+pub(crate) fn scope_metrics(measured: &RunMetrics, scope: &Scope, filter: fn(&Metric) -> bool) -> Named<Value> {
     let values = measured.values_where(scope, filter).into_iter();
     values.map(|(metric, value)| (metric.column(), Value::new(value.number(), metric.unit()))).collect()
 }
 
 /// Converts a verdict to its stored form, which is `null` if inconclusive.
-pub(crate) fn verdict_to_bool(verdict: Verdict) -> Option<bool> {
+pub fn verdict_to_bool(verdict: Verdict) -> Option<bool> {
     match verdict {
         Verdict::Held => Some(true),
         Verdict::Broken => Some(false),
@@ -109,7 +105,7 @@ fn is_node_metric(metric: &Metric) -> bool {
 ///
 /// # Panics
 /// Panics if the run did not keep its measurements.
-pub(crate) fn build_summary(
+pub fn build_summary(
     campaign: &Campaign,
     notices: &[Notice],
     config: &RunConfig,
@@ -179,12 +175,12 @@ fn expectation_text(
     Some(text)
 }
 
-pub(in crate::results) fn value_origins(spec: &Spec) -> Named<String> {
+pub(crate) fn value_origins(spec: &Spec) -> Named<String> {
     let origin_name = |origin| Decode::encode(origin).as_str().unwrap_or_default().to_string();
     spec.origins.iter().map(|(path, origin)| (path.to_string(), origin_name(origin))).collect()
 }
 
-pub(in crate::results) fn assumed_delays(spec: &Spec) -> Vec<String> {
+pub fn assumed_delays(spec: &Spec) -> Vec<String> {
     spec.assumed_delays().into_iter().map(String::from).collect()
 }
 

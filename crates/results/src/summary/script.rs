@@ -22,7 +22,6 @@ const MAX_EVENTS: f64 = 100_000.0;
 record! {
     /// A step of a short script.
     #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
     pub struct ScriptLine {
         pub step: String,
         pub at_ms: f64,
@@ -68,11 +67,7 @@ fn script_line(config: &RunConfig, end: &RunOutcome, entry: &TranscriptEntry) ->
 /// Returns the transcript of a setting's script by simulating its run again. Transcripts are not stored in the journal,
 /// since one would take up most of a small run's line. Empty if the repeated run has a different digest, as can happen
 /// with another build.
-pub(in crate::results) fn setting_transcript(
-    campaign: &Campaign,
-    aggregate: &Aggregate,
-    setting: usize,
-) -> Vec<ScriptLine> {
+pub(crate) fn setting_transcript(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Vec<ScriptLine> {
     let settings = &campaign.loaded.settings;
     let is_small = settings.len() <= MAX_SETTINGS && aggregate.count() == settings.len();
     if !is_small || settings[setting].spec.script.is_empty() {

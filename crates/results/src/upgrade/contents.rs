@@ -1,11 +1,11 @@
 //! Describes the data that old results lack and that cannot be computed, so that other code need not know the formats.
 
-use crate::results::manifest::ManifestFile;
+use crate::manifest::ManifestFile;
 
 /// Which kinds of data stored results have. Results of the current format have all, unless they were merged from
 /// another build's shards.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct StoredContents {
+pub struct StoredContents {
     /// Whether the runs have metrics by region, window and client group.
     pub has_subset_metrics: bool,
     /// Whether the runs have every metric that this build stores by default.
@@ -13,14 +13,13 @@ pub(crate) struct StoredContents {
     /// Whether latency series record failed operations.
     pub has_series_failures: bool,
     /// Whether the manifest has the `--show` and `--by` options.
-    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command line repeats whole sweeps"))]
     pub has_summary_options: bool,
     pub resurrections: ResurrectionCounting,
 }
 
 /// What the runs counted as resurrected data, from the oldest rule to the current one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum ResurrectionCounting {
+pub enum ResurrectionCounting {
     /// Only removed items that a client read.
     WhenRead,
     /// Also deleted keys that returned but were never read.
@@ -30,7 +29,7 @@ pub(crate) enum ResurrectionCounting {
 }
 
 impl ManifestFile {
-    pub(crate) fn contents(&self) -> StoredContents {
+    pub fn contents(&self) -> StoredContents {
         let format = self.format();
         // Merging old shards writes the current format, but adds nothing to their runs.
         let has_own_runs = self.merged_by.is_none();
@@ -48,7 +47,7 @@ impl ManifestFile {
     }
 
     /// Returns whether `other` may have metrics that these results lack because of their format.
-    pub(crate) fn may_lack_metrics_of(&self, other: &ManifestFile) -> bool {
+    pub fn may_lack_metrics_of(&self, other: &ManifestFile) -> bool {
         self.format() < other.format()
     }
 }

@@ -4,12 +4,12 @@ use crate::campaign::aggregate::Row;
 use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::check::query::REGION_PREFIX;
+use crate::manifest::ManifestFile;
 use crate::measure::metrics::{HintCount, MetricOp};
 use crate::measure::{Metric, MetricValue};
-use crate::results::manifest::ManifestFile;
 
 /// Returns a run's row as the current format would have stored it.
-pub(in crate::results) fn upgrade_row(row: Row, manifest: &ManifestFile) -> Row {
+pub(crate) fn upgrade_row(row: Row, manifest: &ManifestFile) -> Row {
     // Results of any format may have been merged from old journals.
     let row = with_client_metrics(row);
     if manifest.format() < 12 { with_unfinished_times(row) } else { row }

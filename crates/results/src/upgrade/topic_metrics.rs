@@ -2,7 +2,7 @@
 
 use crate::measure::Metric;
 use crate::measure::metrics::{HintCount, HintTotal, Topic};
-use crate::results::summary::{SingleRunSummary, Value};
+use crate::summary::{SingleRunSummary, Value};
 
 pub(super) fn add_topic_metrics(run: &mut SingleRunSummary) {
     for metric in Topic::ALL.iter().flat_map(|topic| topic.metrics()) {

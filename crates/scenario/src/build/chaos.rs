@@ -7,18 +7,18 @@ use super::selectors::SelectedEndpoint;
 use crate::cluster::chaos::FaultStream;
 use crate::cluster::chaos::{self as to, Candidates, Class, Domains, Occurrence};
 use crate::cluster::config::{Action, Fault, Step};
+use crate::files::Files;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Degrade;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{self as from, CrashScope, DistSpec, FaultSearch};
-use crate::scenario::values::names::{Select, Selector};
+use crate::spec::{self as from, CrashScope, DistSpec, FaultSearch};
+use crate::values::names::{Select, Selector};
 
 /// Returns whether `chaos.down_at_once` suppresses a fault for any of `seeds`.
-pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
+pub fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
     seeds.iter().any(|seed| {
         let mut builder = Builder::new(spec, *seed, files);
         // Build the client groups too. The largest N limits how many nodes may leave, and a group may have a larger N

@@ -1,11 +1,11 @@
 //! Builds the client groups from the `clients` section. Each group is a set of identical sessions.
 
 use super::Builder;
+use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use crate::files::TimedTrace;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::files::TimedTrace;
-use crate::scenario::spec as from;
+use crate::spec as from;
 use crate::workload::config as to;
 
 impl Builder<'_> {

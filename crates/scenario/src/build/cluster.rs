@@ -1,13 +1,13 @@
 //! Builds the protocol and ring configuration from the `cluster` section.
 
 use super::Builder;
+use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::kernel::time::Span;
+use crate::policies::Registry;
 use crate::protocol::config as to;
 use crate::protocol::plugin::Plugin;
 use crate::ring;
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::policies::Registry;
-use crate::scenario::spec as from;
+use crate::spec as from;
 use crate::version::Scheme;
 
 impl Builder<'_> {

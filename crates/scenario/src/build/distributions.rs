@@ -1,13 +1,13 @@
 //! Builds and validates the distributions of a run, including those loaded from data files.
 
+use crate::distributions::{DistTables, build_dist};
+use crate::files::Files;
+use crate::input_error::InputError;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::{Delay, Leg};
-use crate::scenario::distributions::{DistTables, build_dist};
-use crate::scenario::files::Files;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{DistSpec, Quantity};
-use crate::scenario::values::scalars::Size;
+use crate::spec::{DistSpec, Quantity};
+use crate::values::scalars::Size;
 
 use super::Builder;
 
@@ -30,7 +30,7 @@ impl FileQuantity for Size {
 }
 
 /// Builds a representative duration distribution. For a per-leg delay, this is the one for read requests.
-pub(crate) fn representative_dist(spec: &DistSpec<Span>, files: &Files) -> Result<Dist, InputError> {
+pub fn representative_dist(spec: &DistSpec<Span>, files: &Files) -> Result<Dist, InputError> {
     build_dist(spec, Some(Leg::ReadRequest), (&files.durations, &files.durations))
 }
 

@@ -6,7 +6,7 @@ use crate::cluster::known_keys::Literal;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
-use crate::scenario::spec as from;
+use crate::spec as from;
 
 impl Builder<'_> {
     /// Builds a step's expectation. For an operation, the expected outcome defaults to `ok`.

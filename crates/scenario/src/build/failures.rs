@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 
 use super::distributions::build_checked_dist;
 use crate::cluster::chaos::FaultStream;
+use crate::files::Files;
+use crate::input_error::InputError;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::math;
 use crate::kernel::time::Span;
+use crate::name_table::{NameTable, NodeInfo};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::membership_rules::RuleSet;
-use crate::scenario::files::Files;
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::{NameTable, NodeInfo};
-use crate::scenario::spec::{
-    Action, Crash, FailureDomain, FailureEntry, Failures, Name, Replace, Select, Selector, Spec, Step,
-};
+use crate::spec::{Action, Crash, FailureDomain, FailureEntry, Failures, Name, Replace, Select, Selector, Spec, Step};
 
 /// The length of a year for annual failure rates and `nines`: 365 days.
 pub const YEAR: Span = Span::from_secs(365 * 86_400);
@@ -304,8 +302,8 @@ impl FailureScriptWriter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use crate::load;
+    use crate::source::Memory;
 
     /// Formats the steps generated for `failures`, each given as (second, node, cause, seconds down).
     fn format_steps(repair: &str, failures: &[(u64, usize, &'static str, u64)]) -> Vec<String> {

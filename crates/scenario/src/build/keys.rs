@@ -7,7 +7,7 @@
 use super::Builder;
 use crate::cluster::known_keys::{InitialValue, KeyPosition};
 use crate::kernel::ids::{GroupId, KeyId};
-use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice};
+use crate::spec::{Arrival, ClientGroup, KeyChoice};
 
 /// Returns the number of keys that a group generates from a count, or `None` if it lists its keys, takes them from a
 /// trace, or creates them during the run.

@@ -9,14 +9,14 @@ mod clients;
 mod cluster;
 mod distributions;
 mod expect;
-pub(crate) mod failures;
+pub mod failures;
 mod keys;
 mod network;
 mod network_partitions;
 mod operations;
 mod roles;
 mod rolling_faults;
-pub(crate) mod sample;
+pub mod sample;
 mod script;
 mod selectors;
 mod windows;
@@ -24,11 +24,11 @@ mod windows;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-pub(crate) use chaos::suppresses_faults;
-pub(crate) use distributions::representative_dist;
+pub use chaos::suppresses_faults;
+pub use distributions::representative_dist;
 pub(super) use network::slowest_delay;
-pub(crate) use operations::DEFAULT_CLIENT_TIMEOUT;
-pub(crate) use roles::{current_roles, key_position};
+pub use operations::DEFAULT_CLIENT_TIMEOUT;
+pub use roles::{current_roles, key_position};
 
 use super::files::Files;
 use super::name_table::{NameTable, step_indices};
@@ -36,13 +36,13 @@ use super::spec::{self, Spec};
 use crate::cluster::config::{Action, Fault, RunConfig, Step};
 use crate::cluster::known_keys::{KnownKeys, Literal};
 use crate::cluster::notice::{Notice, NoticeSubject};
+use crate::input_error::InputError;
 use crate::kernel::ids::{ActorId, NodeId, SessionId};
 use crate::kernel::time::SimTime;
 use crate::node::request::INCARNATIONS_MAX;
 use crate::protocol::config::QuorumSettings;
 use crate::protocol::disk::DiskFate;
 use crate::ring::{Layout, Ring};
-use crate::scenario::input_error::InputError;
 
 const NO_FAILURES_WITHOUT_DURATION: &str = "failures: no failures are simulated because `duration` is not set; `dynamo-sim nines` computes their risks \
      without a duration";
@@ -84,7 +84,7 @@ fn build_without_sampling(spec: &Spec, seed: u64, files: &Files) -> Result<Built
 /// Builds a run configuration that reuses the ring and network of `template`, and the node and group `names`.
 ///
 /// `spec` may differ from the template's scenario only in its script, keys and times.
-pub(crate) fn config_from_template(
+pub fn config_from_template(
     template: &RunConfig,
     names: &NameTable,
     spec: &Spec,
@@ -181,12 +181,12 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
 }
 
 /// Builds only the run configuration. All errors are joined into one, with a line for each.
-pub(crate) fn build_run_config(spec: &Spec, seed: u64, files: &Files) -> Result<RunConfig, InputError> {
+pub fn build_run_config(spec: &Spec, seed: u64, files: &Files) -> Result<RunConfig, InputError> {
     run_config(spec, seed, files).map(|built| built.config).map_err(|errors| InputError::new(errors.join("\n")))
 }
 
 /// Builds only the layout of a run's ring. Returns `None` if its replica sets or its policy are unavailable.
-pub(crate) fn ring_layout(spec: &Spec, seed: u64, files: &Files) -> Option<Layout> {
+pub fn ring_layout(spec: &Spec, seed: u64, files: &Files) -> Option<Layout> {
     let builder = Builder::new(spec, seed, files);
     let (config, custom) = builder.build_placement().ok()?;
     Some(Layout::new(config).with_copies_per_region(&builder.replicas_per_region()).with_custom_placement(custom))
@@ -420,12 +420,11 @@ mod tests {
     use crate::kernel::ids::{GroupId, KeyId, OpId};
     use crate::kernel::time::Span;
     use crate::network::ClientSite;
-    use crate::scenario::source::Memory;
+    use crate::source::Memory;
 
     /// Builds the run of a scenario's only setting.
     pub(super) fn build_scenario(text: &str, seed: u64) -> Result<BuiltRun, Vec<String>> {
-        let loaded =
-            crate::scenario::load(&Memory::new("test.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
+        let loaded = crate::load(&Memory::new("test.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
         run_config(&loaded.settings[0].spec, seed, &loaded.files)
     }
 

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use super::Builder;
 use super::cluster::bytes_per_second;
+use crate::files::Files;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::{ClientSite, Config, Delay, EndpointSet, LONGEST, LinkRule, NodePlace, Topology};
 use crate::protocol::config::WriteCoordinator;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{ClientGroup, Location, Spec};
-use crate::scenario::values::scalars::duration_text;
+use crate::spec::{ClientGroup, Location, Spec};
+use crate::values::scalars::duration_text;
 
 /// Returns a quantile of the slowest one-way delay between nodes, in nanoseconds, or `None` if the network is invalid.
-pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option<f64> {
+pub(crate) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option<f64> {
     // Any seed will do: it affects which nodes a link connects, but not its delay.
     let mut builder = Builder::new(spec, 1, files);
     let mut network = builder.build_network();
@@ -162,10 +162,10 @@ impl Builder<'_> {
     fn forwards_writes_needlessly(&self) -> bool {
         let cluster = &self.spec.cluster;
         let regions = self.name_table.regions.len() as u32;
-        let is_forwarded = |group: &crate::scenario::spec::ClientGroup| {
+        let is_forwarded = |group: &crate::spec::ClientGroup| {
             let n = group.n.unwrap_or(cluster.replication.n);
             let w = group.w.unwrap_or(cluster.replication.w);
-            let is_balanced = matches!(group.routing, crate::scenario::spec::Routing::LoadBalancer(_));
+            let is_balanced = matches!(group.routing, crate::spec::Routing::LoadBalancer(_));
             group.writes() && is_balanced && w <= n / regions && self.name_table.holders() > n as usize
         };
         cluster.coordination.write_coordinator == WriteCoordinator::AnyOfList
@@ -209,12 +209,12 @@ fn format_ns(ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use crate::build::{BuiltRun, run_config};
+    use crate::errors::Errors;
     use crate::kernel::ids::{Endpoint, GroupId, NodeId};
+    use crate::load;
     use crate::network::{Leg, Network};
-    use crate::scenario::build::{BuiltRun, run_config};
-    use crate::scenario::errors::Errors;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use crate::source::Memory;
 
     /// Builds a run with one node in each of `regions` and the given round-trip table.
     fn build_with_round_trips(regions: &[String], table: String) -> Result<BuiltRun, Errors> {

@@ -7,8 +7,8 @@ use super::Builder;
 use super::selectors::SelectedEndpoint;
 use crate::kernel::ids::GroupId;
 use crate::network::{EndpointSet, PartitionSpec};
-use crate::scenario::spec::Location;
-use crate::scenario::values::names::Selector;
+use crate::spec::Location;
+use crate::values::names::Selector;
 
 impl Builder<'_> {
     /// Resolves the directed links that a cut or a link fault affects.

@@ -1,16 +1,16 @@
 //! Builds the operations of scripted clients, including their session, coordinator and source of randomness.
 
 use super::Builder;
+use crate::analysis::quorums::QuorumOverride;
 use crate::cluster::config::{ContextSource, MessageOverrides, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::network::Leg;
-use crate::scenario::analysis::quorums::QuorumOverride;
-use crate::scenario::spec as from;
+use crate::spec as from;
 use crate::version::MergeRule;
 
 /// The default timeout of a scripted client, equal to that of other clients.
-pub(crate) const DEFAULT_CLIENT_TIMEOUT: Span = Span::from_secs(2);
+pub const DEFAULT_CLIENT_TIMEOUT: Span = Span::from_secs(2);
 
 impl Builder<'_> {
     pub(super) fn build_operation(&mut self, path: &str, step: &from::Step) -> ScriptedOp {

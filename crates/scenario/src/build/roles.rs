@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::Builder;
+use crate::files::Files;
 use crate::kernel::ids::NodeId;
 use crate::measure::humanize::truncated_list;
 use crate::network::EndpointSet;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{Map, Position, Roles, Spec};
+use crate::spec::{Map, Position, Roles, Spec};
 
 /// Returns a `roles` section that records each member's rank for `key` on the scenario's initial ring. Only members
 /// whose names satisfy `is_included` are listed.
-pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: impl Fn(&str) -> bool) -> Roles {
+pub fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: impl Fn(&str) -> bool) -> Roles {
     let mut builder = Builder::new(spec, spec.seed.0, files);
     builder.register_keys();
     let preference = builder.members_by_preference(key);
@@ -26,7 +26,7 @@ pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: 
 }
 
 /// Returns a ring position that has the same replicas as `key`.
-pub(crate) fn key_position(spec: &Spec, files: &Files, key: &str) -> Option<Position> {
+pub fn key_position(spec: &Spec, files: &Files, key: &str) -> Option<Position> {
     let mut builder = Builder::new(spec, spec.seed.0, files);
     builder.register_keys();
     let segment = builder.key_segment("roles.key", key)?;

@@ -4,7 +4,7 @@ use super::Builder;
 use crate::cluster::config::{Action, Fault, RollingTurn, Step, StepTrigger};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
-use crate::scenario::spec::{InTurn, TurnBy};
+use crate::spec::{InTurn, TurnBy};
 
 impl Builder<'_> {
     /// Expands each step with `in_turn` into one step per turn. The first turn keeps the step's index and the others

@@ -16,12 +16,12 @@ use super::{BuiltRun, build_without_sampling};
 use crate::cluster::config::{Action, RunConfig, StreamingConfig};
 use crate::cluster::known_keys::InitialValue;
 use crate::cluster::notice::{Notice, NoticeSubject};
+use crate::files::Files;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, Fanout, Hedge};
-use crate::scenario::files::Files;
-use crate::scenario::rules::MAX_KEYS;
-use crate::scenario::spec::{Action as Step, Arrival, ClientGroup, KeyChoice, Mechanism, Spec};
+use crate::rules::MAX_KEYS;
+use crate::spec::{Action as Step, Arrival, ClientGroup, KeyChoice, Mechanism, Spec};
 use crate::workload::config as to;
 
 /// The approximate bytes that a key and its version add to a value in a stream.
@@ -30,7 +30,7 @@ const KEY_OVERHEAD_BYTES: f64 = 32.0;
 const BATCH_KEYS: f64 = 4.0;
 
 /// Returns the fraction of a group's operations that write.
-pub(crate) fn write_fraction(group: &ClientGroup) -> f64 {
+pub fn write_fraction(group: &ClientGroup) -> f64 {
     let mix = group.normalized_mix();
     let writes = mix.update + mix.remove + mix.put + mix.delete + mix.write_then_read;
     writes / (writes + mix.get)
@@ -38,7 +38,7 @@ pub(crate) fn write_fraction(group: &ClientGroup) -> f64 {
 
 /// Returns the mean size of a group's values in bytes, or the default size if the sizes are in a file that has not been
 /// loaded yet.
-pub(crate) fn mean_value_size(group: &ClientGroup, files: &Files) -> f64 {
+pub fn mean_value_size(group: &ClientGroup, files: &Files) -> f64 {
     let mean = build_checked_dist("", &group.value_size, None, files).map_or(1e3, |dist| dist.mean());
     if mean.is_finite() { mean.max(1.0) } else { 1e3 }
 }
@@ -134,7 +134,7 @@ fn apply_key_weights(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
 
 /// Returns whether some simulated key is written markedly less often than a real key. This happens if its weight is
 /// well below `sample`: with `sample` 100, a key that represents 10 real keys gets a tenth of a real key's writes.
-pub(crate) fn has_keys_with_too_few_writes(config: &RunConfig) -> bool {
+pub fn has_keys_with_too_few_writes(config: &RunConfig) -> bool {
     let mut written_strata = config.keys.strata().iter().filter(|stratum| stratum.write_rate > 0.0);
     written_strata.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
 }

@@ -2,6 +2,7 @@
 
 use super::Builder;
 use crate::cluster::config::{self as to, StepTrigger};
+use crate::decode::defaults;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
@@ -11,9 +12,8 @@ use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
 use crate::protocol::membership_rules::Command;
 use crate::protocol::scripted_choices::ScriptedChoices;
-use crate::scenario::decode::defaults;
-use crate::scenario::spec as from;
-use crate::scenario::values::names::Name;
+use crate::spec as from;
+use crate::values::names::Name;
 
 impl Builder<'_> {
     /// Builds all steps of the script, in file order.

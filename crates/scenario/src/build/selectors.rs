@@ -11,8 +11,8 @@ use crate::cluster::known_keys::KeyPosition;
 use crate::kernel::ids::{GroupId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::network::EndpointSet;
-use crate::scenario::spec::Location;
-use crate::scenario::values::names::{Select, Selector};
+use crate::spec::Location;
+use crate::values::names::{Select, Selector};
 
 /// An endpoint of a link: a node or a client group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -136,7 +136,7 @@ impl Builder<'_> {
         }
     }
 
-    fn nodes_where(&self, predicate: impl Fn(&crate::scenario::name_table::NodeInfo) -> bool) -> Vec<NodeId> {
+    fn nodes_where(&self, predicate: impl Fn(&crate::name_table::NodeInfo) -> bool) -> Vec<NodeId> {
         let nodes = self.name_table.nodes.iter().enumerate().filter(|(_, node)| predicate(node));
         nodes.map(|(index, _)| NodeId(index as u32)).collect()
     }

@@ -291,11 +291,11 @@ macro_rules! written_type {
 /// implements `Decode` for an existing struct of the core crate.
 macro_rules! object {
     ($(#[doc = $doc:literal])+ pub struct $($rest:tt)*) => {
-        $crate::scenario::decode::declare_object! { $(#[doc = $doc])+ $($rest)* }
-        $crate::scenario::decode::impl_object! { $(#[doc = $doc])+ $($rest)* }
+        $crate::decode::declare_object! { $(#[doc = $doc])+ $($rest)* }
+        $crate::decode::impl_object! { $(#[doc = $doc])+ $($rest)* }
     };
     ($(#[doc = $doc:literal])+ spells $($rest:tt)*) => {
-        $crate::scenario::decode::impl_object! { $(#[doc = $doc])+ $($rest)* }
+        $crate::decode::impl_object! { $(#[doc = $doc])+ $($rest)* }
     };
 }
 
@@ -337,9 +337,9 @@ macro_rules! impl_object {
         $(check $check:path $(, of $part:ident)?;)?
         $(finish $finish:path;)?
     ) => {
-        impl $(<$g: $bound>)? $crate::scenario::decode::Decode for $name $(<$g>)? {
-            fn decode(node: &$crate::scenario::syntax::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
-                use $crate::scenario::decode::*;
+        impl $(<$g: $bound>)? $crate::decode::Decode for $name $(<$g>)? {
+            fn decode(node: &$crate::syntax::json::Node, cx: &mut $crate::errors::Errors) -> Option<Self> {
+                use $crate::decode::*;
                 let names: &[&[&str]] = &[&[$(field_name!($field $($json)?)),*], $(<$forms>::NAMES)?];
                 #[allow(unused_variables, reason = "an object may have no fields")]
                 let fields = Fields::open(node, &names.concat(), cx)?;
@@ -366,7 +366,7 @@ macro_rules! impl_object {
 
             fn encode(&self) -> serde_json::Value {
                 #[allow(unused_imports, reason = "an object may have no fields")]
-                use $crate::scenario::decode::*;
+                use $crate::decode::*;
                 #[allow(unused_mut, reason = "an object may have no fields")]
                 let mut fields = serde_json::Map::new();
                 $(
@@ -378,8 +378,8 @@ macro_rules! impl_object {
                 serde_json::Value::Object(fields)
             }
 
-            fn schema(defs: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
-                use $crate::scenario::decode::*;
+            fn schema(defs: &mut $crate::decode::Definitions) -> serde_json::Value {
+                use $crate::decode::*;
                 let fields: &[&[Field]] = const { &[
                     &[$( Field::of::<written_type!($ty $(, $written $(<$of>)?)?)>(
                         field_name!($field $($json)?), &[$($field_doc),+], default_value!($($default)?)), )*],
@@ -413,34 +413,34 @@ macro_rules! choice {
         $(apart $apart:ident;)?
     ) => {
         const _: () = {
-            $( $crate::scenario::decode::object! {
+            $( $crate::decode::object! {
                 $(#[doc = $form_doc])+
                 pub struct $variant {
                     $( $(#[doc = $field_doc])+ $field: $ty $(as $written $(<$of>)?)? = $default, )*
                 }
             } )+
-            $crate::scenario::decode::choice! {
+            $crate::decode::choice! {
                 $(#[doc = $doc])+
                 pub enum $name { $( $(#[doc = $form_doc])+ $form => $variant($variant), )+ }
             }
 
             // `self::$name` is the core crate's enum, and plain `$name` is the one declared in this block.
-            impl $crate::scenario::decode::Decode for self::$name {
-                fn decode(node: &$crate::scenario::syntax::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
-                    Some(match <$name as $crate::scenario::decode::Decode>::decode(node, cx)? {
+            impl $crate::decode::Decode for self::$name {
+                fn decode(node: &$crate::syntax::json::Node, cx: &mut $crate::errors::Errors) -> Option<Self> {
+                    Some(match <$name as $crate::decode::Decode>::decode(node, cx)? {
                         $( $name::$variant($variant { $($field),* }) => self::$name::$variant { $($field),* }, )+
                     })
                 }
                 fn encode(&self) -> serde_json::Value {
-                    $crate::scenario::decode::Decode::encode(&match self.clone() {
+                    $crate::decode::Decode::encode(&match self.clone() {
                         $( self::$name::$variant { $($field),* } => $name::$variant($variant { $($field),* }), )+
                         $( self::$name::$apart { .. } => return serde_json::Value::Null, )?
                         #[allow(unreachable_patterns, reason = "only a `non_exhaustive` enum needs this arm")]
                         _ => unreachable!("each variant has a form"),
                     })
                 }
-                fn schema(defs: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
-                    <$name as $crate::scenario::decode::Decode>::schema(defs)
+                fn schema(defs: &mut $crate::decode::Definitions) -> serde_json::Value {
+                    <$name as $crate::decode::Decode>::schema(defs)
                 }
             }
         };
@@ -470,9 +470,9 @@ macro_rules! choice {
             }
         }
 
-        impl $(<$g: $bound>)? $crate::scenario::decode::Decode for $name $(<$g>)? {
-            fn decode(node: &$crate::scenario::syntax::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
-                use $crate::scenario::decode::*;
+        impl $(<$g: $bound>)? $crate::decode::Decode for $name $(<$g>)? {
+            fn decode(node: &$crate::syntax::json::Node, cx: &mut $crate::errors::Errors) -> Option<Self> {
+                use $crate::decode::*;
                 const FORMS: &[&str] = &[$(stringify!($form),)* $(stringify!($other))?];
                 $(
                     if is_plain(node, FORMS) {
@@ -496,14 +496,14 @@ macro_rules! choice {
             fn encode(&self) -> serde_json::Value {
                 let value = self;
                 $( if let $name::$plain(plain) = value {
-                    return $crate::scenario::decode::Decode::encode(plain);
+                    return $crate::decode::Decode::encode(plain);
                 } )?
                 $( choice!(@encode value, $name $variant $(($ty))?, self.form()); )*
                 unreachable!("the value is of one of the declared forms")
             }
 
-            fn schema(defs: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
-                use $crate::scenario::decode::*;
+            fn schema(defs: &mut $crate::decode::Definitions) -> serde_json::Value {
+                use $crate::decode::*;
                 let title = [stringify!($name), $(<$g as $bound>::TITLE)?].concat();
                 defs.define(&title, &|defs| {
                     let mut cases: Vec<serde_json::Value> = Vec::new();
@@ -523,15 +523,15 @@ macro_rules! choice {
         }
     };
     (@decode $name:ident $variant:ident($ty:ty), $form:ident, $fields:ident, $cx:ident) => {
-        Some($name::$variant($cx.within($form, |cx| <$ty as $crate::scenario::decode::Decode>::decode(&$fields, cx))?))
+        Some($name::$variant($cx.within($form, |cx| <$ty as $crate::decode::Decode>::decode(&$fields, cx))?))
     };
     (@decode $name:ident $variant:ident, $form:ident, $fields:ident, $cx:ident) => {{
-        $cx.within($form, |cx| $crate::scenario::decode::Fields::open(&$fields, &[], cx).map(|_| ()))?;
+        $cx.within($form, |cx| $crate::decode::Fields::open(&$fields, &[], cx).map(|_| ()))?;
         Some($name::$variant)
     }};
     (@encode $value:ident, $name:ident $variant:ident($ty:ty), $form:expr) => {
         if let $name::$variant(fields) = $value {
-            return $crate::scenario::decode::form($form, $crate::scenario::decode::Decode::encode(fields));
+            return $crate::decode::form($form, $crate::decode::Decode::encode(fields));
         }
     };
     (@encode $value:ident, $name:ident $variant:ident, $form:expr) => {
@@ -540,12 +540,12 @@ macro_rules! choice {
         }
     };
     (@schema ($ty:ty), $defs:ident) => {{
-        let schema = <$ty as $crate::scenario::decode::Decode>::schema($defs);
+        let schema = <$ty as $crate::decode::Decode>::schema($defs);
         // A variant can be written as a bare name if its type decodes from an empty object.
-        (schema, $crate::scenario::decode::decoded::<$ty>(&serde_json::json!({})).is_some())
+        (schema, $crate::decode::decoded::<$ty>(&serde_json::json!({})).is_some())
     }};
     (@schema, $defs:ident) => {
-        ($crate::scenario::decode::empty_schema(), true)
+        ($crate::decode::empty_schema(), true)
     };
 }
 
@@ -575,15 +575,15 @@ macro_rules! words {
         words! { $name { $($variant = $word),+ } }
     };
     ($( $name:ident { $($variant:ident = $word:literal),+ $(,)? } )+) => { $(
-        impl $crate::scenario::decode::Decode for $name {
-            fn decode(node: &$crate::scenario::syntax::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
-                $crate::scenario::decode::decode_word(node, &[$(($word, $name::$variant)),+], cx)
+        impl $crate::decode::Decode for $name {
+            fn decode(node: &$crate::syntax::json::Node, cx: &mut $crate::errors::Errors) -> Option<Self> {
+                $crate::decode::decode_word(node, &[$(($word, $name::$variant)),+], cx)
             }
             fn encode(&self) -> serde_json::Value {
                 serde_json::Value::from(match self { $( $name::$variant => $word, )+ })
             }
-            fn schema(_: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
-                $crate::scenario::decode::words_schema(&[$($word),+])
+            fn schema(_: &mut $crate::decode::Definitions) -> serde_json::Value {
+                $crate::decode::words_schema(&[$($word),+])
             }
         }
     )+ };

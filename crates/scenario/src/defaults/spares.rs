@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Spec, Step};
+use crate::name_table::NameTable;
+use crate::spec::{Action, Spec, Step};
 
 pub(crate) const ANY_SPARE: &str = "spare";
 

@@ -6,7 +6,7 @@
 use serde_json::Value as Json;
 
 use super::stores::Store;
-use crate::scenario::syntax::json::{Node, Origin, Value};
+use crate::syntax::json::{Node, Origin, Value};
 
 /// The defaults of version 1, by path.
 const DEFAULTS: [(&str, &str); 3] =
@@ -22,7 +22,7 @@ pub(crate) fn default_at(path: &str) -> Option<&'static str> {
 }
 
 /// Converts a version 1 tree, and leaves any other unchanged. The axes of a sweep are not converted.
-pub(crate) fn convert(tree: &mut Node) {
+pub fn convert(tree: &mut Node) {
     if !is_version_1(tree) {
         return;
     }
@@ -38,7 +38,7 @@ pub(crate) fn convert(tree: &mut Node) {
 }
 
 /// Like [`convert`], for a generated scenario without axes.
-pub(crate) fn converted_json(file: &Json) -> Json {
+pub fn converted_json(file: &Json) -> Json {
     let mut tree = Node::from_json(file, &Origin::Nowhere);
     convert(&mut tree);
     tree.to_json()

@@ -1,13 +1,13 @@
 //! Derives the default of `peer_timeout`, which is long enough for a healthy replica to respond in time.
 
 use crate::cluster::notice::NoticeKind;
+use crate::errors::Errors;
+use crate::files::Files;
 use crate::kernel::time::Span;
-use crate::scenario::errors::Errors;
-use crate::scenario::files::Files;
-use crate::scenario::source::Source;
-use crate::scenario::spec::{Coordination, OrNever, Spec};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::{Setting, build, rules};
+use crate::source::Source;
+use crate::spec::{Coordination, OrNever, Spec};
+use crate::syntax::json::Node;
+use crate::{Setting, build, rules};
 
 const PATH: &str = "cluster.coordination.peer_timeout";
 const ROUNDING_STEP: Span = Span::from_ms(50);
@@ -15,7 +15,7 @@ const ROUNDING_STEP: Span = Span::from_ms(50);
 impl Spec {
     /// Sets a derived peer timeout to four times the P99 of the slowest delay between nodes. The scenario must be
     /// valid, and its data files must have been read.
-    pub(crate) fn derive_peer_timeout(&mut self, files: &Files) {
+    pub fn derive_peer_timeout(&mut self, files: &Files) {
         if !self.cluster.coordination.derives_peer_timeout {
             return;
         }
@@ -70,7 +70,7 @@ pub(crate) fn add_notice(settings: &[Setting], cx: &mut Errors) {
 }
 
 /// Describes a change in the derived timeout between two compared scenarios, which no explicit edit accounts for.
-pub(crate) fn describe_change(specs: [&Spec; 2]) -> Option<String> {
+pub fn describe_change(specs: [&Spec; 2]) -> Option<String> {
     let [old, new] = specs.map(|spec| &spec.cluster.coordination);
     let (before, after) = old.peer_timeout.0.zip(new.peer_timeout.0)?;
     if !old.derives_peer_timeout && !new.derives_peer_timeout || before == after {

@@ -1,14 +1,14 @@
 //! Derives the default of `write_coordinator`. Writes with a local consistency level, such as `local_quorum`, are valid
 //! only with the value `contacted`.
 
+use crate::analysis::quorums::QuorumOverride;
+use crate::errors::Errors;
+use crate::overrides::paths;
 use crate::protocol::config::WriteCoordinator;
 use crate::protocol::level::Scope;
-use crate::scenario::analysis::quorums::QuorumOverride;
-use crate::scenario::errors::Errors;
-use crate::scenario::overrides::paths;
-use crate::scenario::rules::{self, WRITE_COORDINATOR};
-use crate::scenario::spec::Spec;
-use crate::scenario::syntax::json::{Node, Value};
+use crate::rules::{self, WRITE_COORDINATOR};
+use crate::spec::Spec;
+use crate::syntax::json::{Node, Value};
 
 /// Makes the contacted node coordinate writes if `write_coordinator` is not set and its default would violate a rule.
 pub(crate) fn derive_default(spec: &mut Spec, tree: &Node) {

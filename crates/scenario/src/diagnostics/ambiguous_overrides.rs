@@ -1,8 +1,8 @@
 //! Warns about overrides that look like a comma-separated list of axis values but parse as a single value.
 
-use crate::scenario::display::pretty_print;
-use crate::scenario::overrides::paths;
-use crate::scenario::syntax::json::Node;
+use crate::display::pretty_print;
+use crate::overrides::paths;
+use crate::syntax::json::Node;
 
 /// Returns a notice that explains how such an override was parsed. `decoded_tree` produces the decoded scenario.
 pub(crate) fn ambiguity_notice(path: &str, input: &str, decoded_tree: impl FnOnce() -> Node) -> Option<String> {

@@ -1,15 +1,15 @@
 //! Warns if propagated deadlines come only after the clients have given up.
 
-use crate::scenario::errors::Errors;
-use crate::scenario::overrides::paths;
-use crate::scenario::spec::{ClientGroup, Routing, Spec};
-use crate::scenario::syntax::json::Node;
+use crate::errors::Errors;
+use crate::overrides::paths;
+use crate::spec::{ClientGroup, Routing, Spec};
+use crate::syntax::json::Node;
 
 const PATH: &str = "cluster.coordination.propagates_deadline";
 
 /// Adds a notice if the scenario itself, and not only its store, asks for deadlines that outlast a client's timeout.
 /// `tree` is the scenario without defaults.
-pub(in crate::scenario) fn warn(spec: &Spec, tree: &Node, cx: &mut Errors) {
+pub(crate) fn warn(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let coordination = &spec.cluster.coordination;
     if !coordination.propagates_deadline || paths::get(tree, PATH).is_none() {
         return;

@@ -1,12 +1,12 @@
 //! Warns about values in scenario files that no run uses because of the sweep.
 
-use crate::scenario::spec::{Seeds, Sweep};
+use crate::spec::{Seeds, Sweep};
 use std::collections::BTreeMap;
 
+use crate::errors::{Errors, SourceMap};
 use crate::measure::humanize::truncated_list;
-use crate::scenario::errors::{Errors, SourceMap};
-use crate::scenario::overrides::paths;
-use crate::scenario::syntax::json::{Node, Origin, Value};
+use crate::overrides::paths;
+use crate::syntax::json::{Node, Origin, Value};
 
 /// The maximum number of paths listed in one notice.
 const MAX_LISTED_PATHS: usize = 8;
@@ -72,7 +72,7 @@ pub(crate) struct ShadowTracker<'a> {
 
 impl<'a> ShadowTracker<'a> {
     /// Returns `None` if no base has an axis.
-    pub fn new(tree: &'a Node, bases: &'a SourceMap) -> Option<ShadowTracker<'a>> {
+    pub(crate) fn new(tree: &'a Node, bases: &'a SourceMap) -> Option<ShadowTracker<'a>> {
         let deepest_file =
             axes(tree).filter_map(|(.., list)| bases.file_index(&list.origin)).max().filter(|file| *file > 0)?;
         let mut tracker = ShadowTracker { bases, tree, candidates: Vec::new() };
@@ -115,7 +115,7 @@ impl<'a> ShadowTracker<'a> {
     }
 
     /// Stops tracking the values that survive in `combination`.
-    pub fn observe(&mut self, combination: &Node) {
+    pub(crate) fn observe(&mut self, combination: &Node) {
         self.candidates.retain_mut(|candidate| {
             let (node, is_exact) = nearest_node(combination, &candidate.path);
             let is_kept = match candidate.source {
@@ -128,7 +128,7 @@ impl<'a> ShadowTracker<'a> {
         });
     }
 
-    pub fn add_notices(self, cx: &mut Errors) {
+    pub(crate) fn add_notices(self, cx: &mut Errors) {
         let files =
             BTreeMap::from_iter(axes(self.tree).map(|(name, _, list)| (name, self.bases.file_index(&list.origin))));
         let mut by_axis: BTreeMap<(&str, usize), Vec<&str>> = BTreeMap::new();

@@ -4,8 +4,8 @@ use std::fmt;
 
 use serde_json::Value as Json;
 
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::Spec;
+use crate::decode::Decode;
+use crate::spec::Spec;
 
 /// The maximum line width.
 const MAX_WIDTH: usize = 120;
@@ -18,7 +18,7 @@ impl fmt::Display for Spec {
 }
 
 /// Formats an object, with a trailing newline.
-pub(crate) fn format_pretty(tree: &Json) -> String {
+pub fn format_pretty(tree: &Json) -> String {
     let mut text = String::from("{\n");
     let fields = tree.as_object().expect("a scenario is an object");
     for (index, (name, value)) in fields.iter().enumerate() {

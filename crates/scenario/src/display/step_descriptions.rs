@@ -4,15 +4,13 @@
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
 use crate::protocol::disk::{DiskFate, FailingAccess};
-use crate::scenario::spec::{
-    Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe,
-};
+use crate::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 
 /// The maximum number of selector terms listed in a description.
 const MAX_LISTED_TERMS: usize = 6;
 
 /// Returns a sentence such as `n2 is down from 10 s to 70 s`, or `None` for a client operation, `inspect` or `run`.
-pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
+pub fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
     let (description, suffix) = match &step.action {
         Action::Crash(crash) => describe_crash(crash, step.for_.is_none() && has_restarts, spec),
@@ -31,7 +29,7 @@ pub(crate) fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
 
 /// Returns a table label for the period in which a fault lasts, such as `n2 down`. Returns `None` unless the
 /// step selects a single node, rack or region with a short name.
-pub(crate) fn phase_name(step: &Step) -> Option<String> {
+pub fn phase_name(step: &Step) -> Option<String> {
     let state = step.action.facts()?.phase?;
     let nodes = step.action.nodes()?;
     let [Select::Node(name) | Select::Rack(name) | Select::Region(name)] = &nodes.0[..] else { return None };
@@ -51,7 +49,7 @@ fn describe_selector(selector: &Selector) -> String {
             Select::All => "all nodes".into(),
             Select::Rack(name) => format!("rack {name}"),
             Select::Region(name) => format!("region {name}"),
-            Select::Replicas(key) => format!("the replicas of {}", crate::scenario::text::escape_control_chars(key)),
+            Select::Replicas(key) => format!("the replicas of {}", crate::text::escape_control_chars(key)),
             Select::Client(name) => format!("client {name}"),
             Select::Clients => "all clients".into(),
             Select::Some(count, inner) if **inner == Select::All => pluralize(count, "random node"),

@@ -66,7 +66,7 @@ pub(super) fn build_dist<T: Quantity>(
         }
         DistSpec::Gamma(gamma) => Dist::Gamma { shape: gamma.shape, mean: amount_f64(gamma.mean) },
         DistSpec::Mixture(parts) => {
-            let part = |part: &crate::scenario::spec::Part<T>| Ok((part.weight, build_dist(&part.of, leg, files)?));
+            let part = |part: &crate::spec::Part<T>| Ok((part.weight, build_dist(&part.of, leg, files)?));
             Dist::Mixture(parts.iter().map(part).collect::<Result<_, InputError>>()?)
         }
         DistSpec::Quantiles(quantiles) => {
@@ -141,12 +141,12 @@ pub(crate) fn delay_for_leg(spec: &DistSpec<Span>, leg: Leg) -> Option<Dist> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::decode::Decode;
-    use crate::scenario::errors::Errors;
+    use crate::decode::Decode;
+    use crate::errors::Errors;
 
     fn delay(text: &str, leg: Leg) -> Result<Dist, InputError> {
         let mut cx = Errors::new("test", text);
-        let node = crate::scenario::syntax::json::parse(text, false, &mut cx).expect("the text is JSON");
+        let node = crate::syntax::json::parse(text, false, &mut cx).expect("the text is JSON");
         let spec = DistSpec::<Span>::decode(&node, &mut cx).unwrap_or_else(|| panic!("{cx}"));
         build_dist(&spec, Some(leg), (&DistTables::default(), &DistTables::default()))
     }

@@ -1,9 +1,9 @@
 //! Lists every distribution of a scenario with its path, so that checks common to all distributions are written once.
 
 use crate::kernel::time::Span;
-use crate::scenario::spec::{Action, Arrival, Chaos, ChaosLink, DistSpec, LinkFault, Quantity, Spec};
-use crate::scenario::values::containers::Mechanism;
-use crate::scenario::values::scalars::Size;
+use crate::spec::{Action, Arrival, Chaos, ChaosLink, DistSpec, LinkFault, Quantity, Spec};
+use crate::values::containers::Mechanism;
+use crate::values::scalars::Size;
 
 /// A distribution of durations or of sizes.
 #[derive(Clone, Copy, Debug)]

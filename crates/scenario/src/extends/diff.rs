@@ -3,11 +3,11 @@
 use serde_json::{Map, Value as Json};
 
 use super::are_different_variants;
-use crate::scenario::shared_schema;
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::shared_schema;
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// Returns the fields that a file must set to turn the inherited `base` into `target`. Both must be normalized.
-pub(crate) fn diff_from_base(base: &Json, target: &Json) -> Map<String, Json> {
+pub fn diff_from_base(base: &Json, target: &Json) -> Map<String, Json> {
     let base = base.as_object().cloned().unwrap_or_default();
     let schema = shared_schema();
     diff_objects(&base, target.as_object().unwrap_or(&Map::new()), &SchemaCursor::new(&schema, [&*schema]))

@@ -3,8 +3,8 @@
 //! The files are merged into one text before anything else reads them, so results, hashes and derived scenarios never
 //! see a base. Only errors are mapped back to the file that defines the value.
 
-pub(crate) mod diff;
-pub(crate) mod regression;
+pub mod diff;
+pub mod regression;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -14,7 +14,7 @@ use super::display::pretty_print;
 use super::errors::{Errors, Problem, SourceMap};
 use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings};
-use super::policies::Policies;
+use super::policies::PolicySet;
 use super::shorthand::short_forms;
 use super::source::{Dialect, ParseCache, Source};
 use super::spec::{invalidate_origins, percentiles};
@@ -120,7 +120,7 @@ struct MergedSource {
 }
 
 /// Merges in the bases of `source`, if it has any. Merge errors are reported later, when the scenario is loaded.
-pub(crate) fn resolve_extends(source: Arc<dyn Source + Send>) -> Arc<dyn Source + Send> {
+pub fn resolve_extends(source: Arc<dyn Source + Send>) -> Arc<dyn Source + Send> {
     let mentions_extends =
         source.text().as_bytes().windows(FIELD.len()).any(|word| word.eq_ignore_ascii_case(FIELD.as_bytes()));
     let tree =
@@ -550,7 +550,7 @@ impl Source for MergedSource {
     fn notice(&self) -> Option<&str> {
         self.inner.notice()
     }
-    fn policies(&self) -> Policies {
+    fn policies(&self) -> PolicySet {
         self.inner.policies()
     }
     fn parsed_files(&self) -> Option<&ParseCache> {

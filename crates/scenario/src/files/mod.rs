@@ -2,18 +2,18 @@
 //!
 //! Row parsing is in the `dynamo-sim-data` crate. The hash of every file is recorded in the manifest.
 
-pub(crate) mod latencies;
-pub(crate) mod nodetool;
-pub(crate) mod pasted_text;
+pub mod latencies;
+pub mod nodetool;
+pub mod pasted_text;
 mod quantiles;
-pub(crate) mod reference_curves;
+pub mod reference_curves;
 mod replica_sets;
 mod trace_replay;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cell_escape, column_index, histogram_log, samples};
+pub use dynamo_sim_data::files::{FileErrors, Parsed, cell_escape, column_index, histogram_log, samples};
 use dynamo_sim_data::files::{heading, quantile_labels, round_trips, sheet, table, trace, trace_timing};
 use replica_sets::ValidSets;
 use round_trips::RoundTripTable;
@@ -26,7 +26,7 @@ use super::errors::Errors;
 use super::input_error::InputError;
 use super::name_table::NameTable;
 use super::overrides::paths;
-use super::policies::Policies;
+use super::policies::PolicySet;
 use super::source::Source;
 use super::spec::percentiles::sparse_quantiles_warning;
 use super::spec::{
@@ -42,7 +42,7 @@ use super::values::scalars::Size;
 use crate::kernel::time::Span;
 
 /// The maximum size on disk, in bytes, of a data file that is copied into the results.
-pub(crate) const MAX_COPY_BYTES: usize = 8 << 20;
+pub const MAX_COPY_BYTES: usize = 8 << 20;
 
 /// The parsed data files of a scenario, by name.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -56,12 +56,12 @@ pub struct Files {
     replica_rows: BTreeMap<String, replica_sets::Rows>,
     valid_sets: Vec<ValidSets>,
     /// The policies registered by the program. A scenario refers to them by name, as it does to files.
-    pub(super) policies: Policies,
+    pub(super) policies: PolicySet,
     /// For the manifest: the xxh3 hash of each file's text, with LF line endings, and of the code of each policy in
     /// use.
     pub hashes: BTreeMap<String, u128>,
     /// The raw bytes of each file as loaded. They are kept for the results, since a file may change during a sweep.
-    pub(crate) raw_bytes: BTreeMap<String, Arc<[u8]>>,
+    pub raw_bytes: BTreeMap<String, Arc<[u8]>>,
 }
 
 impl Files {

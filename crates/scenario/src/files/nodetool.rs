@@ -3,8 +3,8 @@
 //! Columns are identified by their headers, since their order differs between releases.
 
 use super::pasted_text::{LineKind, Paste, SourceLine};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::input_error::InputError;
 
 /// What the latencies of a table measure.
 #[derive(Clone, Debug, PartialEq)]

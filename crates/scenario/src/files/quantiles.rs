@@ -5,11 +5,11 @@ use super::samples::likely_value_columns;
 use super::sheet::{Sheet, is_summary, no_rows_error};
 use super::table::TableLine;
 use super::{FileErrors, Parsed};
-use crate::scenario::decimal::Decimal;
-use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
-use crate::scenario::text::excerpt;
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::quantity::{self, Dimension, ParseContext};
+use crate::decimal::Decimal;
+use crate::spec::{QuantilePoint, Quantity, check_points};
+use crate::text::excerpt;
+use crate::values::numbers::Fraction;
+use crate::values::quantity::{self, Dimension, ParseContext};
 
 /// Parses the points of a quantile function.
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {

@@ -7,30 +7,30 @@ use super::cell_escape::unescape_formula;
 use super::heading::Heading;
 use super::sheet::{Sheet, is_missing, is_numeric, is_summary};
 use super::table::{Table, TableLine};
+use crate::decimal::Decimal;
+use crate::input_error::InputError;
 use crate::measure::humanize::pluralize;
-use crate::scenario::decimal::Decimal;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::{escape_control_chars, excerpt, normalize_text};
-use crate::scenario::values::quantity::{self, AxisUnit, Dimension, ParseContext, QuantityError};
-use crate::scenario::values::scalars::parse_duration;
+use crate::text::{escape_control_chars, excerpt, normalize_text};
+use crate::values::quantity::{self, AxisUnit, Dimension, ParseContext, QuantityError};
+use crate::values::scalars::parse_duration;
 
 const PREDICTION_HEADINGS: [&str; 3] = ["source", "metric", "value"];
 /// The accepted headings for the column of curve names.
 const CURVE_NAME_HEADINGS: [&str; 6] = ["series", "label", "name", "curve", "dataset", "legend"];
 const DEFAULT_CURVE_NAME: &str = "reference";
 
-pub(crate) enum Reference {
+pub enum Reference {
     Curves(Curves),
     Predictions(Vec<Prediction>),
 }
 
-pub(crate) struct Curves {
+pub struct Curves {
     /// The headings of the columns other than x, y and `series`. They may name axes of a sweep.
     pub extra_headings: Vec<String>,
     pub points: Vec<ReferencePoint>,
 }
 
-pub(crate) struct ReferencePoint {
+pub struct ReferencePoint {
     pub line: u32,
     pub series: String,
     pub x: Amount,
@@ -40,14 +40,14 @@ pub(crate) struct ReferencePoint {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Amount {
+pub struct Amount {
     pub value: f64,
     /// `None` for a bare number, which has the unit of the figure's axis. A percentage has [`AxisUnit::None`].
     pub unit: Option<AxisUnit>,
 }
 
 /// The predicted fraction of stale reads at one time after a write.
-pub(crate) struct Prediction {
+pub struct Prediction {
     /// The cells of the prediction's row, by column. They identify the setting.
     pub cells: Vec<(String, String)>,
     pub after_ms: f64,
@@ -66,7 +66,7 @@ struct ColumnLayout {
 }
 
 /// Parses a table of points or of predictions. Also returns notices about anything that was guessed or skipped.
-pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
+pub fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
     let text = normalize_text(text);
     let is_known = |heading: &&Heading| {
         is_axis_heading(heading, "x") || is_axis_heading(heading, "y") || PREDICTION_HEADINGS.contains(&&*heading.name)

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use dynamo_sim_data::files::table::Table;
 
 use super::{FileErrors, Parsed};
+use crate::input_error::InputError;
 use crate::measure::humanize::{pluralize, truncated_list};
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::{NameTable, NodeInfo};
-use crate::scenario::rules::MAX_PARTITIONS;
-use crate::scenario::spec::ReplicaSource;
-use crate::scenario::values::names::Name;
+use crate::name_table::{NameTable, NodeInfo};
+use crate::rules::MAX_PARTITIONS;
+use crate::spec::ReplicaSource;
+use crate::values::names::Name;
 
 /// Replica sets that were valid in one setting of a sweep. The other settings share them, and need not check each set.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,7 +25,7 @@ pub(super) struct ValidSets {
 }
 
 impl ValidSets {
-    pub fn new(source: ReplicaSource, sets: Arc<Vec<Vec<Name>>>) -> ValidSets {
+    pub(super) fn new(source: ReplicaSource, sets: Arc<Vec<Vec<Name>>>) -> ValidSets {
         let mut first_positions = BTreeMap::new();
         for (position, Name(name)) in sets.iter().flat_map(|set| set.iter().enumerate()) {
             let first = first_positions.entry(name.clone()).or_insert(position);
@@ -36,13 +36,13 @@ impl ValidSets {
     }
 
     /// Returns whether the sets are also valid with these nodes and this N.
-    pub fn fit(&self, names: &NameTable, n: u32) -> bool {
+    pub(super) fn fit(&self, names: &NameTable, n: u32) -> bool {
         let listed = holders(names).filter(|node| self.first_positions.contains_key(&node.name));
         self.min_len >= n as usize && listed.count() == self.first_positions.len()
     }
 
     /// Returns a notice about the members that are not among the first `n` nodes of any set.
-    pub fn unused_nodes_notice(&self, names: &NameTable, n: u32) -> Option<String> {
+    pub(super) fn unused_nodes_notice(&self, names: &NameTable, n: u32) -> Option<String> {
         let is_unused = |name: &&str| self.first_positions.get(*name).is_none_or(|first| *first >= n as usize);
         let unused: Vec<&str> = holders(names).map(|node| node.name.as_str()).filter(is_unused).collect();
         if unused.is_empty() {

@@ -6,9 +6,9 @@ use super::trace::Trace;
 use super::trace_timing::TraceTiming;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
-use crate::scenario::rules::{MAX_OPERATIONS, MAX_SESSIONS};
-use crate::scenario::spec::{Arrival, ClientGroup, Mix, TraceArrival, TraceContents};
-use crate::scenario::values::scalars::SignedSpan;
+use crate::rules::{MAX_OPERATIONS, MAX_SESSIONS};
+use crate::spec::{Arrival, ClientGroup, Mix, TraceArrival, TraceContents};
+use crate::values::scalars::SignedSpan;
 use crate::workload::config::{OperationKind, Trace as Replayed, TraceRow};
 
 /// The maximum number of keys that the summary of a trace lists. A trace with more keys is assumed to share keys with
@@ -47,7 +47,7 @@ struct SkippedCounts {
 }
 
 /// A trace with the row times that a group uses: as recorded, spread within each second, or at a fixed rate.
-pub(in crate::scenario) struct TimedTrace {
+pub(crate) struct TimedTrace {
     rows: Arc<Vec<TraceRow>>,
     clients: Option<u32>,
     is_spread: bool,
@@ -62,7 +62,7 @@ fn timing_for(trace: &Trace, group: &ClientGroup) -> TraceTiming {
 }
 
 impl TimedTrace {
-    pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
+    pub(crate) fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
         let timing = timing_for(trace, group);
         TimedTrace {
             rows: trace.rows_with_timing(timing),
@@ -78,7 +78,7 @@ impl TimedTrace {
     }
 
     /// Converts the trace to the workload configuration that a group replays.
-    pub fn to_workload(&self, arrival: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
+    pub(crate) fn to_workload(&self, arrival: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
         let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *arrival;
         let [first, last] = self.time_range();
         if period.is_none_or(|period| period > last) {

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use crate::scenario::decode::{Decode, decoded};
-use crate::scenario::spec::{Map, Seed, Seeds, Spec, Sweep};
+use crate::decode::{Decode, decoded};
+use crate::spec::{Map, Seed, Seeds, Spec, Sweep};
 
 impl Spec {
     /// Returns a standalone scenario for one run of this setting, without axes, claims, digest or name.
@@ -82,8 +82,8 @@ pub(crate) fn rename_files(value: &mut Json, rename: &mut dyn FnMut(&str) -> Str
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use crate::load;
+    use crate::source::Memory;
     use serde_json::json;
 
     #[test]

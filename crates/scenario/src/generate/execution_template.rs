@@ -3,22 +3,22 @@
 
 use serde_json::{Value as Json, json};
 
+use crate::Draft;
+use crate::decode::Decode;
+use crate::display::pretty_print;
 use crate::kernel::time::Span;
-use crate::scenario::Draft;
-use crate::scenario::decode::Decode;
-use crate::scenario::display::pretty_print;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{DistSpec, Spec};
+use crate::name_table::NameTable;
+use crate::spec::{DistSpec, Spec};
 
 /// The service time fields of `cluster`, each as a JSON pointer to its parent object and a field name.
 const SERVICE_TIMES: [(&str, &str); 5] =
     [("", "cpu"), ("/storage", "read"), ("/storage", "write"), ("/storage", "throughput"), ("/storage/cache", "hit")];
 
-pub(crate) struct ExecutionTemplate(Json);
+pub struct ExecutionTemplate(Json);
 
 /// The expectation that a generated file states about a property or metric.
 #[derive(Clone, Copy)]
-pub(crate) enum ExpectedOutcome<'a> {
+pub enum ExpectedOutcome<'a> {
     Property(&'a str),
     Violation(&'a str),
     Zero(&'a str),

@@ -1,6 +1,6 @@
 //! Separates the faults of a scenario from its configuration.
 
-use crate::scenario::spec::{Link, Spec};
+use crate::spec::{Link, Spec};
 
 fn is_lossy(link: &&Link) -> bool {
     [link.loss, link.duplicate].iter().flatten().any(|chance| chance.0 > 0.0)
@@ -8,7 +8,7 @@ fn is_lossy(link: &&Link) -> bool {
 
 impl Spec {
     /// Returns the scenario without faults and without the script's membership commands.
-    pub(crate) fn without_faults(&self) -> Spec {
+    pub fn without_faults(&self) -> Spec {
         let mut healthy = Spec { chaos: None, fault_search: None, failures: None, ..self.clone() };
         healthy.script.retain(|step| !step.action.disturbs());
         healthy.network.loss.0 = 0.0;
@@ -21,7 +21,7 @@ impl Spec {
     }
 
     /// Returns an opaque value for comparing the random (unscripted) faults of two scenarios.
-    pub(crate) fn random_faults_key(&self) -> impl PartialEq + use<> {
+    pub fn random_faults_key(&self) -> impl PartialEq + use<> {
         let network = &self.network;
         let links = network.links.iter().filter(is_lossy);
         let links = links.map(|link| Link { delay: None, bandwidth: None, fifo: None, ..link.clone() });

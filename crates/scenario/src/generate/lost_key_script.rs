@@ -2,16 +2,16 @@
 
 use serde_json::json;
 
+use crate::build::failures::Failure;
+use crate::decode::{Decode, decoded};
 use crate::kernel::time::Span;
-use crate::scenario::build::failures::Failure;
-use crate::scenario::decode::{Decode, decoded};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Position, Spec};
+use crate::name_table::NameTable;
+use crate::spec::{Position, Spec};
 
 impl Spec {
     /// Returns a scenario that writes a key at `position` at the start, and reads it one second after the last node in
     /// `failures` has restarted with an empty disk.
-    pub(crate) fn with_lost_key_script(self, position: Position, failures: &[Failure]) -> Spec {
+    pub fn with_lost_key_script(self, position: Position, failures: &[Failure]) -> Spec {
         let name_table = NameTable::of(&self);
         let names: Vec<&str> = failures.iter().map(|failure| name_table.nodes[failure.node].name.as_str()).collect();
         let write = json!({ "name": "write", "at": "0s", "client": "user", "put": { "key": "K", "value": "v1" } });

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use crate::scenario::display::pretty_print;
-use crate::scenario::errors::Errors;
-use crate::scenario::generate::edit::rename_files;
-use crate::scenario::shorthand::normalize;
-use crate::scenario::source::{Source, new_errors};
-use crate::scenario::syntax::json::{self, Origin};
-use crate::scenario::{apply_override, parse_override_value, schema};
+use crate::display::pretty_print;
+use crate::errors::Errors;
+use crate::generate::edit::rename_files;
+use crate::shorthand::normalize;
+use crate::source::{Source, new_errors};
+use crate::syntax::json::{self, Origin};
+use crate::{apply_override, parse_override_value, schema};
 
 /// Applies overrides to a scenario's text. If `folder` is given, data file paths are resolved against it.
 ///
@@ -29,7 +29,7 @@ pub fn rewrite_with_overrides(
     for (path, value) in overrides {
         let origin = Origin::Command(format!("{path}={value}").into());
         let value = parse_override_value(value, &origin);
-        let field = crate::scenario::shorthand::short_forms::target_path(&value, path, &tree, &schema);
+        let field = crate::shorthand::short_forms::target_path(&value, path, &tree, &schema);
         if let Err(message) = apply_override(&mut tree, &field, value, source, &schema) {
             errors.error_at(path.clone(), &origin, message);
             return Err(errors);

@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use crate::scenario::decode::decoded;
-use crate::scenario::spec::ClientGroup;
+use crate::decode::decoded;
+use crate::spec::ClientGroup;
 use crate::workload::OpKind;
 
 /// Returns a group that writes the first key with `key_prefix`, and contacts `nodes` in turn. `first_request` is the
 /// kind of the operation's first request.
-pub(crate) fn group(name: &str, first_request: OpKind, key_prefix: &str, nodes: &[&String]) -> Option<ClientGroup> {
+pub fn group(name: &str, first_request: OpKind, key_prefix: &str, nodes: &[&String]) -> Option<ClientGroup> {
     let kind = match first_request {
         OpKind::Get | OpKind::Update => "update",
         OpKind::Put => "put",

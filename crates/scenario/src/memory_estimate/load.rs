@@ -4,14 +4,14 @@
 
 use std::sync::Arc;
 
+use crate::analysis::quorums::{QuorumOverride, ReplicationFactors, RequiredResponses};
+use crate::build::{representative_dist, sample::write_fraction};
+use crate::files::{Files, TimedTrace};
 use crate::kernel::time::Span;
+use crate::name_table::NameTable;
 use crate::protocol::config::{Fanout, Hedge};
 use crate::protocol::level::Scope;
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors, RequiredResponses};
-use crate::scenario::build::{representative_dist, sample::write_fraction};
-use crate::scenario::files::{Files, TimedTrace};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{
+use crate::spec::{
     Action, Arrival, ClientGroup, DistSpec, Mix, Phase, Reach, Routing, Spec, Step, TraceArrival, WorkersPer,
 };
 use crate::workload::config::{OperationKind, ReplicaOrder};
@@ -51,7 +51,7 @@ struct RequestTiming {
 }
 
 impl<'a> LoadModel<'a> {
-    pub fn from_spec(spec: &'a Spec, files: &'a Files, name_table: &'a NameTable) -> LoadModel<'a> {
+    pub(super) fn from_spec(spec: &'a Spec, files: &'a Files, name_table: &'a NameTable) -> LoadModel<'a> {
         let network = &spec.network;
         let storage = &spec.cluster.storage;
         let mean = |dist| mean_secs(dist, files);
@@ -79,7 +79,7 @@ impl<'a> LoadModel<'a> {
         }
     }
 
-    pub fn estimate(&self, group: &ClientGroup) -> LoadEstimate {
+    pub(super) fn estimate(&self, group: &ClientGroup) -> LoadEstimate {
         let stop = group.stop.into_iter().chain(self.spec.duration).min().unwrap_or_default();
         if stop <= group.start {
             return LoadEstimate::default();

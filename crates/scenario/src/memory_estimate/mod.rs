@@ -13,12 +13,12 @@ use std::collections::BTreeMap;
 use load::{LoadEstimate, LoadModel};
 use popularity::Popularity;
 
+use crate::files::Files;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
+use crate::name_table::NameTable;
 use crate::protocol::config::Detector;
-use crate::scenario::files::Files;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
+use crate::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
 use crate::workload::config::ContextRule;
 
 /// The default memory limit of a run: 4 GiB.
@@ -283,7 +283,7 @@ impl Needs {
     }
 
     /// Formats the full error for a run that needs more than `limit` bytes.
-    pub(crate) fn limit_error(&self, limit: u64) -> String {
+    pub fn limit_error(&self, limit: u64) -> String {
         format!("{}\nthe memory limit is {}", self.said.trim_end(), format_size(limit))
     }
 }
@@ -297,8 +297,8 @@ fn format_size(bytes: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use crate::load;
+    use crate::source::Memory;
 
     #[test]
     fn large_estimate_names_the_responsible_field() {

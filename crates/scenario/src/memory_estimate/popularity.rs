@@ -1,7 +1,7 @@
 //! Models how the operations of a client group are distributed over its keys.
 
 use crate::kernel::math;
-use crate::scenario::spec::{ClientGroup, KeyChoice};
+use crate::spec::{ClientGroup, KeyChoice};
 
 /// The number of popularity ranks in a Zipf distribution with `scrambled` set. The ranks are hashed onto the keys.
 const SCRAMBLED_RANKS: f64 = 1e10;
@@ -11,7 +11,7 @@ pub(super) struct Popularity(Vec<(f64, f64)>);
 
 impl Popularity {
     /// Models a group with `keys` keys. `latest` counts as uniform, because its writes cycle through all keys.
-    pub fn from_group(group: &ClientGroup, keys: f64) -> Popularity {
+    pub(super) fn from_group(group: &ClientGroup, keys: f64) -> Popularity {
         Popularity(match &group.keys {
             KeyChoice::Zipf(zipf) => {
                 power_law_bands(if group.scrambled { SCRAMBLED_RANKS } else { keys }, zipf.exponent)
@@ -25,7 +25,7 @@ impl Popularity {
 
     /// Returns how many of `operations` remain if at most `per_key` are counted for each key. With `per_key` = 1, this
     /// estimates the number of distinct keys that they use.
-    pub fn capped_operations(&self, operations: f64, per_key: f64) -> f64 {
+    pub(super) fn capped_operations(&self, operations: f64, per_key: f64) -> f64 {
         self.0.iter().map(|(keys, fraction)| (keys * per_key).min(operations * fraction)).sum()
     }
 }

@@ -2,21 +2,21 @@
 //!
 //! The metrics themselves are defined in [`crate::measure::metrics`].
 
-pub(crate) mod requirement;
+pub mod requirement;
 pub(crate) mod synonyms;
 
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
+use crate::errors::{nearest, suggestion};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
+use crate::metrics::synonyms::{nearest_by_words, synonyms};
 use crate::protocol::coverage::CoveragePoint;
-use crate::scenario::errors::{nearest, suggestion};
-use crate::scenario::input_error::InputError;
-use crate::scenario::metrics::synonyms::{nearest_by_words, synonyms};
-use crate::scenario::spec::{Expectation, OneOrMany, Scalar};
-use crate::scenario::values::numbers::parse_number;
-use crate::scenario::values::scalars::{self, duration_text};
+use crate::spec::{Expectation, OneOrMany, Scalar};
+use crate::values::numbers::parse_number;
+use crate::values::scalars::{self, duration_text};
 
 /// Returns the names of all metrics in result files, and those of `nines`.
 pub(crate) fn all_names() -> Vec<String> {
@@ -112,7 +112,7 @@ fn with_canonical_statistic(path: &str) -> Option<Metric> {
 }
 
 /// Parses a metric name with its filters. The error includes a suggestion.
-pub(crate) fn parse_query(text: &str) -> Result<Query, InputError> {
+pub fn parse_query(text: &str) -> Result<Query, InputError> {
     text.parse().map_err(error_with_hint)
 }
 

@@ -2,13 +2,13 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::scenario::input_error::InputError;
-use crate::scenario::metrics;
+use crate::input_error::InputError;
+use crate::metrics;
 
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
 use crate::measure::metrics::Unit;
-use crate::scenario::spec::Scalar;
+use crate::spec::Scalar;
 
 const SYNTAX_ERROR: &str = "expected METRIC<VALUE, such as 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
 
@@ -86,7 +86,7 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
 /// # Errors
 /// Fails if the text is not a number in that range.
 pub fn parse_fraction(text: &str) -> Result<f64, InputError> {
-    match crate::scenario::values::numbers::parse_number(text).ok() {
+    match crate::values::numbers::parse_number(text).ok() {
         Some(fraction) if (0.0..=1.0).contains(&fraction) => Ok(fraction),
         Some(fraction) if (1.0..=100.0).contains(&fraction) && !text.contains('%') => {
             Err(InputError::new("a fraction must be at most 1").hint(format!("did you mean {fraction}%?")))

@@ -6,17 +6,17 @@
 
 use serde_json::Value as Json;
 
-use crate::scenario::defaults::stores::Store;
-use crate::scenario::defaults::{version_1, with_defaults};
-use crate::scenario::errors::suggestion;
-use crate::scenario::input_error::InputError;
-use crate::scenario::shorthand::normalize::normalize_at;
-use crate::scenario::shorthand::short_forms::name_sole_client_group;
-use crate::scenario::spec::invalidate_origins;
-use crate::scenario::syntax::json::{Entry, Node, Origin, Value, find_item};
-use crate::scenario::syntax::path_lookup::{default_at, is_field};
-pub use crate::scenario::syntax::path_lookup::{fields, get};
-use crate::scenario::values::containers::member_name;
+use crate::defaults::stores::Store;
+use crate::defaults::{version_1, with_defaults};
+use crate::errors::suggestion;
+use crate::input_error::InputError;
+use crate::shorthand::normalize::normalize_at;
+use crate::shorthand::short_forms::name_sole_client_group;
+use crate::spec::invalidate_origins;
+use crate::syntax::json::{Entry, Node, Origin, Value, find_item};
+use crate::syntax::path_lookup::{default_at, is_field};
+pub use crate::syntax::path_lookup::{fields, get};
+use crate::values::containers::member_name;
 
 pub(crate) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
 
@@ -112,7 +112,7 @@ pub(crate) fn set_normalized(tree: &mut Node, path: &str, value: Node, schema: &
     if let Some(Node { value: Value::Map(chaos), .. }) = tree.get_mut("chaos")
         && segments == ["chaos", "faults"]
     {
-        crate::scenario::shorthand::short_forms::expand_faults(chaos);
+        crate::shorthand::short_forms::expand_faults(chaos);
     }
     name_sole_client_group(tree);
     Ok(())
@@ -204,8 +204,8 @@ fn expand_shorthand(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::errors::Errors;
-    use crate::scenario::syntax::json::{nearest_place, parse};
+    use crate::errors::Errors;
+    use crate::syntax::json::{nearest_place, parse};
 
     fn tree(text: &str) -> Node {
         parse(text, false, &mut Errors::default()).expect("the text is JSON")
@@ -213,7 +213,7 @@ mod tests {
 
     fn apply_set(text: &str, path: &str, value: &str) -> Result<String, InputError> {
         let mut changed = tree(text);
-        set_explicit(&mut changed, path, tree(value), &crate::scenario::schema())?;
+        set_explicit(&mut changed, path, tree(value), &crate::schema())?;
         Ok(changed.to_json().to_string())
     }
 
@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn fields_are_listed_with_their_paths() {
-        let fields = fields(&crate::scenario::schema());
+        let fields = fields(&crate::schema());
         for path in ["duration", "cluster.replication.r", "cluster.ring.equal_partitions.per_node", "chaos.crash.every"]
         {
             assert!(fields.iter().any(|field| field == path), "{path} is among {fields:?}");

@@ -5,11 +5,11 @@
 use serde_json::Value as Json;
 
 use super::paths;
-use crate::scenario::shorthand::normalize;
-use crate::scenario::source::Dialect;
-use crate::scenario::spec::Chaos;
-use crate::scenario::syntax::json::{Entry, Node, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::shorthand::normalize;
+use crate::source::Dialect;
+use crate::spec::Chaos;
+use crate::syntax::json::{Entry, Node, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// Returns the settings to keep if `value` switches on a mechanism that has settings in `existing`.
 pub(crate) fn kept_settings(value: &Node, existing: &Node, shapes: &SchemaCursor<'_>) -> Option<Node> {
@@ -66,7 +66,7 @@ pub(crate) enum SwitchRule {
 }
 
 impl SwitchRule {
-    pub fn new(dialect: Dialect, is_in_version_1_file: bool) -> SwitchRule {
+    pub(crate) fn new(dialect: Dialect, is_in_version_1_file: bool) -> SwitchRule {
         if is_in_version_1_file {
             SwitchRule::ResetInVersion1
         } else if !dialect.keeps_switched_settings {
@@ -77,7 +77,7 @@ impl SwitchRule {
     }
 
     /// Returns a warning that the settings at `path` are reset, or `None` if they are kept.
-    pub fn reset_notice(self, path: &str) -> Option<String> {
+    pub(crate) fn reset_notice(self, path: &str) -> Option<String> {
         let reason = match self {
             SwitchRule::Keep => return None,
             SwitchRule::ResetInVersion1 => "because this is a version 1 file; version 2 keeps them",

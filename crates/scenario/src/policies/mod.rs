@@ -22,39 +22,32 @@ use crate::protocol::policy::{
 };
 
 /// The prefix that distinguishes a policy's hash from the hashes of data files.
-pub(crate) const HASH_PREFIX: &str = "policy:";
+pub const HASH_PREFIX: &str = "policy:";
 
 const PROGRAM: &str = "dynamo-sim";
 
-type Constructor<T> = Arc<dyn Fn(&mut Parameters) -> Box<T> + Send + Sync>;
+pub type Constructor<T> = Arc<dyn Fn(&mut Parameters) -> Box<T> + Send + Sync>;
 
 /// The policies of one kind, by name.
-pub(super) struct Registry<T: ?Sized>(BTreeMap<String, Constructor<T>>);
+pub struct Registry<T: ?Sized>(BTreeMap<String, Constructor<T>>);
 
-/// A set of custom policies, each registered under a name that scenarios write as `"policy:NAME"`.
-///
-/// Pass them to a [`Scenario`](crate::Scenario::policies), or run the whole command line with them.
+/// The policies that a scenario may name.
 #[derive(Clone)]
-pub struct Policies {
+pub struct PolicySet {
     program: String,
     code_hash: u128,
-    pub(super) selections: Registry<dyn ReplicaSelection>,
-    pub(super) levels: Registry<dyn Levels>,
-    pub(super) detectors: Registry<dyn FailureDetector>,
-    pub(super) merges: Registry<dyn Merge>,
-    pub(super) placements: Registry<dyn ReplicaPlacement>,
-    pub(super) reconciliations: Registry<dyn Reconciliation>,
-    pub(super) peer_selections: Registry<dyn PeerSelection>,
+    pub selections: Registry<dyn ReplicaSelection>,
+    pub levels: Registry<dyn Levels>,
+    pub detectors: Registry<dyn FailureDetector>,
+    pub merges: Registry<dyn Merge>,
+    pub placements: Registry<dyn ReplicaPlacement>,
+    pub reconciliations: Registry<dyn Reconciliation>,
+    pub peer_selections: Registry<dyn PeerSelection>,
 }
 
-impl Policies {
-    /// Creates an empty set of policies.
-    ///
-    /// `program` is the name of your program in the commands that reproduce a run. `code` is the source of your
-    /// policies, or any text that changes with it. Results record its hash, so runs of different code are never merged
-    /// or reused.
-    pub fn new(program: &str, code: &str) -> Policies {
-        Policies {
+impl PolicySet {
+    pub fn new(program: &str, code: &str) -> PolicySet {
+        PolicySet {
             program: program.into(),
             code_hash: hashing::hash_data_file(code),
             selections: Registry(BTreeMap::new()),
@@ -67,88 +60,8 @@ impl Policies {
         }
     }
 
-    /// Registers a policy for `cluster.reads.order`.
-    ///
-    /// `new` is called for each instance, and once more to validate the parameters.
-    ///
-    /// # Panics
-    /// Panics if the name is taken, or is not a letter followed by letters, digits, `_` and `-`.
-    pub fn replica_selection<P: ReplicaSelection + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.selections.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
-    /// Registers a policy for the `levels` of a client group. See [`replica_selection`](Policies::replica_selection)
-    /// for details.
-    pub fn levels<P: Levels + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.levels.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
-    /// Registers a policy for `cluster.detector`. See [`replica_selection`](Policies::replica_selection) for details.
-    pub fn failure_detector<P: FailureDetector + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.detectors.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
-    /// Registers a policy for the `merge` of a set or of a scripted update. See
-    /// [`replica_selection`](Policies::replica_selection) for details.
-    pub fn merge<P: Merge + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.merges.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
-    /// Registers a policy for `cluster.placement.replicas`. See [`replica_selection`](Policies::replica_selection) for
-    /// details.
-    pub fn placement<P: ReplicaPlacement + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.placements.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
-    /// Registers a policy for `cluster.anti_entropy.reconciliation`. See
-    /// [`replica_selection`](Policies::replica_selection) for details.
-    pub fn reconciliation<P: Reconciliation + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.reconciliations.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
-    /// Registers a policy for `cluster.membership.peers` and `cluster.anti_entropy.pairs`. See
-    /// [`replica_selection`](Policies::replica_selection) for details.
-    pub fn peer_selection<P: PeerSelection + 'static>(
-        mut self,
-        name: &str,
-        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
-    ) -> Policies {
-        self.peer_selections.register(name, Arc::new(move |parameters| Box::new(new(parameters))));
-        self
-    }
-
     /// Rewrites a shell command of the simulator to call the user's program instead.
-    pub(crate) fn rewrite_command(&self, command: &str) -> String {
+    pub fn rewrite_command(&self, command: &str) -> String {
         command.replacen(PROGRAM, &self.program, 1)
     }
 
@@ -210,7 +123,7 @@ impl Policies {
 }
 
 impl<T: ?Sized + 'static> Registry<T> {
-    fn register(&mut self, name: &str, new: Constructor<T>) {
+    pub fn register(&mut self, name: &str, new: Constructor<T>) {
         let name = parse_name(name).unwrap_or_else(|reason| panic!("cannot register the policy: {reason}"));
         assert!(self.0.insert(name.0.clone(), new).is_none(), "two policies of one kind have the name {name}");
     }
@@ -231,7 +144,7 @@ impl<T: ?Sized + 'static> Registry<T> {
 
 /// Validates the policies that one setting uses.
 struct PolicyValidator<'a> {
-    policies: &'a Policies,
+    policies: &'a PolicySet,
     tree: &'a Node,
     hashes: &'a mut BTreeMap<String, u128>,
     cx: &'a mut Errors,
@@ -272,9 +185,9 @@ impl PolicyValidator<'_> {
 }
 
 /// The simulator itself has no policies.
-impl Default for Policies {
-    fn default() -> Policies {
-        Policies::new(PROGRAM, "")
+impl Default for PolicySet {
+    fn default() -> PolicySet {
+        PolicySet::new(PROGRAM, "")
     }
 }
 
@@ -285,13 +198,13 @@ impl<T: ?Sized> Clone for Registry<T> {
 }
 
 /// Two sets of policies are equal if their code is equal.
-impl PartialEq for Policies {
-    fn eq(&self, other: &Policies) -> bool {
+impl PartialEq for PolicySet {
+    fn eq(&self, other: &PolicySet) -> bool {
         self.code_hash == other.code_hash
     }
 }
 
-impl fmt::Debug for Policies {
+impl fmt::Debug for PolicySet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.names()).finish()
     }

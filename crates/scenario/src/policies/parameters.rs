@@ -2,10 +2,10 @@
 
 use core::time::Duration;
 
+use crate::decode::Decode;
+use crate::errors::{Errors, suggestion};
 use crate::kernel::time::Span;
-use crate::scenario::decode::Decode;
-use crate::scenario::errors::{Errors, suggestion};
-use crate::scenario::spec::{Map, Scalar};
+use crate::spec::{Map, Scalar};
 
 /// The parameters that a scenario passes to a policy: `{"policy:NAME": {"weight": 0.5}}`.
 ///

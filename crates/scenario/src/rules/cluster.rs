@@ -1,22 +1,22 @@
 //! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
 use super::RuleChecker;
+use crate::analysis::guarantees::{has_writes, weakest_quorum};
+use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use crate::decode::defaults;
+use crate::distributions::visit::{DistAt, distributions, outermost};
+use crate::errors::suggestion;
 use crate::kernel::time::Span;
 use crate::measure::humanize::{self, pluralize};
+use crate::name_table::{MAX_NODES, NameTable, any_action};
 use crate::network::Leg;
 use crate::protocol::config::HintsInFlight;
 use crate::protocol::config::{Counting, CrashVisibility, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
-use crate::scenario::analysis::guarantees::{has_writes, weakest_quorum};
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::decode::defaults;
-use crate::scenario::distributions::visit::{DistAt, distributions, outermost};
-use crate::scenario::errors::suggestion;
-use crate::scenario::name_table::{MAX_NODES, NameTable, any_action};
-use crate::scenario::spec::WorkersPer;
-use crate::scenario::spec::percentiles::{sparse_quantiles_warning, warn_default_max};
-use crate::scenario::spec::*;
-use crate::scenario::syntax::path_lookup;
+use crate::spec::WorkersPer;
+use crate::spec::percentiles::{sparse_quantiles_warning, warn_default_max};
+use crate::spec::*;
+use crate::syntax::path_lookup;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_nodes(rules);

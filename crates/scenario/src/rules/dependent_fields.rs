@@ -1,10 +1,10 @@
 //! Warns about fields that take effect only together with another field, which the scenario does not set.
 
 use super::RuleChecker;
+use crate::decode::defaults;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, HeartbeatMode, Hedge, Hints, RecoveredNode};
-use crate::scenario::decode::defaults;
-use crate::scenario::spec::{ClientGroup, DistSpec};
+use crate::spec::{ClientGroup, DistSpec};
 use crate::workload::config::ContextRule;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {

@@ -2,7 +2,7 @@
 
 use super::RuleChecker;
 use crate::kernel::time::Span;
-use crate::scenario::spec::{FailureDomain, Fraction};
+use crate::spec::{FailureDomain, Fraction};
 
 /// The maximum number of entries in each of `rack`, `region` and `burst`.
 const MAX_ENTRIES: usize = 4;

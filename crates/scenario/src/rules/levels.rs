@@ -1,17 +1,17 @@
 //! Validates per-region replication, consistency levels, and the related read and driver settings.
 
 use super::{RuleChecker, WRITE_COORDINATOR};
+use crate::analysis::effects::quorum_overrides;
+use crate::analysis::quorums::{QuorumOverride, QuorumRequirements, ReplicationFactors, max_responses};
 use crate::cluster::notice::NoticeKind;
+use crate::errors::suggestion;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
+use crate::overrides::paths;
 use crate::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
-use crate::scenario::analysis::effects::quorum_overrides;
-use crate::scenario::analysis::quorums::{QuorumOverride, QuorumRequirements, ReplicationFactors, max_responses};
-use crate::scenario::errors::suggestion;
-use crate::scenario::overrides::paths;
-use crate::scenario::spec::*;
-use crate::scenario::syntax::json::Origin;
+use crate::spec::*;
+use crate::syntax::json::Origin;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;

@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 
 use super::RuleChecker;
+use crate::distributions::visit::{DistAt, distributions};
+use crate::errors::Errors;
 use crate::network::REGIONS_MAX;
-use crate::scenario::distributions::visit::{DistAt, distributions};
-use crate::scenario::errors::Errors;
-use crate::scenario::spec::*;
-use crate::scenario::syntax::json::Node;
+use crate::spec::*;
+use crate::syntax::json::Node;
 use crate::version::VALUE_BYTES_MAX;
 
 /// The maximum number of keys that client groups may declare by count.
-pub(in crate::scenario) const MAX_KEYS: u64 = 1 << 26;
+pub(crate) const MAX_KEYS: u64 = 1 << 26;
 /// The maximum total number of sessions.
-pub(crate) const MAX_SESSIONS: u32 = 1 << 22;
+pub const MAX_SESSIONS: u32 = 1 << 22;
 /// The maximum number of partitions, or of tokens across all nodes.
-pub(crate) const MAX_PARTITIONS: u64 = 1 << 20;
+pub const MAX_PARTITIONS: u64 = 1 << 20;
 /// The maximum number of faults that repeated steps may generate.
 const MAX_REPEATED_FAULTS: u64 = 1 << 20;
 
@@ -66,7 +66,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
 }
 
 /// Checks the session limit after traces have added their sessions. Each script step may have its own session.
-pub(in crate::scenario) fn check_sessions(spec: &Spec, tree: &Node, cx: &mut Errors) {
+pub(crate) fn check_sessions(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let group_sessions: u64 = spec.clients.iter().map(|group| u64::from(group.count)).sum();
     let sessions = group_sessions + spec.script.iter().filter(|step| step.client.is_some()).count() as u64;
     if sessions > MAX_SESSIONS.into() {

@@ -13,8 +13,8 @@ mod references;
 mod sampling;
 mod timeline;
 
-pub(crate) use limits::MAX_PARTITIONS;
-pub(crate) use limits::MAX_SESSIONS;
+pub use limits::MAX_PARTITIONS;
+pub use limits::MAX_SESSIONS;
 pub(super) use limits::{MAX_KEYS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
 pub(super) use references::defines_window;
@@ -56,7 +56,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
 }
 
 /// Returns whether a setting that a program has edited is still valid. It has no file in which to locate errors.
-pub(crate) fn is_valid(spec: &Spec) -> bool {
+pub fn is_valid(spec: &Spec) -> bool {
     let mut errors = Errors::default();
     check(spec, &Node::empty_map(Origin::Nowhere), &mut errors);
     errors.is_empty()

@@ -2,14 +2,14 @@
 
 use super::RuleChecker;
 use super::cluster::{check_finite_weights, check_quorum};
+use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::{Fanout, ReadOrder};
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 /// The maximum number of operations in a run, 2^32. A session could not assign numbers to more.
-pub(in crate::scenario) const MAX_OPERATIONS: f64 = 4_294_967_296.0;
+pub(crate) const MAX_OPERATIONS: f64 = 4_294_967_296.0;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;

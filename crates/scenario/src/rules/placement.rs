@@ -1,9 +1,9 @@
 //! Validates that a scenario can use a placement policy or explicit replica sets.
 
 use super::RuleChecker;
+use crate::name_table::any_action;
 use crate::ring::Spread;
-use crate::scenario::name_table::any_action;
-use crate::scenario::spec::{Action, Mechanism, Placement, Ring};
+use crate::spec::{Action, Mechanism, Placement, Ring};
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;

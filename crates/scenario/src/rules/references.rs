@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::RuleChecker;
-use crate::scenario::errors::suggestion;
-use crate::scenario::overrides::paths;
-use crate::scenario::spec::*;
-use crate::scenario::syntax::json::Value;
+use crate::errors::suggestion;
+use crate::overrides::paths;
+use crate::spec::*;
+use crate::syntax::json::Value;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_keys(rules);
@@ -305,7 +305,7 @@ fn check_chaos(rules: &mut RuleChecker<'_>) {
         let message = format!("{subject} occurs in only half of the runs; set chaos.present=1 to have it in every run");
         rules.notice("chaos", message);
     }
-    if let Some(notice) = crate::scenario::spec::Chaos::implicit_classes_notice(rules.tree) {
+    if let Some(notice) = crate::spec::Chaos::implicit_classes_notice(rules.tree) {
         rules.notice("chaos", notice);
     }
     for scope in chaos.crash.as_on().iter().flat_map(|crash| crash.scope.as_slice()) {
@@ -324,7 +324,7 @@ fn check_chaos(rules: &mut RuleChecker<'_>) {
 fn check_windows(rules: &mut RuleChecker<'_>) {
     for (name, window) in rules.spec.windows.iter() {
         let path = format!("windows.{name}");
-        if let Err(message) = crate::scenario::values::names::parse_name(name) {
+        if let Err(message) = crate::values::names::parse_name(name) {
             rules.fail(path.clone(), message);
         }
         if RESERVED_WINDOWS.contains(&name) {
@@ -344,7 +344,7 @@ fn check_windows(rules: &mut RuleChecker<'_>) {
 
 /// Returns whether a step defines a measurement window, provided that it has a name. Membership changes, repairs and
 /// all faults except wipes do.
-pub(in crate::scenario) fn defines_window(step: &Step) -> bool {
+pub(crate) fn defines_window(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,
         action => action.may_last(),
@@ -354,7 +354,7 @@ pub(in crate::scenario) fn defines_window(step: &Step) -> bool {
 /// Checks the windows, clients, nodes and steps that expectations name.
 fn check_expectations(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
-    let numbered = crate::scenario::expectations::numbered(rules.tree, &spec.expect);
+    let numbered = crate::expectations::numbered(rules.tree, &spec.expect);
     for (index, expectation) in numbered {
         let path = format!("expect.{index}");
         let versus = expectation.versus.as_ref();

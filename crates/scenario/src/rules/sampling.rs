@@ -2,7 +2,7 @@
 
 use super::RuleChecker;
 use crate::protocol::config::HintsInFlight;
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
@@ -59,7 +59,7 @@ fn group_sampling_error(group: &ClientGroup) -> Option<(&'static str, &'static s
 }
 
 /// Returns the reason why `keys` cannot be sampled, if any.
-pub(in crate::scenario) fn key_sampling_error(keys: &KeyChoice) -> Option<&'static str> {
+pub(crate) fn key_sampling_error(keys: &KeyChoice) -> Option<&'static str> {
     match keys {
         KeyChoice::Latest(_) => Some("keys are sampled by popularity, which `latest` keeps changing; use `zipf`"),
         KeyChoice::Only(_) => Some("explicitly named keys cannot be scaled down to a subset"),

@@ -6,7 +6,7 @@ use super::RuleChecker;
 use crate::kernel::time::Span;
 use crate::measure::humanize::pluralize;
 use crate::protocol::config::AdminCommandPolicy;
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     check_durations(rules);

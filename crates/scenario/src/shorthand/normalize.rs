@@ -6,9 +6,9 @@
 use serde_json::Value as Json;
 
 use super::short_forms;
-use crate::scenario::syntax::json::{Entry, Node, Origin, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
-use crate::scenario::values::quantity::{self, ParseContext};
+use crate::syntax::json::{Entry, Node, Origin, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
+use crate::values::quantity::{self, ParseContext};
 
 /// Normalizes a whole scenario.
 pub(crate) fn normalize_tree(tree: &mut Node, schema: &Json) {

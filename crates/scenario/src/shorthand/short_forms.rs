@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 
 use super::normalize;
-use crate::scenario::metrics::requirement;
-use crate::scenario::overrides::paths;
-use crate::scenario::spec::{Chaos, percentiles};
-use crate::scenario::syntax::json::{Entry, Node, Origin, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::metrics::requirement;
+use crate::overrides::paths;
+use crate::spec::{Chaos, percentiles};
+use crate::syntax::json::{Entry, Node, Origin, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// The maximum number of axes in a sweep.
 pub(crate) const MAX_AXES: usize = 256;
@@ -29,7 +29,7 @@ const ACTIONS: [(&str, &str); 6] = [
 ];
 
 /// Expands an abbreviated path. Any other path is returned unchanged.
-pub(crate) fn expand_path(path: &str) -> String {
+pub fn expand_path(path: &str) -> String {
     let eq = |segment: &str, name: &str| segment.eq_ignore_ascii_case(name);
     let path = without_brackets(path);
     let path = with_omitted_prefix(&path).unwrap_or(path);
@@ -48,9 +48,9 @@ pub(crate) fn expand_path(path: &str) -> String {
 }
 
 /// Completes a path that omits `cluster.` or `cluster.replication.`. A top-level field takes precedence.
-pub(crate) fn with_omitted_prefix(path: &str) -> Option<String> {
+pub fn with_omitted_prefix(path: &str) -> Option<String> {
     let (first, rest) = path.split_at(path.find('.').unwrap_or(path.len()));
-    let schema = crate::scenario::shared_schema();
+    let schema = crate::shared_schema();
     let root = SchemaCursor::new(&schema, [&*schema]);
     if root.field_name(first).is_some() {
         return None;
@@ -113,7 +113,7 @@ fn is_key_count(shapes: &SchemaCursor<'_>, node: &Node) -> bool {
 }
 
 /// Derives an axis name from its path: the fewest trailing segments that distinguish it from the other `paths`.
-pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> String {
+pub fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> String {
     let full_path = expand_path(path).to_lowercase();
     let others: Vec<_> =
         paths.into_iter().map(|path| expand_path(path).to_lowercase()).filter(|other| *other != full_path).collect();
@@ -125,7 +125,7 @@ pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>
 }
 
 /// Expands `node` if it is a short form of the type that `shapes` describes. Does not recurse.
-pub(crate) fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
+pub fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
     if is_key_count(shapes, node) {
         *node = node.clone().wrap_in("count").wrap_in("uniform");
         return;

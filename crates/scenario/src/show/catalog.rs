@@ -3,25 +3,25 @@
 use std::collections::BTreeSet;
 
 use crate::check::expectation::Query;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{Distribution, MetricOp};
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::rules::defines_window;
-use crate::scenario::spec::Arrival;
-use crate::scenario::spec::Spec;
+use crate::name_table::NameTable;
+use crate::rules::defines_window;
+use crate::spec::Arrival;
+use crate::spec::Spec;
 
 /// Runs with more regions than this store no per-region metrics by default, since each region adds histograms to every
 /// line of the journal.
-pub(crate) const MAX_STORED_REGIONS: usize = 32;
+pub const MAX_STORED_REGIONS: usize = 32;
 
 /// The built-in windows that exist if there are faults or membership changes.
-pub(crate) const FAULT_PHASES: [&str; 4] = ["before", "during", "after", "recovery"];
+pub const FAULT_PHASES: [&str; 4] = ["before", "during", "after", "recovery"];
 
 /// The windows, clients, regions, nodes and steps that occur in at least one setting.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct NameCatalog {
+pub struct NameCatalog {
     pub groups: Vec<String>,
     scripted_clients: Vec<String>,
     pub regions: Vec<String>,

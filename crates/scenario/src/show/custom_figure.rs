@@ -9,20 +9,20 @@ use crate::check::expectation::Query;
 use crate::check::expectation::QueryFilter;
 use crate::check::query::QueryError;
 use crate::check::query::REGION_PREFIX;
+use crate::input_error::InputError;
 use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass, Topic};
-use crate::scenario::input_error::InputError;
-use crate::scenario::metrics::parse_query;
-use crate::scenario::sweep::{find_axis, original_axis_name};
+use crate::metrics::parse_query;
+use crate::sweep::{find_axis, original_axis_name};
 
 /// The prefix of columns that pool all runs, as opposed to medians over runs.
-pub(crate) const POOLED_PREFIX: &str = "pooled.";
+pub const POOLED_PREFIX: &str = "pooled.";
 
 /// The maximum number of nodes that a figure can be split by.
 const MAX_SPLIT_NODES: usize = 36;
 
 /// A variable that distinguishes the points or lines of a figure.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Dimension {
+pub enum Dimension {
     Axis(String),
     Region,
     Client,
@@ -32,7 +32,7 @@ pub(crate) enum Dimension {
 
 /// A quantity that is plotted on an axis of a figure.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct PlottedQuantity {
+pub struct PlottedQuantity {
     pub source: DataSource,
     pub narrow: QueryFilter,
     /// The column name in `summary.csv`. The file may not have that column.
@@ -41,7 +41,7 @@ pub(crate) struct PlottedQuantity {
 
 /// Where the values of a plotted quantity come from.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum DataSource {
+pub enum DataSource {
     Metric(Metric),
     /// The fraction of these operations that fail.
     Failures(OpClass),
@@ -53,7 +53,7 @@ pub(crate) enum DataSource {
 
 /// What the horizontal axis of a figure shows.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum XAxis {
+pub enum XAxis {
     Time,
     Dimension(Dimension),
     Quantity(PlottedQuantity),
@@ -67,11 +67,11 @@ pub(crate) enum XAxis {
 
 /// One combination of values for the dimensions of a figure that are not sweep axes, such as region `east` and window
 /// `during`.
-pub(crate) type Split = Vec<(Dimension, String)>;
+pub type Split = Vec<(Dimension, String)>;
 
 /// A custom figure whose options have been resolved and validated.
 #[derive(Clone, Debug)]
-pub(crate) struct CustomFigure {
+pub struct CustomFigure {
     pub y: Vec<PlottedQuantity>,
     /// For each topic (named group of metrics) in the option `y`, the range of the field `y` that it expanded to.
     pub topics: Vec<Range<usize>>,
@@ -147,7 +147,7 @@ impl PlottedQuantity {
             }
             _ => {
                 let pooled = text.trim().strip_prefix(POOLED_PREFIX);
-                let Query { metric, narrow } = crate::scenario::metrics::parse_query_unchecked(pooled.unwrap_or(text))?;
+                let Query { metric, narrow } = crate::metrics::parse_query_unchecked(pooled.unwrap_or(text))?;
                 if pooled.is_some() && !matches!(metric.kind(), metrics::Kind::Share | metrics::Kind::Distribution) {
                     return Err(InputError::new(
                         "the `pooled.` prefix (combining all runs) applies only to fractions, rates and distributions",
@@ -439,7 +439,7 @@ fn missing_axis_error() -> InputError {
 }
 
 /// Parses an entry of `y` as a topic. In `y`, `siblings` means the distribution rather than the topic.
-pub(crate) fn parse_topic(text: &str) -> Option<(Topic, QueryFilter)> {
+pub fn parse_topic(text: &str) -> Option<(Topic, QueryFilter)> {
     let (name, narrow) = QueryFilter::split(text).ok()?;
     if Distribution::from_path(name).is_some() {
         return None;
@@ -495,7 +495,7 @@ fn check_filters(query: Query) -> Result<(), InputError> {
 }
 
 /// Checks that the query can be recorded as a time series.
-pub(crate) fn check_series(Query { metric, narrow }: &Query) -> Result<(), InputError> {
+pub fn check_series(Query { metric, narrow }: &Query) -> Result<(), InputError> {
     match &narrow.window {
         _ if !metric.has_windows() => {
             Err(InputError::new(format!("`{metric}` has no time series, because {}", metric.why_not_per("window"))))

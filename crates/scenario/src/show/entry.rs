@@ -5,13 +5,13 @@ use std::fmt;
 use super::catalog::NameCatalog;
 use super::tail;
 use crate::check::expectation::{Query, QueryFilter};
+use crate::input_error::InputError;
 use crate::measure::metrics::{Metric, Stat, Topic};
-use crate::scenario::input_error::InputError;
-use crate::scenario::metrics::parse_query;
+use crate::metrics::parse_query;
 
 /// A parsed entry of a metric list.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum ShowEntry {
+pub enum ShowEntry {
     Metric(Query),
     Topic(Topic, QueryFilter),
     /// The entry `tail`, which requests the latency breakdown for a window.
@@ -61,7 +61,7 @@ impl ShowEntry {
 
 /// The dimensions by which a view splits the metrics of a topic.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct TopicSplit {
+pub struct TopicSplit {
     pub by_node: bool,
     /// By window, or by bucket of a series.
     pub by_time: bool,
@@ -92,7 +92,7 @@ pub(crate) fn topic_metric_names(
 }
 
 /// Collects the successful results. If all attempts failed, returns the first error.
-pub(crate) fn collect_successes<T, E>(attempts: impl IntoIterator<Item = Result<T, E>>) -> Result<Vec<T>, E> {
+pub fn collect_successes<T, E>(attempts: impl IntoIterator<Item = Result<T, E>>) -> Result<Vec<T>, E> {
     let mut values = Vec::new();
     let mut first_error = None;
     for attempt in attempts {

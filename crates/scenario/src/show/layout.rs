@@ -1,12 +1,11 @@
 //! Parses and validates the printed size of a figure, for both `plot` and `show`.
 
+use crate::input_error::InputError;
 use crate::plot::Sheet;
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::numbers::parse_number;
+use crate::values::numbers::parse_number;
 
 /// The size and style of a figure or diagram. Lengths are in pixels, 96 to an inch.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-#[non_exhaustive]
 pub struct Layout {
     /// The width of the drawing. The default is suitable for a screen.
     pub width: Option<f64>,
@@ -28,8 +27,18 @@ const WIDTH_RANGE: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
 const PRINT_FONT_SIZE: f64 = 7.0 * 96.0 / 72.0;
 
 impl Layout {
+    /// Parses a length such as `84mm`, and returns it in pixels.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text is not a number with `mm`, `cm`, `in`, `pt` or `px`, or if the length is not between 1 and
+    /// 10,000 pixels. `?` converts the error to `Error::Input`.
+    pub fn length(text: &str) -> Result<f64, InputError> {
+        parse_length(text)
+    }
+
     /// Returns this layout with its unset fields taken from `other`.
-    pub(crate) fn or(&self, other: &Layout) -> Layout {
+    pub fn or(&self, other: &Layout) -> Layout {
         // Don't inherit a height that was chosen for a different width.
         let height = if self.width.is_none() { self.height.or(other.height) } else { self.height };
         Layout {
@@ -42,14 +51,14 @@ impl Layout {
     }
 
     /// Returns the page geometry of a figure. A figure as wide as a slide gets larger text.
-    pub(crate) fn figure_sheet(&self) -> Result<Sheet, InputError> {
+    pub fn figure_sheet(&self) -> Result<Sheet, InputError> {
         let is_slide = self.width.is_some_and(|width| Sheet { width, ..Sheet::default() }.is_wide());
         let font_size = self.font_size.or(is_slide.then_some(14.0 * 96.0 / 72.0));
         Layout { font_size, ..*self }.sheet(Sheet::default().width)
     }
 
     /// Returns the page geometry of a drawing whose default width is `width`.
-    pub(crate) fn sheet(&self, width: f64) -> Result<Sheet, InputError> {
+    pub fn sheet(&self, width: f64) -> Result<Sheet, InputError> {
         let Layout { height, no_title, keep_text, .. } = *self;
         let text = self.font_size.unwrap_or(if self.width.is_some() { PRINT_FONT_SIZE } else { Sheet::default().text });
         let sheet =
@@ -74,7 +83,7 @@ impl Layout {
 }
 
 /// Parses a length such as `84mm` into pixels.
-pub(crate) fn parse_length(text: &str) -> Result<f64, InputError> {
+pub fn parse_length(text: &str) -> Result<f64, InputError> {
     const UNITS: [(&str, f64); 5] =
         [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];
     let text = text.trim().to_ascii_lowercase();

@@ -1,11 +1,11 @@
 //! Resolves the fields `series` and `show`: what is displayed, and what runs must record for it.
 
-pub(crate) mod catalog;
-pub(crate) mod custom_figure;
-pub(crate) mod entry;
-pub(crate) mod layout;
-pub(crate) mod options;
-pub(crate) mod tail;
+pub mod catalog;
+pub mod custom_figure;
+pub mod entry;
+pub mod layout;
+pub mod options;
+pub mod tail;
 
 use super::files::reference_curves;
 use super::input_error::InputError;
@@ -34,7 +34,7 @@ const MAX_REFERENCE_BYTES: usize = 1 << 20;
 
 /// The resolved columns, figures and time series, and the data that runs must record for them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ShowConfig {
+pub struct ShowConfig {
     /// The requested columns: first those from the scenario, then those from options.
     pub columns: Vec<Query>,
     /// The columns grouped by the name that requested them: one column for a metric, and several for a topic.
@@ -279,7 +279,7 @@ impl ShowConfig {
 }
 
 impl Loaded {
-    pub(crate) fn name_catalog(&self) -> NameCatalog {
+    pub fn name_catalog(&self) -> NameCatalog {
         build_catalog(&self.settings)
     }
 }

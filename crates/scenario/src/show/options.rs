@@ -3,19 +3,20 @@
 use super::custom_figure::OptionError;
 use super::layout::{Layout, parse_length};
 use crate::encoding::record;
+use crate::input_error::InputError;
+use crate::plot::figure::{Axis, Scale};
 use crate::plot::{STYLE_NAMES, Style};
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::Where;
-use crate::scenario::spec::show::ShowFigure;
-use crate::scenario::sweep::find_axis_by_dotted_path;
-use crate::scenario::values::containers::OneOrMany;
-use crate::scenario::values::numbers::parse_number;
+use crate::spec::Where;
+use crate::spec::show::ShowFigure;
+use crate::sweep::find_axis_by_dotted_path;
+use crate::values::containers::OneOrMany;
+use crate::values::numbers::parse_number;
 
 /// The built-in figures that can be restricted to a `window`.
-pub(crate) const WINDOWED_FIGURES: [&str; 8] =
+pub const WINDOWED_FIGURES: [&str; 8] =
     ["scorecard", "trade-off", "quorums", "trade-off-get", "trade-off-put", "stale-reads", "failures", "availability"];
 /// The other built-in figures.
-pub(crate) const UNWINDOWED_FIGURES: [&str; 17] = [
+pub const UNWINDOWED_FIGURES: [&str; 17] = [
     "overview",
     "throughput-latency",
     "fault-trade-off",
@@ -38,43 +39,42 @@ pub(crate) const UNWINDOWED_FIGURES: [&str; 17] = [
 record! {
     /// A figure that the scenario requests. The fields are options of `plot`.
     #[derive(Clone, PartialEq, Debug, Default)]
-    #[non_exhaustive]
     pub struct FigureOptions {
         /// The stem of the figure's file names.
-        pub(crate) name: String,
-        pub(crate) figure: Option<String> [Sparse],
-        pub(crate) y: Vec<String> [Sparse],
-        pub(crate) x: Option<String> [Sparse],
-        pub(crate) by: Option<String> [Sparse],
-        pub(crate) window: Option<String> [Sparse],
+        pub name: String,
+        pub figure: Option<String> [Sparse],
+        pub y: Vec<String> [Sparse],
+        pub x: Option<String> [Sparse],
+        pub by: Option<String> [Sparse],
+        pub window: Option<String> [Sparse],
         /// The axes and values of `where`.
-        pub(crate) only: Vec<(String, String)> [Sparse],
-        pub(crate) percentile: Option<String> [Sparse],
-        pub(crate) rename: Vec<String> [Sparse],
-        pub(crate) x_axis: Option<String> [Sparse],
-        pub(crate) y_axis: Option<String> [Sparse],
-        pub(crate) medians: bool [Sparse],
-        pub(crate) tail: bool [Sparse],
+        pub only: Vec<(String, String)> [Sparse],
+        pub percentile: Option<String> [Sparse],
+        pub rename: Vec<String> [Sparse],
+        pub x_axis: Option<String> [Sparse],
+        pub y_axis: Option<String> [Sparse],
+        pub medians: bool [Sparse],
+        pub tail: bool [Sparse],
         /// The kind of figure, such as `bars`. This field and those below it were added in version 12 of the results
         /// format.
-        pub(crate) kind: Option<String> [Sparse],
+        pub kind: Option<String> [Sparse],
         /// The axes and values of the baseline.
-        pub(crate) baseline: Vec<(String, String)> [Sparse],
+        pub baseline: Vec<(String, String)> [Sparse],
         /// The name and text of each reference file, so that results can be plotted without the files.
-        pub(crate) references: Vec<(String, String)> [Sparse],
-        pub(crate) width: Option<String> [Sparse],
-        pub(crate) height: Option<String> [Sparse],
-        pub(crate) font_size: Option<String> [Sparse],
-        pub(crate) no_title: bool [Sparse],
-        pub(crate) text: bool [Sparse],
-        pub(crate) format: Option<String> [Sparse],
+        pub references: Vec<(String, String)> [Sparse],
+        pub width: Option<String> [Sparse],
+        pub height: Option<String> [Sparse],
+        pub font_size: Option<String> [Sparse],
+        pub no_title: bool [Sparse],
+        pub text: bool [Sparse],
+        pub format: Option<String> [Sparse],
     }
 }
 
 impl FigureOptions {
     /// Converts a built-in latency figure with `by` or `window` to the equivalent custom figure. Returns `None`
     /// otherwise.
-    pub(crate) fn to_custom_latency_figure(&self, figure: &str) -> Option<FigureOptions> {
+    pub fn to_custom_latency_figure(&self, figure: &str) -> Option<FigureOptions> {
         let y: &[&str] = match figure {
             "latency" => &["get.latency_ok", "put.latency_ok"],
             "latency-get" => &["get.latency_ok"],
@@ -92,7 +92,7 @@ impl FigureOptions {
 
     /// Replaces each reference to a sweep axis by its field path, such as `cluster.replication.r`, with the name of the
     /// axis. `axes` holds `(name, path)` pairs.
-    pub(crate) fn resolve_axis_paths(&mut self, axes: &[(String, String)]) {
+    pub fn resolve_axis_paths(&mut self, axes: &[(String, String)]) {
         let filter_axes = self.only.iter_mut().chain(&mut self.baseline).map(|(axis, _)| axis);
         for path in self.x.iter_mut().chain(&mut self.by).chain(filter_axes) {
             if let Some(name) = find_axis_by_dotted_path(path, axes) {
@@ -101,7 +101,7 @@ impl FigureOptions {
         }
     }
 
-    pub(crate) fn kind(&self) -> Result<FigureKind, OptionError> {
+    pub fn kind(&self) -> Result<FigureKind, OptionError> {
         let Some(name) = &self.kind else { return Ok(FigureKind::Markers) };
         match name.to_lowercase().replace([' ', '-', '_'], "").as_str() {
             "bars" | "bar" => Ok(FigureKind::Bars),
@@ -111,7 +111,7 @@ impl FigureOptions {
         }
     }
 
-    pub(crate) fn layout(&self) -> Result<Layout, OptionError> {
+    pub fn layout(&self) -> Result<Layout, OptionError> {
         let parse = |field, text: &Option<String>| {
             text.as_deref().map(parse_length).transpose().map_err(|error| (field, error))
         };
@@ -170,7 +170,7 @@ impl FigureOptions {
 
 /// How the values of a custom figure are displayed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum FigureKind {
+pub enum FigureKind {
     Markers,
     Bars,
     Heatmap,
@@ -178,13 +178,13 @@ pub(crate) enum FigureKind {
 }
 
 /// The output formats that all figures support.
-pub(crate) const FORMATS: [&str; 5] = ["svg", "png", "both", "pdf", "csv"];
+pub const FORMATS: [&str; 5] = ["svg", "png", "both", "pdf", "csv"];
 /// The additional output formats of tables.
 pub(crate) const TABLE_FORMATS: [&str; 2] = ["markdown", "latex"];
 
 /// A style override for the series with a given label.
 #[derive(Clone, Debug)]
-pub(crate) struct StyleOverride {
+pub struct StyleOverride {
     pub label: String,
     /// The indices of the colour, marker and dash pattern, each if specified.
     parts: [Option<usize>; 3],
@@ -224,7 +224,7 @@ impl StyleOverride {
 
 /// Parses a percentile such as `99.9`, `P99.9` or `p999` into its spelling in metric names. Accepts only 50, 99 and
 /// 99.9.
-pub(crate) fn parse_percentile(text: &str) -> Result<&'static str, InputError> {
+pub fn parse_percentile(text: &str) -> Result<&'static str, InputError> {
     let number = text.trim().trim_start_matches(['p', 'P']).trim_end_matches('%');
     match number.replace(',', ".").parse::<f64>() {
         Ok(99.9 | 999.0) => Ok("p999"),
@@ -238,7 +238,7 @@ pub(crate) fn parse_percentile(text: &str) -> Result<&'static str, InputError> {
 
 /// An override of the scale or limits of a figure's axis.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AxisOverride {
+pub struct AxisOverride {
     pub is_log: Option<bool>,
     pub min: Option<f64>,
     pub max: Option<f64>,
@@ -273,7 +273,7 @@ fn axis_syntax_error(text: &str) -> InputError {
 }
 
 /// Returns the error for a built-in figure that cannot be restricted to a window.
-pub(crate) fn no_window_error(figure: &str) -> InputError {
+pub fn no_window_error(figure: &str) -> InputError {
     InputError::new(format!("`{figure}` cannot be restricted to a window"))
         .hint(format!("only these figures support windows: {}", WINDOWED_FIGURES.join(", ")))
 }
@@ -286,4 +286,26 @@ fn to_string_list(texts: &Option<OneOrMany<String>>) -> Vec<String> {
 fn to_axis_pairs(conditions: &Option<Where>) -> Vec<(String, String)> {
     let entries = conditions.iter().flat_map(|filter| filter.iter());
     entries.flat_map(|(axis, values)| values.as_slice().iter().map(move |value| (axis.into(), value.label()))).collect()
+}
+
+impl AxisOverride {
+    /// Applies the scale and limits to `axis`.
+    ///
+    /// # Errors
+    /// Fails if a logarithmic axis is given a limit of 0.
+    pub fn apply(&self, axis: &mut Axis) -> Result<(), InputError> {
+        axis.scale = self.is_log.map_or(axis.scale.clone(), |is_log| if is_log { Scale::Log } else { Scale::Linear });
+        if axis.scale == Scale::Log && [self.min, self.max].contains(&Some(0.0)) {
+            return Err(InputError::new(format!(
+                "the logarithmic axis {:?} cannot have a limit of 0; add `linear,` before the limits",
+                axis.label
+            )));
+        }
+        // Drop a default limit if it contradicts the user's.
+        axis.least = self.min.or(axis
+            .least
+            .filter(|least| (*least > 0.0 || self.is_log != Some(true)) && self.max.is_none_or(|most| *least < most)));
+        axis.most = self.max.or(axis.most.filter(|most| self.min.is_none_or(|least| least < *most)));
+        Ok(())
+    }
 }

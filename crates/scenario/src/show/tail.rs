@@ -3,13 +3,13 @@
 use super::custom_figure::OptionError;
 use super::options::{FigureKind, FigureOptions};
 use crate::check::expectation::QueryFilter;
-use crate::scenario::input_error::InputError;
+use crate::input_error::InputError;
 
 pub(crate) const TAIL: &str = "tail";
 
 /// Parses `tail` or `tail in WINDOW`, and returns the window, which defaults to `all`. Returns `None` for any other
 /// name.
-pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
+pub fn parse_window(text: &str) -> Result<Option<String>, InputError> {
     let Ok((name, mut narrow)) = QueryFilter::split(text) else { return Ok(None) };
     if !name.eq_ignore_ascii_case(TAIL) {
         return Ok(None);
@@ -22,12 +22,12 @@ pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
 }
 
 /// Formats the name of the breakdown for `window`. This is the inverse of [`parse_window`].
-pub(crate) fn format_name(window: &str) -> String {
+pub fn format_name(window: &str) -> String {
     if window == "all" { TAIL.into() } else { format!("{TAIL} in {window}") }
 }
 
 /// Returns the window of a figure that plots the breakdown, or `None` for any other figure.
-pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, OptionError> {
+pub fn figure_window(options: &FigureOptions) -> Result<Option<String>, OptionError> {
     let mut windows = Vec::new();
     for name in &options.y {
         windows.extend(parse_window(name).map_err(|error| ("y", error))?);

@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use super::Source;
-use crate::scenario::policies::Policies;
+use crate::policies::PolicySet;
 
 /// The rules by which a scenario's overrides, axes and defaults are interpreted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Dialect {
-    pub(crate) short_forms: ShortFormRule,
+    pub short_forms: ShortFormRule,
     /// Whether a local write level selects the `write_coordinator` that it needs. Otherwise a sweep skips the setting.
     pub(crate) derives_write_coordinator: bool,
     /// Whether `on` keeps the existing settings of a mechanism. Otherwise it resets them.
@@ -19,7 +19,7 @@ pub struct Dialect {
 
 /// What a short form in an override or axis replaces.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ShortFormRule {
+pub enum ShortFormRule {
     /// Only the field that it abbreviates.
     Field,
     /// The whole object.
@@ -50,7 +50,7 @@ impl Dialect {
 
 /// A source that is read in another dialect. It returns the scenario's own text, because the dialect also determines
 /// how base files are merged.
-pub(crate) struct InDialect {
+pub struct InDialect {
     pub source: Arc<dyn Source + Send>,
     pub dialect: Dialect,
 }
@@ -74,7 +74,7 @@ impl Source for InDialect {
     fn notice(&self) -> Option<&str> {
         self.source.notice()
     }
-    fn policies(&self) -> Policies {
+    fn policies(&self) -> PolicySet {
         self.source.policies()
     }
     fn dialect(&self) -> Dialect {

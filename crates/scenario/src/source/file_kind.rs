@@ -1,6 +1,6 @@
 //! Distinguishes scenarios from other JSON files by their top-level fields.
 
-use crate::scenario::syntax::json::Node;
+use crate::syntax::json::Node;
 
 /// Returns whether `tree` is a results summary or manifest.
 pub(crate) fn is_result_file(tree: &Node) -> bool {

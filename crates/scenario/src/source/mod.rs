@@ -2,7 +2,7 @@
 //!
 //! A run never accesses the file system. The text is passed in, and data files are requested through [`Source`].
 
-pub(crate) mod dialect;
+pub mod dialect;
 pub(crate) mod file_kind;
 
 use std::collections::BTreeMap;
@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 pub use dialect::Dialect;
-pub(crate) use dynamo_sim_data::files::cache::ParseCache;
+pub use dynamo_sim_data::files::cache::ParseCache;
 
 use super::errors::{Errors, SourceMap};
-use super::policies::Policies;
+use super::policies::PolicySet;
 use super::syntax::json::MAX_BYTES;
 use super::text::{DecodedText, decode, read_file};
 
@@ -36,23 +36,24 @@ pub trait Source: Sync {
         None
     }
     /// Returns the policies that the scenario may refer to.
-    fn policies(&self) -> Policies {
-        Policies::default()
+    fn policies(&self) -> PolicySet {
+        PolicySet::default()
     }
     /// Returns the cache that keeps parsed data files between loads of the scenario.
-    #[doc(hidden)]
     fn parsed_files(&self) -> Option<&ParseCache> {
         None
     }
     /// If the text was merged from several files, returns its source map or the errors in those files.
-    #[doc(hidden)]
     fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
         None
     }
     /// Returns the rules by which the scenario is read. They are those of an earlier release if it stored the scenario.
-    #[doc(hidden)]
     fn dialect(&self) -> Dialect {
         Dialect::CURRENT
+    }
+    /// Returns whether the text is that of a shipped example.
+    fn is_example(&self) -> bool {
+        false
     }
     /// Reads a data file. `name` is relative to the scenario.
     ///
@@ -69,7 +70,7 @@ pub(super) fn new_errors(source: &dyn Source) -> Errors {
     }
 }
 
-pub(crate) fn file_stem(file: &str) -> &str {
+pub fn file_stem(file: &str) -> &str {
     let name = file.rsplit(['/', '\\']).next().unwrap_or("");
     match name.strip_suffix(".jsonc").or_else(|| name.strip_suffix(".json")) {
         // The stem becomes the name of a directory, so it cannot be `.` or `..`.
@@ -130,7 +131,7 @@ impl Source for Edited<'_> {
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.of.file(name)
     }
-    fn policies(&self) -> Policies {
+    fn policies(&self) -> PolicySet {
         self.of.policies()
     }
     fn parsed_files(&self) -> Option<&ParseCache> {
@@ -142,50 +143,52 @@ impl Source for Edited<'_> {
 }
 
 /// The source used by the public API, which adds policies and a cache of parsed data files.
-pub(crate) struct CachingSource(Arc<dyn Source + Send>, Policies, Option<ParseCache>);
+pub struct CachingSource {
+    source: Arc<dyn Source + Send>,
+    policies: PolicySet,
+    cache: ParseCache,
+    is_example: bool,
+}
 
 impl CachingSource {
-    pub fn new(policies: Policies, source: Arc<dyn Source + Send>) -> CachingSource {
-        CachingSource(source, policies, Some(ParseCache::default()))
-    }
-
-    /// Wraps a source without a cache of parsed files, so that each distribution built from it owns its samples.
-    pub fn uncached(source: Arc<dyn Source + Send>) -> CachingSource {
-        let policies = source.policies();
-        CachingSource(source, policies, None)
+    pub fn new(source: Arc<dyn Source + Send>, policies: PolicySet, is_example: bool) -> CachingSource {
+        CachingSource { source, policies, cache: ParseCache::default(), is_example }
     }
 }
 
 impl Source for CachingSource {
+    fn is_example(&self) -> bool {
+        self.is_example
+    }
     fn name(&self) -> &str {
-        self.0.name()
+        self.source.name()
     }
     fn text(&self) -> &str {
-        self.0.text()
+        self.source.text()
     }
     fn comments(&self) -> bool {
-        self.0.comments()
+        self.source.comments()
     }
     fn stem(&self) -> &str {
-        self.0.stem()
+        self.source.stem()
     }
     fn notice(&self) -> Option<&str> {
-        self.0.notice()
+        self.source.notice()
     }
-    fn policies(&self) -> Policies {
-        self.1.clone()
+    fn policies(&self) -> PolicySet {
+        self.policies.clone()
     }
     fn parsed_files(&self) -> Option<&ParseCache> {
-        self.2.as_ref().map(|cache| self.0.parsed_files().unwrap_or(cache))
+        Some(self.source.parsed_files().unwrap_or(&self.cache))
     }
     fn bases(&self) -> Option<&Result<Arc<SourceMap>, Errors>> {
-        self.0.bases()
+        self.source.bases()
     }
     fn dialect(&self) -> Dialect {
-        self.0.dialect()
+        self.source.dialect()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        self.0.file(name)
+        self.source.file(name)
     }
 }
 

@@ -3,7 +3,7 @@
 use super::super::decode::object;
 use crate::kernel::time::Span;
 use crate::protocol::config::RequestAdmission;
-use crate::scenario::values::containers::{OrNever, OrUnlimited};
+use crate::values::containers::{OrNever, OrUnlimited};
 
 object! {
     /// Limits the requests that a coordinator admits. A rejected request fails as `no_coordinator`.
@@ -19,7 +19,7 @@ object! {
 }
 
 impl AdmissionLimits {
-    pub(crate) const NONE: AdmissionLimits =
+    pub const NONE: AdmissionLimits =
         AdmissionLimits { limit: OrUnlimited(None), queue: OrUnlimited(None), timeout: OrNever(None) };
 
     /// Returns the maximum time from a request's arrival to its reply, or `None` if it is unbounded. `timeout` is the

@@ -7,9 +7,9 @@ use super::super::errors::Errors;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
 use crate::protocol::config::{AntiEntropy, Pairs};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::values::containers::{Mechanism, OrNever};
-use crate::scenario::values::scalars::Throttle;
+use crate::syntax::json::Node;
+use crate::values::containers::{Mechanism, OrNever};
+use crate::values::scalars::Throttle;
 
 mod written {
     use super::*;
@@ -51,7 +51,6 @@ impl Pluggable for Pairs {
 
 /// The policies that `cluster.anti_entropy` names.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct AntiEntropyPolicies {
     /// Chooses the peers of a round.
     pub pairs: Option<NamedPolicy>,

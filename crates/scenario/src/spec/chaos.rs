@@ -3,12 +3,12 @@
 use super::super::decode::{object, words};
 use super::distribution::DistSpec;
 use crate::cluster::chaos::Class;
+use crate::errors::Errors;
 use crate::kernel::time::Span;
-use crate::scenario::errors::Errors;
-use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::values::containers::{Mechanism, OneOrMany};
-use crate::scenario::values::names::Selector;
-use crate::scenario::values::numbers::Fraction;
+use crate::syntax::json::{Node, Origin, Value};
+use crate::values::containers::{Mechanism, OneOrMany};
+use crate::values::names::Selector;
+use crate::values::numbers::Fraction;
 
 object! {
     /// Random faults, generated from the seed.
@@ -49,8 +49,8 @@ impl Chaos {
     pub(crate) const OPT_IN_CLASSES: [&str; 4] = ["skew", "wipe", "join", "leave"];
 
     /// Returns the names of the enabled fault classes.
-    pub(crate) fn enabled_class_names(&self) -> Vec<&'static str> {
-        let json = crate::scenario::decode::Decode::encode(self);
+    pub fn enabled_class_names(&self) -> Vec<&'static str> {
+        let json = crate::decode::Decode::encode(self);
         let is_on = |name: &&str| {
             if json[*name].is_null() { Chaos::DEFAULT_CLASSES.contains(name) } else { json[*name] != "off" }
         };
@@ -308,13 +308,13 @@ impl FaultSearch {
     }
 
     /// Returns the fields of `chaos` from which a search departs unless they are fixed.
-    pub(crate) fn fields() -> Vec<String> {
+    pub fn fields() -> Vec<String> {
         let others = [FaultSearch::PRESENT, FaultSearch::DISKS, FaultSearch::SHAPES].map(String::from);
         let durations = Class::ALL.into_iter().filter(|class| class.has_duration()).map(FaultSearch::duration_field);
         others.into_iter().chain(Class::ALL.map(FaultSearch::rate_field)).chain(durations).collect()
     }
 
-    pub(crate) fn fixes(&self, field: &str) -> bool {
+    pub fn fixes(&self, field: &str) -> bool {
         self.fixed.iter().any(|fixed| fixed == field)
     }
 }

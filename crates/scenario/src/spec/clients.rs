@@ -18,11 +18,11 @@ use super::script::UpdateMerge;
 use super::trace_contents::{ArrivalRepr, TraceContents};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Quorum};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::values::containers::{OrNever, OrUnlimited};
-use crate::scenario::values::names::{Name, Select, Selector, parse_select};
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::scalars::{Rate, SignedSpan, Size};
+use crate::syntax::json::Node;
+use crate::values::containers::{OrNever, OrUnlimited};
+use crate::values::names::{Name, Select, Selector, parse_select};
+use crate::values::numbers::Fraction;
+use crate::values::scalars::{Rate, SignedSpan, Size};
 use crate::version::MergeRule;
 pub use crate::workload::config::Data;
 use crate::workload::config::ReplicaOrder;
@@ -108,7 +108,7 @@ impl ClientGroup {
     }
 
     /// Returns the `merge` field of a scripted update that is equivalent to this group's updates.
-    pub(crate) fn scripted_merge(&self) -> Option<UpdateMerge> {
+    pub fn scripted_merge(&self) -> Option<UpdateMerge> {
         match self.data {
             Data::Set(MergeRule::SetOrSet) => Some(UpdateMerge::OrSet),
             Data::Set(MergeRule::SetNewest) | Data::Counter(MergeRule::CounterNewest) => Some(UpdateMerge::Newest),

@@ -12,11 +12,11 @@ use super::reads::{ReadConfig, ReadsRepr};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
 use crate::ring::{Assignment, Boundary, HashKind, Spread};
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::Mechanism;
-use crate::scenario::values::containers::{Map, OneOrMany, OrUnlimited};
-use crate::scenario::values::names::Name;
-use crate::scenario::values::scalars::{Position, Size, Token};
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::Mechanism;
+use crate::values::containers::{Map, OneOrMany, OrUnlimited};
+use crate::values::names::Name;
+use crate::values::scalars::{Position, Size, Token};
 use crate::version::NextCounter;
 
 object! {
@@ -238,10 +238,10 @@ object! {
 }
 
 impl Placement {
-    pub(crate) const REPLICAS_PATH: &str = "cluster.placement.replicas";
+    pub const REPLICAS_PATH: &str = "cluster.placement.replicas";
 
     /// Returns whether a policy or explicit sets replace the walk around the ring.
-    pub(crate) fn is_custom(&self) -> bool {
+    pub fn is_custom(&self) -> bool {
         self.replicas != ReplicaSource::Ring || self.replicas_policy.is_some()
     }
 }
@@ -310,7 +310,7 @@ choice! {
 
 impl Versioning {
     /// Returns whether each key keeps only the version with the newest timestamp.
-    pub(crate) fn keeps_one_version(&self) -> bool {
+    pub fn keeps_one_version(&self) -> bool {
         matches!(self, Versioning::LastWriteWins(_) | Versioning::NewestSibling)
     }
 }

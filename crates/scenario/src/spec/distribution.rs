@@ -6,10 +6,10 @@ use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
 use super::percentiles::Percentiles;
 use crate::kernel::time::Span;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::Map;
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::scalars::{Rate, Size, parse_duration, parse_size};
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::Map;
+use crate::values::numbers::Fraction;
+use crate::values::scalars::{Rate, Size, parse_duration, parse_size};
 
 /// The type of a distribution's values: durations or sizes.
 pub trait Quantity: Decode + Clone + Copy + Debug + PartialEq + PartialOrd {
@@ -198,7 +198,7 @@ object! {
 impl<T: Quantity> Gamma<T> {
     /// Returns whether to sample from a normal distribution with the same mean and variance instead. The cost of a
     /// gamma quantile grows with the square root of the shape, and at this threshold the skewness is only 0.02.
-    pub(in crate::scenario) fn is_nearly_normal(&self) -> bool {
+    pub(crate) fn is_nearly_normal(&self) -> bool {
         self.shape > 10_000.0
     }
 }

@@ -6,8 +6,8 @@ use super::super::decode::{Decode, Definitions, choice, object, words};
 use super::super::errors::Errors;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::Mechanism;
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::Mechanism;
 pub use crate::workload::config::{Backoff, RetryPolicy};
 use crate::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 

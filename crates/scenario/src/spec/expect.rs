@@ -8,10 +8,10 @@ use crate::check::expectation::{Comparison, SeedAggregation};
 // The schema takes its name from the type.
 pub use crate::cluster::config::MeasurementConfig as Measure;
 use crate::kernel::time::Span;
-use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::values::containers::{Map, OneOrMany};
-use crate::scenario::values::names::{Name, Selector};
-use crate::scenario::values::numbers::{Fraction, Seeds};
+use crate::syntax::json::{Node, Origin, Value};
+use crate::values::containers::{Map, OneOrMany};
+use crate::values::names::{Name, Selector};
+use crate::values::numbers::{Fraction, Seeds};
 
 object! {
     /// How results are measured.

@@ -6,10 +6,10 @@ use super::faults::{Crash, Replace};
 use super::script::Action;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
-use crate::scenario::values::containers::OneOrMany;
-use crate::scenario::values::names::{Name, Selector};
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::scalars::{Size, Throttle};
+use crate::values::containers::OneOrMany;
+use crate::values::names::{Name, Selector};
+use crate::values::numbers::Fraction;
+use crate::values::scalars::{Size, Throttle};
 
 object! {
     /// Independent and correlated failures of the initial members.

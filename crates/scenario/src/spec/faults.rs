@@ -8,11 +8,11 @@ use crate::cluster::config::MessageOverride as Fate;
 use crate::kernel::time::Span;
 use crate::protocol::admin::Task;
 use crate::protocol::disk::{DiskFate, FailingAccess};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::values::containers::Map;
-use crate::scenario::values::names::{Name, Selector};
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::scalars::SignedSpan;
+use crate::syntax::json::Node;
+use crate::values::containers::Map;
+use crate::values::names::{Name, Selector};
+use crate::values::numbers::Fraction;
+use crate::values::scalars::SignedSpan;
 
 object! {
     /// Processes crash; with `for` they restart.

@@ -7,7 +7,7 @@ use super::super::errors::Errors;
 use super::levels::{Level, NAMED_LEVELS, QuorumSizeRepr};
 use super::policy::NamedPolicy;
 use crate::protocol::policy::ConsistencyLevel;
-use crate::scenario::syntax::json::Node;
+use crate::syntax::json::Node;
 
 object! {
     /// Lets a policy choose the consistency level of each request.

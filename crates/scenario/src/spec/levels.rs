@@ -7,8 +7,8 @@ use super::super::errors::Errors;
 use crate::protocol::config::PendingReplicaPolicy;
 pub use crate::protocol::level::Level;
 use crate::protocol::level::{Count, Need, Scope};
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::Map;
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::Map;
 
 /// The number of replicas of a key in each region.
 #[derive(Clone, Debug, PartialEq)]

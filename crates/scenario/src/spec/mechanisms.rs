@@ -17,11 +17,11 @@ pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
 };
 use crate::protocol::membership_rules::RuleSet;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
-use crate::scenario::values::names::Name;
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::scalars::{Size, Throttle};
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
+use crate::values::names::Name;
+use crate::values::numbers::Fraction;
+use crate::values::scalars::{Size, Throttle};
 
 object! {
     /// Which node coordinates a request, and its timeouts.
@@ -87,7 +87,7 @@ impl Coordination {
     pub(crate) const MIN_PEER_TIMEOUT: Span = Span::from_ms(100);
 
     /// Returns the write timeout, which defaults to the read timeout, `timeout`.
-    pub(crate) fn write_timeout(&self) -> Option<Span> {
+    pub fn write_timeout(&self) -> Option<Span> {
         self.put_timeout.unwrap_or(self.timeout).0
     }
 

@@ -3,29 +3,29 @@
 //! These types only mirror the file: names are not resolved, data files are not read, and cross-field validation is
 //! left to `rules`. The doc comments in the declaration macros become the descriptions in the JSON Schema.
 
-pub(crate) mod admission;
-pub(crate) mod anti_entropy;
+pub mod admission;
+pub mod anti_entropy;
 pub mod chaos;
 pub mod clients;
 pub mod cluster;
 pub mod distribution;
-pub(crate) mod driver;
+pub mod driver;
 pub mod expect;
-pub(crate) mod failures;
+pub mod failures;
 pub mod faults;
 mod handoff_ticks;
 pub(crate) mod level_choice;
-pub(crate) mod levels;
+pub mod levels;
 pub mod mechanisms;
 pub mod network;
-pub(crate) mod origins;
+pub mod origins;
 pub mod outcome;
 pub(super) mod percentiles;
-pub(crate) mod policy;
-pub(crate) mod reads;
+pub mod policy;
+pub mod reads;
 pub(crate) mod recovery_timing;
 pub mod script;
-pub(crate) mod show;
+pub mod show;
 mod trace_contents;
 
 pub(crate) use anti_entropy::AntiEntropyPolicies;
@@ -33,18 +33,18 @@ pub use chaos::*;
 pub use clients::*;
 pub use cluster::*;
 pub use distribution::*;
-pub(crate) use driver::*;
+pub use driver::*;
 pub use expect::*;
-pub(crate) use failures::*;
+pub use failures::*;
 pub use faults::*;
-pub(crate) use level_choice::*;
+pub use level_choice::*;
 pub(crate) use levels::*;
 pub use mechanisms::*;
 pub use network::*;
-pub(crate) use origins::{ValueOrigin, invalidate_origins};
+pub use origins::{ValueOrigin, invalidate_origins};
 pub use outcome::*;
 pub(crate) use policy::*;
-pub(crate) use reads::*;
+pub use reads::*;
 pub(crate) use recovery_timing::*;
 pub use script::*;
 pub use trace_contents::TraceContents;
@@ -144,10 +144,9 @@ fn finish_spec(mut spec: Spec) -> Spec {
 
 /// How a regression test depends on its base.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Regression {
-    pub(crate) groups: Map<String>,
-    pub(crate) ring: Option<Digest>,
+    pub groups: Map<String>,
+    pub ring: Option<Digest>,
 }
 
 object! {
@@ -163,10 +162,9 @@ object! {
 
 /// Assigns node names to positions in the preference list of a key.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Roles {
-    pub(crate) key: String,
-    pub(crate) places: Map<u32>,
+    pub key: String,
+    pub places: Map<u32>,
 }
 
 object! {
@@ -182,13 +180,13 @@ object! {
 
 impl Spec {
     /// Returns whether any sweep axis is marked as `cases`.
-    pub(crate) fn has_cases(&self) -> bool {
+    pub fn has_cases(&self) -> bool {
         self.sweep.axes.iter().any(|axis| axis.cases)
     }
 
     /// Returns whether full client metrics, including timelines, are recorded per region, which slows down a run.
     /// Per-region totals may be recorded without this.
-    pub(crate) fn records_region_metrics(&self) -> bool {
+    pub fn records_region_metrics(&self) -> bool {
         self.has_cases() || self.expect.iter().any(|expectation| expectation.region.is_some())
     }
 }
@@ -220,7 +218,6 @@ impl Decode for Version {
 
 /// The verdict on a named property that the workload cannot test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum UntestedVerdict {
     /// The exit status stays 0.
     Passes,

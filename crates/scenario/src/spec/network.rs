@@ -4,11 +4,11 @@ use super::super::decode::object;
 use super::distribution::{DistSpec, FileRef};
 use crate::kernel::time::Span;
 use crate::network::Connections;
-use crate::scenario::values::containers::OrNever;
-use crate::scenario::values::containers::{Mechanism, OrUnlimited};
-use crate::scenario::values::names::Selector;
-use crate::scenario::values::numbers::Fraction;
-use crate::scenario::values::scalars::Throughput;
+use crate::values::containers::OrNever;
+use crate::values::containers::{Mechanism, OrUnlimited};
+use crate::values::names::Selector;
+use crate::values::numbers::Fraction;
+use crate::values::scalars::Throughput;
 
 /// The distribution of a link's one-way delay.
 pub type Delay = DistSpec<Span>;
@@ -87,7 +87,7 @@ object! {
     check check_link;
 }
 
-fn check_link(link: &Link, node: &crate::scenario::syntax::json::Node, cx: &mut super::super::errors::Errors) {
+fn check_link(link: &Link, node: &crate::syntax::json::Node, cx: &mut super::super::errors::Errors) {
     if link.from.is_some() != link.to.is_some() {
         cx.error(&node.origin, "`from` and `to` must be set together");
     }

@@ -4,8 +4,8 @@ use super::super::decode::{Decode, words};
 use super::super::errors::{Errors, suggestion};
 use super::super::shared_schema;
 use super::{Map, Spec};
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::syntax::path_lookup;
+use crate::syntax::json::{Node, Value};
+use crate::syntax::path_lookup;
 
 words! {
     /// Where a value comes from.
@@ -29,13 +29,13 @@ const OTHER_DELAYS: [&str; 5] =
 
 impl Spec {
     /// Returns the origin declared for `path` or for its nearest ancestor.
-    pub(crate) fn value_origin(&self, path: &str) -> Option<ValueOrigin> {
+    pub fn value_origin(&self, path: &str) -> Option<ValueOrigin> {
         let ancestors = self.origins.iter().filter(|(ancestor, _)| is_within(path, ancestor));
         ancestors.max_by_key(|(ancestor, _)| ancestor.len()).map(|(_, origin)| *origin)
     }
 
     /// Returns the paths of the assumed delays, on which all latencies of a setting depend.
-    pub(crate) fn assumed_delays(&self) -> Vec<&str> {
+    pub fn assumed_delays(&self) -> Vec<&str> {
         let is_delay = |path: &str| {
             DELAYS_WITH_DEFAULTS
                 .iter()
@@ -68,7 +68,7 @@ fn is_within(path: &str, ancestor: &str) -> bool {
 
 /// Removes the entries of the scenario's `origins` field that an override of `path` makes obsolete. The new value then
 /// counts as given by the user, rather than as assumed or measured.
-pub(crate) fn invalidate_origins(tree: &mut Node, path: &str) {
+pub fn invalidate_origins(tree: &mut Node, path: &str) {
     let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else {
         return;
     };
@@ -107,7 +107,7 @@ pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Er
 
 impl Map<ValueOrigin> {
     /// Sets the origin of a path.
-    pub(crate) fn set(&mut self, path: &str, origin: ValueOrigin) {
+    pub fn set(&mut self, path: &str, origin: ValueOrigin) {
         match self.0.iter_mut().find(|(existing, _)| existing == path) {
             Some((_, stored)) => *stored = origin,
             None => self.0.push((path.into(), origin)),
@@ -115,16 +115,16 @@ impl Map<ValueOrigin> {
     }
 
     /// Returns the path and value of an override that sets these origins.
-    pub(crate) fn to_override(&self) -> (String, String) {
+    pub fn to_override(&self) -> (String, String) {
         ("origins".into(), self.encode().to_string())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::scenario::errors::Errors;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use crate::errors::Errors;
+    use crate::load;
+    use crate::source::Memory;
 
     /// Loads a scenario and returns the assumed delays of each setting.
     fn load_assumed_delays(fields: &str, overrides: &[(&str, &str)]) -> Result<Vec<String>, Errors> {

@@ -8,9 +8,9 @@ use super::cluster::ItemValue;
 use super::script::Action;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::Map;
-use crate::scenario::values::names::{Name, parse_name};
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::Map;
+use crate::values::names::{Name, parse_name};
 
 object! {
     /// The expected result of a step.

@@ -8,9 +8,9 @@ use serde_json::{Value as Json, json};
 use super::super::decode::{Decode, Definitions, form, words, wrong};
 use super::super::errors::Errors;
 use super::{Action, Scalar, Spec};
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::Map;
-use crate::scenario::values::names::{Name, parse_name};
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::Map;
+use crate::values::names::{Name, parse_name};
 
 const PREFIX: &str = "policy:";
 

@@ -9,9 +9,9 @@ use crate::kernel::time::Span;
 pub use crate::protocol::config::{
     Fanout, Hedge, HedgePercentile, HedgeSamples, NotFoundPolicy, ReadConfig, ReadErrorPolicy, ReadOrder,
 };
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::containers::OrUnlimited;
-use crate::scenario::values::numbers::Fraction;
+use crate::syntax::json::{Node, Value};
+use crate::values::containers::OrUnlimited;
+use crate::values::numbers::Fraction;
 
 mod written {
     use super::*;

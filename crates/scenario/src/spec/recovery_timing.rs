@@ -5,9 +5,9 @@ use serde_json::{Value as Json, json};
 use super::super::decode::{Decode, Definitions, object, words};
 use super::super::errors::Errors;
 use crate::kernel::time::Span;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::values::names::Name;
-use crate::scenario::values::scalars::parse_duration;
+use crate::syntax::json::{Node, Value};
+use crate::values::names::Name;
+use crate::values::scalars::parse_duration;
 
 object! {
     /// The moment at which the cluster has recovered from a step.
@@ -20,7 +20,7 @@ object! {
 
 /// The file representation of `after`: a step name, and whether to wait for recovery from that step.
 #[derive(Clone, Debug, PartialEq)]
-pub struct AfterRepr(pub Option<Name>, pub bool);
+pub(crate) struct AfterRepr(pub Option<Name>, pub bool);
 
 impl Decode for AfterRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
@@ -55,7 +55,7 @@ object! {
 
 /// The file representation of `duration`: the latest end of the load, and how long the load continues after recovery.
 #[derive(Clone, Debug, PartialEq)]
-pub struct DurationRepr(pub Option<Span>, pub Option<Span>);
+pub(crate) struct DurationRepr(pub Option<Span>, pub Option<Span>);
 
 impl Decode for DurationRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {

@@ -16,9 +16,9 @@ use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Quorum;
 use crate::protocol::disk::DiskFate;
-use crate::scenario::syntax::json::Node;
-use crate::scenario::values::containers::{Map, OrNever};
-use crate::scenario::values::names::{Name, Selector, parse_name};
+use crate::syntax::json::Node;
+use crate::values::containers::{Map, OrNever};
+use crate::values::names::{Name, Selector, parse_name};
 use crate::workload::config::ContextRule;
 
 object! {
@@ -90,7 +90,7 @@ macro_rules! actions {
 
         impl Action {
             /// The field names of all actions. A step has exactly one of them.
-            pub(in crate::scenario) const NAMES: &[&str] = &[$( stringify!($field) ),+];
+            pub const NAMES: &[&str] = &[$( stringify!($field) ),+];
 
             fn decode_form(fields: &Fields<'_>, cx: &mut Errors) -> Option<Action> {
                 let mut action = None;
@@ -168,6 +168,7 @@ actions! {
 }
 
 /// A pattern for all faults. It keeps a `match` over the other actions exhaustive.
+#[macro_export]
 macro_rules! any_fault {
     () => {
         Action::Crash(_)
@@ -181,10 +182,10 @@ macro_rules! any_fault {
             | Action::Load(_)
     };
 }
-pub(crate) use any_fault;
+pub use any_fault;
 
 /// The selectors of an action, by shared or mutable reference.
-pub(crate) enum Targets<Nodes, Between, End> {
+pub enum Targets<Nodes, Between, End> {
     /// The action has no selector, but may name single nodes.
     None,
     Nodes(Nodes),
@@ -310,16 +311,16 @@ impl Action {
         self.kind() == ActionKind::Operation
     }
 
-    pub(crate) fn targets(&self) -> Targets<&Selector, &Option<Vec<Selector>>, &Option<Selector>> {
+    pub fn targets(&self) -> Targets<&Selector, &Option<Vec<Selector>>, &Option<Selector>> {
         targets!(self)
     }
 
-    pub(crate) fn targets_mut(&mut self) -> Targets<&mut Selector, &mut Option<Vec<Selector>>, &mut Option<Selector>> {
+    pub fn targets_mut(&mut self) -> Targets<&mut Selector, &mut Option<Vec<Selector>>, &mut Option<Selector>> {
         targets!(self)
     }
 
     /// Returns the action's `nodes` field, if it has one.
-    pub(crate) fn nodes(&self) -> Option<&Selector> {
+    pub fn nodes(&self) -> Option<&Selector> {
         match self.targets() {
             Targets::Nodes(nodes) => Some(nodes),
             Targets::Links { .. } | Targets::None => None,
@@ -327,7 +328,7 @@ impl Action {
     }
 
     /// Returns `None` unless the action is a fault.
-    pub(crate) fn facts(&self) -> Option<&'static FaultFacts> {
+    pub fn facts(&self) -> Option<&'static FaultFacts> {
         match self.kind() {
             ActionKind::Fault(facts) => Some(facts),
             ActionKind::Operation | ActionKind::Command | ActionKind::Other => None,
@@ -335,7 +336,7 @@ impl Action {
     }
 
     /// Returns whether the action is a fault of which `fact` holds.
-    pub(crate) fn is_fault_that(&self, fact: impl Fn(&FaultFacts) -> bool) -> bool {
+    pub fn is_fault_that(&self, fact: impl Fn(&FaultFacts) -> bool) -> bool {
         self.facts().is_some_and(fact)
     }
 
@@ -350,7 +351,7 @@ impl Action {
     }
 
     /// Returns whether the action makes some nodes completely unresponsive to others while it lasts.
-    pub(crate) fn is_outage(&self) -> bool {
+    pub fn is_outage(&self) -> bool {
         self.is_fault_that(FaultFacts::is_outage)
     }
 
@@ -448,7 +449,7 @@ object! {
 
 impl Replicate {
     /// Returns N and the replica count for each of `regions`. The list is empty without per-region replication.
-    pub(crate) fn replica_counts(&self, regions: &[String]) -> (u32, Vec<u32>) {
+    pub fn replica_counts(&self, regions: &[String]) -> (u32, Vec<u32>) {
         match &self.per_region {
             None => (self.n, Vec::new()),
             Some(per_region) => (

@@ -3,8 +3,8 @@
 use super::super::decode::object;
 use super::distribution::FileRef;
 use super::expect::{Scalar, Where};
-use crate::scenario::values::containers::OneOrMany;
-use crate::scenario::values::names::Name;
+use crate::values::containers::OneOrMany;
+use crate::values::names::Name;
 
 object! {
     /// The metrics and figures to present in the results.

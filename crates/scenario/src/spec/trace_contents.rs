@@ -7,18 +7,17 @@ use serde_json::Value as Json;
 use super::super::decode::{Decode, Definitions};
 use super::super::errors::Errors;
 use super::clients::{Arrival, Mix};
-use crate::scenario::syntax::json::Node;
+use crate::syntax::json::Node;
 
 /// A summary of a trace.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct TraceContents {
-    pub(crate) rows: usize,
+    pub rows: usize,
     /// The number of rows for each kind of operation.
-    pub(crate) operations: Mix,
+    pub operations: Mix,
     pub(crate) has_client_ids: bool,
     /// The keys in the trace, or `None` if there are too many to compare with the keys of other clients.
-    pub(crate) keys: Option<Vec<String>>,
+    pub keys: Option<Vec<String>>,
 }
 
 /// The file representation of `arrival`, which never includes the trace summary.

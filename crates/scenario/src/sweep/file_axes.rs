@@ -3,12 +3,12 @@
 use serde_json::Value as Json;
 
 use super::points_of;
-use crate::scenario::decode::Decode;
-use crate::scenario::errors::Errors;
-use crate::scenario::shorthand::normalize;
-use crate::scenario::spec::{Axis, Sweep};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::values::quantity::same_label;
+use crate::decode::Decode;
+use crate::errors::Errors;
+use crate::shorthand::normalize;
+use crate::spec::{Axis, Sweep};
+use crate::syntax::json::Node;
+use crate::values::quantity::same_label;
 
 /// The file's original axes, or `None` if no override changes the sweep.
 #[derive(Clone, Debug, Default)]
@@ -16,7 +16,7 @@ pub(crate) struct FileAxes(Option<Vec<Axis>>);
 
 impl FileAxes {
     /// Records the axes of `tree`, to which `overrides` must not have been applied yet.
-    pub fn new(tree: &Node, overrides: &[(String, String)], schema: &Json) -> FileAxes {
+    pub(crate) fn new(tree: &Node, overrides: &[(String, String)], schema: &Json) -> FileAxes {
         let is_sweep_path =
             |path: &str| path.split('.').next().is_some_and(|first| first.eq_ignore_ascii_case("sweep"));
         FileAxes(overrides.iter().any(|(path, _)| is_sweep_path(path)).then(|| {
@@ -28,7 +28,7 @@ impl FileAxes {
     }
 
     /// Returns whether the file defines this axis, possibly with different values.
-    pub fn contains(&self, axis: &Axis) -> bool {
+    pub(crate) fn contains(&self, axis: &Axis) -> bool {
         self.0
             .as_ref()
             .is_none_or(|axes| axes.iter().any(|original| original.name == axis.name && original.path == axis.path))
@@ -36,7 +36,7 @@ impl FileAxes {
 
     /// Returns the points that overrides have removed from the file's axes, formatted like `r=1`. `axes` are the axes
     /// after the overrides.
-    pub fn dropped_points(&self, axes: &[Axis]) -> Vec<String> {
+    pub(crate) fn dropped_points(&self, axes: &[Axis]) -> Vec<String> {
         self.0.iter().flatten().filter_map(|original| points_dropped_from(axes, original)).flatten().collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Expands a sweep into the Cartesian product of its axes. The last axis varies fastest.
 
-pub(crate) mod combinations;
+pub mod combinations;
 pub(super) mod file_axes;
 
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub fn is_column(name: &str) -> bool {
 
 /// Returns a free name for an axis that clashes with a built-in column, so that adding a column never invalidates a
 /// scenario.
-pub(crate) fn disambiguate_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+pub fn disambiguate_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{name}_axis");
     while is_column(&name) || is_taken(&name) {
         name.push_str("_axis");
@@ -52,12 +52,12 @@ pub(crate) fn disambiguate_name(name: &str, is_taken: impl Fn(&str) -> bool) -> 
 }
 
 /// Returns an axis name as written in the scenario, without the suffix that avoids a clash with a column.
-pub(crate) fn original_axis_name(axis: &str) -> &str {
+pub fn original_axis_name(axis: &str) -> &str {
     axis.strip_suffix("_axis").filter(|name| is_column(name)).unwrap_or(axis)
 }
 
 /// Finds the axis that `name` refers to among the axis names in results. `name` may be the name in the scenario file.
-pub(crate) fn find_axis<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn find_axis<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let is_match = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
     // Prefer an exact match, and then the longest name. If the user has axes `seed` and `seed_axis`, the first was
     // renamed to `seed_axis_axis`.
@@ -66,7 +66,7 @@ pub(crate) fn find_axis<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>)
 
 /// Returns the name and path of each axis that sets a single field. A path into a client group is listed twice: by the
 /// group's name and by its index.
-pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
+pub fn axis_paths(base: &Spec) -> Vec<(String, String)> {
     let mut entries = Vec::new();
     for (name, path) in base.sweep.axes.iter().filter_map(|axis| Some((&axis.name.0, axis.path.as_ref()?))) {
         entries.push((name.clone(), path.clone()));
@@ -86,7 +86,7 @@ pub(crate) fn find_axis_by_dotted_path<'a>(path: &str, axes: &'a [(String, Strin
 }
 
 /// Resolves the name or path of an axis to its name. A name takes precedence, and unknown text is returned unchanged.
-pub(crate) fn resolve_axis(name_or_path: &str, base: &Spec) -> String {
+pub fn resolve_axis(name_or_path: &str, base: &Spec) -> String {
     if find_axis(name_or_path, base.sweep.axes.iter().map(|axis| &*axis.name)).is_some() {
         return name_or_path.into();
     }

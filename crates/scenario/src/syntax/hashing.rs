@@ -11,17 +11,17 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::json::{self, Entry, Node};
-use crate::scenario::errors::Errors;
-use crate::scenario::text::{crlf_to_lf, lone_cr_to_lf};
+use crate::errors::Errors;
+use crate::text::{crlf_to_lf, lone_cr_to_lf};
 
 /// Hashes the text of a data file.
-pub(crate) fn hash_data_file(text: &str) -> u128 {
+pub fn hash_data_file(text: &str) -> u128 {
     xxh3_128(crlf_to_lf(text).as_bytes())
 }
 
 /// The overrides of a scenario, serialized for hashing.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Overrides {
+pub struct Overrides {
     /// Each path with its value as compact JSON.
     compact: Vec<u8>,
     /// Each path with its value as it was typed, which versions before 0.14 hashed.
@@ -69,7 +69,7 @@ impl Overrides {
 
 /// A scenario as JSON without whitespace, comments, trailing commas, `show` and `addresses`.
 #[derive(Clone)]
-pub(crate) struct CompactText(String);
+pub struct CompactText(String);
 
 impl CompactText {
     pub fn new(scenario: &Node) -> CompactText {
@@ -93,7 +93,7 @@ fn is_addresses(field: &str) -> bool {
 }
 
 /// Returns a scenario's text as results store it. The addresses of the user's machines stay in the user's own file.
-pub(crate) fn without_addresses(text: &str) -> String {
+pub fn without_addresses(text: &str) -> String {
     without_field(text, &is_addresses)
 }
 
@@ -161,8 +161,8 @@ fn without_field(text: &str, is_field: &dyn Fn(&str) -> bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::source::Memory;
-    use crate::scenario::{Loaded, load};
+    use crate::source::Memory;
+    use crate::{Loaded, load};
 
     const SCENARIO: &str = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 },
         "network": { "within_region": { "samples": { "file": "delays.csv" } } } }"#;

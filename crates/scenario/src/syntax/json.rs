@@ -12,8 +12,8 @@ use jsonc_parser::common::{Range, Ranged};
 use jsonc_parser::errors::ParseErrorKind;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 
-use crate::scenario::errors::Errors;
-use crate::scenario::text::{escape_control_chars, lone_cr_to_lf};
+use crate::errors::Errors;
+use crate::text::{escape_control_chars, lone_cr_to_lf};
 
 /// The maximum input size in bytes.
 pub const MAX_BYTES: usize = 64 << 20;
@@ -135,7 +135,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut Node> {
+    pub fn get_mut(&mut self, name: &str) -> Option<&mut Node> {
         let Value::Map(entries) = &mut self.value else { return None };
         entries.iter_mut().find(|entry| entry.name == name).map(|entry| &mut entry.node)
     }
@@ -267,7 +267,7 @@ pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
 }
 
 /// Returns the child selected by one path segment.
-pub(crate) fn child<'a>(node: &'a Node, segment: &str) -> Option<&'a Node> {
+pub fn child<'a>(node: &'a Node, segment: &str) -> Option<&'a Node> {
     match &node.value {
         Value::Map(entries) if segment == "*" && entries.len() == 1 => Some(&entries[0].node),
         Value::Map(entries) => entries.iter().find(|entry| entry.name == segment).map(|entry| &entry.node),

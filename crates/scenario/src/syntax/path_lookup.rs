@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::scenario::syntax::json::{Node, Value, child, find_item};
+use crate::syntax::json::{Node, Value, child, find_item};
 
 /// Returns the value at `path`.
 pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {

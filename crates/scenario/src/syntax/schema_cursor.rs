@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 /// The subschemas that may describe the value at one path. A choice has several.
 #[derive(Clone)]
-pub(crate) struct SchemaCursor<'a> {
+pub struct SchemaCursor<'a> {
     root: &'a Json,
     pub schemas: Vec<&'a Json>,
     /// The names of the `$defs` types among the subschemas.

@@ -2,10 +2,10 @@
 
 use serde_json::{Value as Json, json};
 
+use crate::decode::{Decode, Definitions, wrong};
+use crate::errors::{Errors, nearest, suggestion};
 use crate::kernel::time::Span;
-use crate::scenario::decode::{Decode, Definitions, wrong};
-use crate::scenario::errors::{Errors, nearest, suggestion};
-use crate::scenario::syntax::json::{Node, Value};
+use crate::syntax::json::{Node, Value};
 
 impl<T: Decode> Decode for Option<T> {
     const KEEPS_NULL: bool = true;

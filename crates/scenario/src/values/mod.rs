@@ -3,5 +3,5 @@
 pub mod containers;
 pub mod names;
 pub mod numbers;
-pub(crate) mod quantity;
+pub mod quantity;
 pub mod scalars;

@@ -6,9 +6,9 @@ use std::ops::Deref;
 
 use serde_json::{Value as Json, json};
 
-use crate::scenario::decode::{Decode, Definitions, from_text, wrong};
-use crate::scenario::errors::Errors;
-use crate::scenario::syntax::json::{Node, Value};
+use crate::decode::{Decode, Definitions, from_text, wrong};
+use crate::errors::Errors;
+use crate::syntax::json::{Node, Value};
 
 /// An identifier of at most 64 characters: a letter followed by letters, digits, `_` and `-`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,7 +110,7 @@ pub fn parse_select(text: &str) -> Result<Select, String> {
         Some(("client", rest)) => Select::Client(to_name(rest)?),
         Some(("replicas", rest)) if !rest.is_empty() => Select::Replicas(rest.to_string()),
         Some((kind, _)) => {
-            let hint = crate::scenario::errors::suggestion(kind, ["rack", "region", "replicas", "client"]);
+            let hint = crate::errors::suggestion(kind, ["rack", "region", "replicas", "client"]);
             return Err(format!("invalid selector {text:?}{hint}"));
         }
         None => match text {

@@ -1,23 +1,24 @@
 //! Parses and decodes unitless numbers: factors, fractions, counts and seeds.
 
 use serde_json::{Value as Json, json};
+use std::ops::{Range, RangeInclusive};
 
 use super::quantity::{self, ParseContext, QuantityError};
-use crate::scenario::decode::{Decode, Definitions, wrong};
-use crate::scenario::errors::Errors;
-use crate::scenario::input_error::InputError;
-use crate::scenario::syntax::json::{Node, Value};
+use crate::decode::{Decode, Definitions, wrong};
+use crate::errors::Errors;
+use crate::input_error::InputError;
+use crate::syntax::json::{Node, Value};
 
 const PERCENTAGE_PATTERN: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
 
 /// Parses a non-negative number in any supported notation, or a percentage.
-pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
+pub fn parse_number(text: &str) -> Result<f64, InputError> {
     let number = quantity::parse_number(text, ParseContext::default());
     number.map(|number| number.to_f64()).map_err(|error| error.to_input_error(text, "number", "a non-negative number"))
 }
 
 /// Parses an integer in any supported notation: `1000000`, `1e6`, `1_000_000`, `20.0`.
-pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
+pub fn parse_count(text: &str) -> Result<u64, InputError> {
     let count = quantity::parse_count(text, quantity::DecimalMark::Unknown);
     count.map_err(|error| error.to_input_error(text, "count", "an integer from 0 to 2^64−1"))
 }
@@ -233,6 +234,24 @@ impl Decode for Seeds {
     }
     fn schema(_: &mut Definitions) -> Json {
         json!({ "oneOf": [{ "type": "integer", "minimum": 1 }, { "type": "string", "pattern": "^[0-9]+\\.\\.[0-9]+$" }] })
+    }
+}
+
+impl From<u64> for Seeds {
+    fn from(count: u64) -> Seeds {
+        Seeds::Count(count)
+    }
+}
+
+impl From<RangeInclusive<u64>> for Seeds {
+    fn from(range: RangeInclusive<u64>) -> Seeds {
+        Seeds::Range(*range.start(), *range.end())
+    }
+}
+
+impl From<Range<u64>> for Seeds {
+    fn from(range: Range<u64>) -> Seeds {
+        if range.is_empty() { Seeds::Count(0) } else { Seeds::Range(range.start, range.end - 1) }
     }
 }
 

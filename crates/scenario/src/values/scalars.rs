@@ -8,13 +8,13 @@ use super::containers::OrUnlimited;
 use super::quantity::{
     self, DURATION_SYNTAX, Dimension, ParseContext, RATE_SYNTAX, SIZE_SYNTAX, THROUGHPUT_SYNTAX, TIME_UNITS,
 };
+use crate::decimal::{Decimal, Inexact};
+use crate::decode::{Decode, Definitions, from_text, wrong};
+use crate::errors::Errors;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::decimal::{Decimal, Inexact};
-use crate::scenario::decode::{Decode, Definitions, from_text, wrong};
-use crate::scenario::errors::Errors;
-use crate::scenario::input_error::InputError;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::text::excerpt;
+use crate::syntax::json::{Node, Value};
+use crate::text::excerpt;
 
 /// The patterns that the schema offers to editors. [`quantity`] accepts more spellings.
 const NUMBER_PATTERN: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";
@@ -380,7 +380,7 @@ mod tests {
     #[test]
     fn numeric_token_parses_as_murmur3_token() {
         let token = |text: &str| {
-            let node = Node::new(Value::Number(text.into()), crate::scenario::syntax::json::Origin::Nowhere);
+            let node = Node::new(Value::Number(text.into()), crate::syntax::json::Origin::Nowhere);
             Token::decode(&node, &mut Errors::default()).map(|token| token.0.0)
         };
         assert_eq!(token("0"), Some(0xffff_ffff_ffff_ffff));

@@ -4,10 +4,10 @@
 //! changes no digest.
 
 use super::{SeedResult, Seeds};
-use crate::check::Property;
-use crate::check::audit::Auditor;
-use crate::check::expectation::{Expectation, Subject};
-use crate::check::properties::PropertyGroup;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::audit::Auditor;
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::check::properties::PropertyGroup;
 
 const INITIAL_AUDITED_SEEDS: u64 = 20;
 const AUDIT_INTERVAL: u64 = 10;
@@ -22,7 +22,7 @@ pub(super) const fn is_scheduled(position: u64) -> bool {
 
 impl Seeds {
     /// Returns whether the next seed, which has these runs, is one of the first to fail and has not been audited.
-    pub(crate) fn needs_audit(&self, runs: &[SeedResult]) -> bool {
+    pub fn needs_audit(&self, runs: &[SeedResult]) -> bool {
         self.failing_seeds < AUDITED_FAILING_SEEDS && runs.iter().any(|run| !run.broken.is_empty() && !run.is_audited)
     }
 }

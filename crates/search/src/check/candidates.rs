@@ -16,7 +16,7 @@ use crate::version::MergeRule;
 use crate::workload::config::ContextRule;
 
 /// Pairs of a scenario path and a value, as `--set` takes them.
-pub(crate) type Overrides = Vec<(String, String)>;
+pub type Overrides = Vec<(String, String)>;
 
 /// A possible cause of a harm.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,7 +28,7 @@ pub(crate) struct CandidateCause {
 
 impl CandidateCause {
     /// Combines several candidates into one that removes all their causes.
-    pub fn combine<'a>(candidates: impl IntoIterator<Item = &'a CandidateCause>) -> CandidateCause {
+    pub(crate) fn combine<'a>(candidates: impl IntoIterator<Item = &'a CandidateCause>) -> CandidateCause {
         let (descriptions, overrides): (Vec<&str>, Vec<Overrides>) = candidates
             .into_iter()
             .map(|candidate| (candidate.description.as_str(), candidate.overrides.clone()))

@@ -19,7 +19,7 @@ pub(super) enum Cause {
 
 impl Cause {
     /// Describes the cause. Returns `None` for a mere symptom such as a timeout, which explains nothing.
-    pub const fn description(self) -> Option<&'static str> {
+    pub(super) const fn description(self) -> Option<&'static str> {
         Some(match self {
             Cause::Loss(LossCause::LastWriteWins) => "last-write-wins kept another write with a higher timestamp",
             Cause::Loss(LossCause::ClockCollision) => {
@@ -62,7 +62,7 @@ impl Cause {
 pub(super) struct Causes(pub Vec<(Cause, u64)>);
 
 impl Causes {
-    pub fn merge(&mut self, other: &Causes) {
+    pub(super) fn merge(&mut self, other: &Causes) {
         for &(cause, events) in &other.0 {
             match self.0.iter_mut().find(|(existing, _)| *existing == cause) {
                 Some((_, existing)) => *existing += events,
@@ -72,7 +72,7 @@ impl Causes {
     }
 
     /// Returns the cause with the most events; the first one on a tie.
-    pub fn most_common(&self) -> Option<(Cause, u64)> {
+    pub(super) fn most_common(&self) -> Option<(Cause, u64)> {
         self.0.iter().rev().copied().filter(|(_, events)| *events > 0).max_by_key(|(_, events)| *events)
     }
 }

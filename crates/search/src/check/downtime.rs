@@ -21,7 +21,7 @@ pub(super) enum FailureDomain {
 
 /// Which members were down at the same time, in one run or in several.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Downtime {
+pub struct Downtime {
     /// The maximum number of members that were crashed or paused at the same time.
     pub max_down: usize,
     /// Whether all members of a domain were ever down together.

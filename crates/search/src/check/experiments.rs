@@ -43,7 +43,7 @@ enum Variation {
 
 /// One run of an experiment.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Trial {
+pub struct Trial {
     seed: u64,
     /// The setting's label on each axis.
     setting: Vec<String>,
@@ -55,7 +55,7 @@ pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<HarmAmo
 
 /// How much the experiments find out about each harm.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Depth {
+pub enum Depth {
     /// Only whether it occurs without faults.
     NeedForFaults,
     CauseAndFix,
@@ -84,7 +84,7 @@ struct HarmUnderTest<'a> {
 
 impl Check<'_> {
     /// Runs a trial and returns its harms, or `None` if its changes make the scenario invalid or the run fails.
-    pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<HarmAmounts> {
+    pub fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<HarmAmounts> {
         let changes = if let Variation::Set(overrides) = &trial.variation { &overrides[..] } else { &[] };
         let changed;
         let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
@@ -114,7 +114,7 @@ impl Check<'_> {
     }
 
     /// Searches for the causes of each kind of harm in its worst setting. Returns the number of runs used.
-    pub(crate) fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], depth: Depth, run: &RunTrials<'_>) -> u64 {
+    pub fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], depth: Depth, run: &RunTrials<'_>) -> u64 {
         let mut experiments = Experiments { run, results: BTreeMap::new(), budget: MIN_BUDGET.max(seeds.runs) };
         let mut cases = self.harms_under_test(seeds, harms);
         // Each step is taken for all harms before the next, so that one harm does not use up the budget.

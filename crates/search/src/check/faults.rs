@@ -17,7 +17,7 @@ use crate::scenario::spec::{CrashScope, Spec};
 
 /// The faults tried in one or more runs.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct TriedFaults {
+pub struct TriedFaults {
     /// The number of runs that tried each kind.
     pub runs: BTreeMap<FaultKind, u64>,
     /// The number of faults and membership changes, with or without an effect.
@@ -45,7 +45,7 @@ struct ActivePeriod {
 
 /// A class of faults that no run tried.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct UntriedFault {
+pub struct UntriedFault {
     pub key: String,
     pub description: String,
     pub remedy: Remedy,

@@ -18,7 +18,7 @@ use crate::version::MergeRule;
 /// How often a harm occurred, and how many operations it could have affected. `operations` is 0 for a harm that does
 /// not apply to operations.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct HarmAmount {
+pub struct HarmAmount {
     pub events: u64,
     pub operations: u64,
 }
@@ -39,7 +39,7 @@ impl Sum for HarmAmount {
 
 /// The amount of each kind of harm.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct HarmAmounts(pub [HarmAmount; CheckHarmKind::ALL.len()]);
+pub struct HarmAmounts(pub [HarmAmount; CheckHarmKind::ALL.len()]);
 
 impl HarmAmounts {
     /// Measures each harm in a run. Returns `None` if the run did not keep its measurements.
@@ -63,7 +63,7 @@ pub(super) struct MeasuredRun<'a> {
 
 impl MeasuredRun<'_> {
     /// Returns the amount of a harm, or `None` if the run did not measure it.
-    pub fn amount(&self, kind: CheckHarmKind) -> Option<HarmAmount> {
+    pub(super) fn amount(&self, kind: CheckHarmKind) -> Option<HarmAmount> {
         let EventCount { count, mut operations } =
             kind.events(&|metric| self.measured.value(metric, &Scope::default()).number())?;
         // A check reports the fraction among only those reads that the session guarantee covers.
@@ -75,7 +75,7 @@ impl MeasuredRun<'_> {
     }
 
     /// Returns whether the run could have shown a harm, so that a count of zero is meaningful.
-    pub fn could_show(&self, kind: CheckHarmKind, amount: HarmAmount) -> bool {
+    pub(super) fn could_show(&self, kind: CheckHarmKind, amount: HarmAmount) -> bool {
         let has_operations = amount.operations > 0 || kind.declaration().denominator == Denominator::StoredData;
         has_operations
             && match kind {
@@ -88,7 +88,7 @@ impl MeasuredRun<'_> {
     }
 
     /// Divides the events of a harm among their recorded causes.
-    pub fn causes(&self, kind: CheckHarmKind, events: u64) -> Causes {
+    pub(super) fn causes(&self, kind: CheckHarmKind, events: u64) -> Causes {
         let count = |metric| self.number(metric) as u64;
         let mut causes = match kind {
             LostWrites => {

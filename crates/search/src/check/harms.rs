@@ -40,9 +40,12 @@ pub struct CheckHarm {
     pub command: String,
     /// The entries to add to `expect` so that this harm fails the check, as JSON.
     pub assertion: String,
-    pub(crate) has_recorded_cause: bool,
-    pub(crate) fix: Option<Fix>,
-    pub(crate) fault_free: FaultFreeTotals,
+    #[doc(hidden)]
+    pub has_recorded_cause: bool,
+    #[doc(hidden)]
+    pub fix: Option<Fix>,
+    #[doc(hidden)]
+    pub fault_free: FaultFreeTotals,
 }
 
 impl CheckHarm {
@@ -58,14 +61,15 @@ impl CheckHarm {
 
     /// Returns a key for finding the setting in which a kind of harm is worst: the number of affected runs, then the
     /// number of occurrences.
-    pub(crate) fn severity(&self) -> (u64, u64) {
+    #[doc(hidden)]
+    pub fn severity(&self) -> (u64, u64) {
         (self.runs_with, self.total)
     }
 }
 
 /// Overrides that removed a harm, with its event counts in some runs before and after.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Fix {
+pub struct Fix {
     pub overrides: Overrides,
     pub runs: u64,
     pub before: u64,
@@ -74,7 +78,7 @@ pub(crate) struct Fix {
 
 /// The totals of one harm in the runs without faults.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct FaultFreeTotals {
+pub struct FaultFreeTotals {
     pub runs: u64,
     pub amount: HarmAmount,
 }
@@ -120,7 +124,7 @@ pub(super) struct HarmTotals {
 
 impl HarmTotals {
     /// Counts the harms of one run.
-    pub fn from_run(setting: String, run: &MeasuredRun<'_>, faults: &TriedFaults) -> HarmTotals {
+    pub(super) fn from_run(setting: String, run: &MeasuredRun<'_>, faults: &TriedFaults) -> HarmTotals {
         let mut harms = HarmTotals { setting, runs: 1, ..HarmTotals::default() };
         let seed = run.result.seed;
         let has_faults = run.config.steps.iter().any(|step| is_fault(&step.action));
@@ -153,7 +157,7 @@ impl HarmTotals {
     }
 
     /// Merges in later runs of the same setting.
-    pub fn merge(&mut self, other: &HarmTotals) {
+    pub(super) fn merge(&mut self, other: &HarmTotals) {
         self.setting.clone_from(&other.setting);
         self.runs += other.runs;
         self.unsettled_runs += other.unsettled_runs;
@@ -169,13 +173,13 @@ impl HarmTotals {
     }
 
     /// Returns whether some run could have shown this harm.
-    pub fn could_show(&self, kind: CheckHarmKind) -> bool {
+    pub(super) fn could_show(&self, kind: CheckHarmKind) -> bool {
         self.tallies.contains_key(&kind)
     }
 
     /// Returns the harms that occurred, with only their recorded causes. `command` gives the command that repeats a
     /// seed.
-    pub fn observed(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
+    pub(super) fn observed(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
         let observed = self.tallies.iter().filter_map(|(&kind, tally)| {
             let seed = tally.first_seed?;
             let cause = tally.recorded_cause();

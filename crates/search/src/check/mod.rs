@@ -5,7 +5,7 @@
 //! result does not depend on how many were simulated in parallel.
 
 mod audit;
-pub(crate) mod candidates;
+pub mod candidates;
 mod causes;
 mod downtime;
 mod experiments;
@@ -16,19 +16,16 @@ mod result;
 mod setting_verdicts;
 mod survey;
 mod totals;
-pub(crate) mod wire;
+pub mod wire;
 
 use crate::cluster::notice::{Notice, NoticeKind};
 use std::sync::Arc;
 
-pub use super::harms::CheckHarmKind;
-use super::harms::forbidden::ForbiddenHarm;
-use super::plan::Campaign;
-use super::runs::facts::Fact;
-use super::runs::result::{Checks, RunResult};
-use crate::check::Property;
-use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
-use crate::check::expectation::Subject;
+pub use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::forbidden::ForbiddenHarm;
+use crate::campaign::plan::Campaign;
+use crate::campaign::runs::facts::Fact;
+use crate::campaign::runs::result::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
 use crate::scenario::generate::swarm::Swarm;
@@ -36,20 +33,23 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::syntax::json::Node;
-pub(crate) use candidates::Overrides;
-pub(crate) use experiments::Depth;
-pub(crate) use faults::UntriedFault;
+pub use candidates::Overrides;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
+use dynamo_sim_core::check::expectation::Subject;
+pub use experiments::Depth;
+pub use faults::UntriedFault;
 pub use harms::CheckHarm;
-pub(crate) use harms::Fix;
+pub use harms::Fix;
 use result::evaluate_seed;
-pub(crate) use result::{SIMULATOR_BUG, is_cross_seed};
+pub use result::{SIMULATOR_BUG, is_cross_seed};
 pub use result::{SeedResult, Violation};
-pub(crate) use setting_verdicts::SettingVerdict;
-pub(crate) use survey::Survey;
-pub(crate) use totals::Failure;
+pub use setting_verdicts::SettingVerdict;
+pub use survey::Survey;
+pub use totals::Failure;
 pub use totals::{Outcome, Row, Seeds};
 
-pub(crate) const ADDED_FAULTS_NOTICE: &str =
+pub const ADDED_FAULTS_NOTICE: &str =
     "the scenario has no faults, so random faults are added; pass --as-is to run it unchanged";
 
 /// The default range of seeds.
@@ -59,7 +59,7 @@ pub const SEEDS: (u64, u64) = (1, 1_000);
 const SEEDS_FOR_COVERAGE: u64 = 1_000;
 
 /// Simulates one run, given its configuration and setting number. Returns the failure message if the simulator fails.
-pub(crate) type Simulator<'a> = dyn Fn(&RunConfig, u32, &Arc<Checks>) -> Result<RunResult, String> + Sync + 'a;
+pub type Simulator<'a> = dyn Fn(&RunConfig, u32, &Arc<Checks>) -> Result<RunResult, String> + Sync + 'a;
 
 /// Applies a checking function to a batch of seeds in parallel, and returns the results in seed order.
 pub type Together<'a> = dyn Fn(&[u64], &(dyn Fn(u64) -> Result<Vec<SeedResult>, String> + Sync)) -> Vec<Result<Vec<SeedResult>, String>>
@@ -109,9 +109,9 @@ impl<'a> Check<'a> {
     /// Plans a check of an inclusive range of seeds. `loaded` is the scenario of the first seed.
     ///
     /// # Errors
-    /// Fails if this build cannot evaluate an expectation, or there would be more than [`MAX_RUNS`](super::MAX_RUNS)
+    /// Fails if this build cannot evaluate an expectation, or there would be more than [`MAX_RUNS`](crate::campaign::MAX_RUNS)
     /// runs.
-    pub(crate) fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
+    pub fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The built-in profile's notices would describe only the random setting of the first seed.
         let scenario_notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
@@ -133,7 +133,7 @@ impl<'a> Check<'a> {
     }
 
     /// Runs and checks one seed in each setting.
-    pub(crate) fn check_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
+    pub fn check_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let is_requested =
             !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
         let is_audited =
@@ -142,14 +142,17 @@ impl<'a> Check<'a> {
     }
 
     /// Runs a seed with the simulator's self-tests (the audit), which show whether its failure is a simulator bug.
-    pub(crate) fn audit_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
+    pub fn audit_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         self.run_seed(seed, simulate, true)
     }
 
     /// Returns the number of user-written expectations that the check evaluates.
-    pub(crate) fn user_expectation_count(&self) -> usize {
-        let judged =
-            self.campaign.expectations.iter().filter(|expectation| !super::nines::refers_to_nines(expectation));
+    pub fn user_expectation_count(&self) -> usize {
+        let judged = self
+            .campaign
+            .expectations
+            .iter()
+            .filter(|expectation| !crate::campaign::nines::refers_to_nines(expectation));
         judged.count() - usize::from(self.swarm.has_added_properties())
     }
 
@@ -181,7 +184,7 @@ impl<'a> Check<'a> {
     }
 
     /// Returns the configuration of a seed's run in the setting with this description.
-    pub(crate) fn config(&self, seed: u64, setting: &str) -> Option<RunConfig> {
+    pub fn config(&self, seed: u64, setting: &str) -> Option<RunConfig> {
         let seed_scenario = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
         let settings = &seed_scenario.as_ref().unwrap_or(&self.campaign.loaded).settings;
         let setting =
@@ -190,7 +193,7 @@ impl<'a> Check<'a> {
     }
 
     /// Returns the scenario of a seed's run in a setting, after applying `overrides`.
-    pub(crate) fn spec(&self, seed: u64, setting: u32, overrides: &[(String, String)]) -> Option<Spec> {
+    pub fn spec(&self, seed: u64, setting: u32, overrides: &[(String, String)]) -> Option<Spec> {
         let labels = axis_labels(&self.campaign.loaded.settings.get(setting as usize)?.values);
         Some(self.changed_scenario(seed, &labels, overrides)?.settings.first()?.spec.single(seed))
     }
@@ -207,7 +210,7 @@ impl<'a> Check<'a> {
     }
 
     /// Returns the user's expectations that a setting does not guarantee, by property or metric, with the first reason.
-    pub(crate) fn unguaranteed(&self) -> Vec<(String, &'static str)> {
+    pub fn unguaranteed(&self) -> Vec<(String, &'static str)> {
         let mut found: Vec<(String, &'static str)> = Vec::new();
         for expectation in &self.campaign.expectations {
             for (position, setting) in expectation.settings.iter().enumerate() {
@@ -237,7 +240,7 @@ impl<'a> Check<'a> {
     }
 
     /// Returns the faults that none of these seeds tried.
-    pub(crate) fn untried_faults(&self, seeds: &Seeds) -> Vec<UntriedFault> {
+    pub fn untried_faults(&self, seeds: &Seeds) -> Vec<UntriedFault> {
         seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.faults.untried(&self.swarm))
     }
 

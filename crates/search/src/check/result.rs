@@ -15,9 +15,8 @@ use crate::campaign::verdicts::expect::asserted_properties;
 use crate::campaign::verdicts::missing_values::is_excluded;
 use crate::campaign::verdicts::sampling_caveats::unconfirmed_properties;
 use crate::campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
-use crate::check::expectation::{Expectation, Query, SeedAggregation, Subject};
+use dynamo_sim_core::check::expectation::{Expectation, Query, SeedAggregation, Subject};
 
-use crate::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{KeyId, NodeId};
@@ -28,6 +27,7 @@ use crate::protocol::plugin;
 use crate::scenario::Setting;
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
 
 /// The reason given when liveness properties cannot be checked.
 const NO_QUORUM_REASON: &str = "too few nodes are up at the end of the run to serve a read and a write; add `for` to the faults so that the \
@@ -93,7 +93,7 @@ pub struct SeedResult {
 }
 
 /// Returns whether an expectation is evaluated across seeds rather than per run.
-pub(crate) fn is_cross_seed(expectation: &Expectation) -> bool {
+pub fn is_cross_seed(expectation: &Expectation) -> bool {
     let must_break = matches!(expectation.subject, Subject::Property { must_break: true, .. });
     let spans_seeds =
         !matches!(expectation.over, None | Some(SeedAggregation::Each)) || must_break && expectation.over.is_none();
@@ -191,7 +191,7 @@ fn violated_keys(end: &RunOutcome) -> BTreeMap<Property, KeyId> {
 }
 
 /// The name of the violation that a run gets if the simulator itself fails.
-pub(crate) const SIMULATOR_BUG: &str = "a bug in dynamo-sim";
+pub const SIMULATOR_BUG: &str = "a bug in dynamo-sim";
 
 impl SeedResult {
     /// Creates the result of a run in which the simulator failed with the message `error`.

@@ -5,13 +5,13 @@ use crate::campaign::nines::refers_to_nines;
 use crate::campaign::plan::Campaign;
 use crate::campaign::runs::status::Status;
 use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
-use crate::check::Runs;
-use crate::check::expectation::{Expectation, Subject};
 use crate::scenario::sweep::describe;
+use dynamo_sim_core::check::Runs;
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
 
 /// The verdict on one setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct SettingVerdict {
+pub struct SettingVerdict {
     pub name: String,
     /// `None` if no expectation applies to the setting, or if one was not tested there.
     pub status: Option<Status>,

@@ -8,15 +8,15 @@ use super::harms::{CheckHarm, HarmTotals, HarmedRun};
 use super::result::{has_quorum_at_end, is_liveness};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::RunResult;
-use crate::check::{Property, PropertyResult};
 use crate::cluster::config::RunConfig;
 use crate::scenario::Setting;
 use crate::scenario::sweep::describe;
 use crate::version::Scheme;
+use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The harms, faults and relevant properties of one or more runs.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Survey {
+pub struct Survey {
     /// The harms by setting number. Harms of different settings are never summed.
     harms: BTreeMap<u32, HarmTotals>,
     pub faults: TriedFaults,

@@ -14,12 +14,12 @@ use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
 use crate::campaign::verdicts::missing_values::NO_FAULT_REASON;
 use crate::campaign::verdicts::untested;
 use crate::campaign::verdicts::untested::OpportunityCheck;
-use crate::check::expectation::{Expectation, Query};
+use dynamo_sim_core::check::expectation::{Expectation, Query};
 
-use crate::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict, evaluate};
 use crate::kernel::ids::KeyId;
 use crate::measure::MetricValue;
 use crate::protocol::coverage::CoveragePoint;
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict, evaluate};
 
 /// The number of runs with each outcome for one property.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -38,7 +38,7 @@ pub struct Row {
 
 /// A failing run.
 #[derive(Clone, Debug)]
-pub(crate) struct Failure {
+pub struct Failure {
     pub seed: u64,
     pub setting: String,
     pub setting_number: u32,
@@ -52,29 +52,29 @@ pub(crate) struct Failure {
 /// The running totals over all seeds checked so far.
 #[derive(Clone, Default)]
 pub struct Seeds {
-    pub(crate) rows: BTreeMap<Property, Row>,
-    pub(crate) failures: Vec<Failure>,
-    pub(crate) failing_seeds: u64,
+    pub rows: BTreeMap<Property, Row>,
+    pub failures: Vec<Failure>,
+    pub failing_seeds: u64,
     /// Runs in which the program failed.
     failed_runs: u64,
-    pub(crate) seeds: u64,
-    pub(crate) first_seed: Option<u64>,
-    pub(crate) last_seed: u64,
-    pub(crate) runs: u64,
-    pub(crate) audited_runs: u64,
+    pub seeds: u64,
+    pub first_seed: Option<u64>,
+    pub last_seed: u64,
+    pub runs: u64,
+    pub audited_runs: u64,
     events: u64,
     /// The total simulated time of all runs.
     simulated_ms: f64,
     /// For each inconclusive property or expectation: the number of runs, and the reason given by the first run.
-    pub(crate) inconclusive: BTreeMap<String, (u64, String)>,
+    pub inconclusive: BTreeMap<String, (u64, String)>,
     /// The first seed for each entry of `inconclusive`.
-    pub(crate) first_inconclusive_seeds: BTreeMap<String, u64>,
+    pub first_inconclusive_seeds: BTreeMap<String, u64>,
     /// The settings that had an inconclusive run.
     pub(super) inconclusive_settings: BTreeSet<u32>,
     /// By setting and bound: the number of runs excluded because they had no fault.
     excluded_runs: BTreeMap<(u32, String), u32>,
     /// By coverage point: the number of runs that reached it, and the total number of hits.
-    pub(crate) coverage: BTreeMap<CoveragePoint, (u64, u64)>,
+    pub coverage: BTreeMap<CoveragePoint, (u64, u64)>,
     hasher: xxhash_rust::xxh3::Xxh3Default,
     last_digest: u128,
     /// By setting, then by seed: the data for expectations over several seeds.
@@ -82,7 +82,7 @@ pub struct Seeds {
     /// By setting: the facts that say which expectations the runs together could have violated.
     opportunities: BTreeMap<u32, BTreeMap<Fact, FactValue>>,
     /// The combined survey of the runs that kept their measurements.
-    pub(crate) survey: Option<Survey>,
+    pub survey: Option<Survey>,
 }
 
 /// The values and findings of one run that expectations over several seeds need.
@@ -91,13 +91,13 @@ type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTree
 /// The overall verdict of a check.
 #[derive(Debug)]
 pub struct Outcome {
-    pub(crate) verdict: Status,
+    pub verdict: Status,
     /// The decisions on expectations over several seeds.
-    pub(crate) decisions: Vec<ExpectationDecision>,
+    pub decisions: Vec<ExpectationDecision>,
     /// The verdict on each setting, if there are several.
-    pub(crate) settings: Vec<SettingVerdict>,
+    pub settings: Vec<SettingVerdict>,
     /// Coverage points that no run reached.
-    pub(crate) unreached: Vec<CoveragePoint>,
+    pub unreached: Vec<CoveragePoint>,
     /// Whether every coverage point must be reached.
     coverage_needed: bool,
     checklist: Checklist,
@@ -180,7 +180,7 @@ impl Seeds {
     }
 
     /// Groups the failing runs by violated property, expectation or step, most frequent first.
-    pub(crate) fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
+    pub fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
         let mut by_name: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for failure in &self.failures {
             for violation in &failure.violations {
@@ -208,7 +208,7 @@ impl Seeds {
     }
 
     /// Returns the hash of all runs' digests in hex, or the run's own digest if there is only one.
-    pub(crate) fn digest(&self) -> String {
+    pub fn digest(&self) -> String {
         format!("{:032x}", if self.runs == 1 { self.last_digest } else { self.hasher.digest128() })
     }
 
@@ -288,7 +288,7 @@ impl Seeds {
     }
 
     /// Returns whether some run could have violated a property.
-    pub(crate) fn has_tested(&self, property: Property) -> bool {
+    pub fn has_tested(&self, property: Property) -> bool {
         self.opportunities.values().any(|facts| match facts.get(&Fact::Opportunities) {
             Some(FactValue::Opportunities(opportunities)) => opportunities.untested_reason(property).is_none(),
             _ => true,
@@ -333,7 +333,7 @@ impl Seeds {
 }
 
 impl Outcome {
-    pub(crate) fn omissions(&self) -> &[Omission] {
+    pub fn omissions(&self) -> &[Omission] {
         &self.checklist.omissions
     }
 

@@ -10,17 +10,17 @@ use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::late_writes::LateWrite;
 use crate::campaign::runs::opportunity::{LimitOpportunity, Need};
-use crate::check::expectation::{Query, QueryFilter};
-use crate::check::opportunities::Opportunities;
-use crate::check::{Property, PropertyResult};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, LossCause};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::coverage::{Coverage, CoveragePoint};
 use crate::scenario::generate::swarm::FaultKind;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// A value that can be sent to another process.
-pub(crate) trait Wire: Sized {
+pub trait Wire: Sized {
     fn write_to(&self, out: &mut Vec<u8>);
 
     /// Decodes a value. Returns `None` if the input is malformed.
@@ -28,7 +28,7 @@ pub(crate) trait Wire: Sized {
 }
 
 /// A cursor over the remaining input.
-pub(crate) struct Reader<'a> {
+pub struct Reader<'a> {
     pub bytes: &'a [u8],
     /// Interned strings. A `&'static str` is decoded by leaking it, and this set limits that to once per distinct
     /// string.
@@ -40,7 +40,7 @@ pub(crate) struct Reader<'a> {
 macro_rules! wire {
     ($type:ident { $($field:tt),+ }) => {
         const _: () = {
-            use $crate::campaign::check::wire::{Reader, Wire};
+            use $crate::check::wire::{Reader, Wire};
 
             impl Wire for $type {
                 fn write_to(&self, out: &mut Vec<u8>) {
@@ -56,7 +56,7 @@ macro_rules! wire {
     };
     ($type:ident $(<$($of:ident),+>)?: $( $variant:ident $(($($part:ident),+))? $({ $($field:ident),+ })? )|+) => {
         const _: () = {
-            use $crate::campaign::check::wire::{Reader, Wire};
+            use $crate::check::wire::{Reader, Wire};
 
             enum Tag { $($variant),+ }
 

@@ -3,22 +3,22 @@
 use std::collections::BTreeSet;
 
 use super::{Examiner, FirstViolation, Replay, is_same};
-use crate::campaign::check::CheckHarm;
-use crate::campaign::check::candidates::{
+use crate::campaign::harms::CheckHarmKind;
+use crate::check::CheckHarm;
+use crate::check::candidates::{
     CandidateCause, Overrides, configuration_weaknesses, finer_timestamps, joins_with_data, late_read_repair,
     no_retries,
 };
-use crate::campaign::harms::CheckHarmKind;
-use crate::check::Property;
 use crate::scenario::spec::Spec;
 use crate::trace::explain::{EQUAL_TIMESTAMPS, OWNERS_CHANGED, REPEATED_WRITE};
+use dynamo_sim_core::check::Property;
 
 /// The number of control runs, which repeat a script with other random delays.
 const CONTROL_RUNS: u64 = 4;
 
 /// Overrides that remove a violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Cure {
+pub struct Cure {
     pub overrides: Overrides,
     /// The number of violations of the property that the run still has.
     pub remaining: u64,

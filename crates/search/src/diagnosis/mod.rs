@@ -12,9 +12,6 @@ use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_while;
-use crate::campaign::shrink::case::{Candidate, observe, parse_candidate};
-use crate::campaign::shrink::record::Recorder;
-use crate::check::{Property, PropertyResult};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::{FaultResult, MembershipChangeResult, RunOutcome};
 use crate::kernel::ids::KeyId;
@@ -23,16 +20,19 @@ use crate::measure::humanize::timestamp;
 use crate::protocol::coverage::Coverage;
 use crate::scenario::source::Source;
 use crate::scenario::spec::{Expectation, Must, Spec};
+use crate::shrink::case::{Candidate, observe, parse_candidate};
+use crate::shrink::record::Recorder;
 use crate::trace::explain::{Cause, Explanation, TimedClause, UNKNOWN_MECHANISM, WriteTracker};
-pub(crate) use fixes::Cure;
+use dynamo_sim_core::check::{Property, PropertyResult};
+pub use fixes::Cure;
 use reduction::Reduction;
-pub(crate) use replay::Replay;
+pub use replay::Replay;
 
 const FAULT_BEGINS: &str = "a fault begins";
 
 /// What a check reports about its first violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Diagnosis {
+pub struct Diagnosis {
     /// One sentence per event, in chronological order.
     pub steps: Vec<String>,
     /// Whether the run has no faults, or a script with only the faults of `steps` has the violation.
@@ -84,7 +84,7 @@ impl Diagnosis {
 
 /// The first violation of a property in a run.
 #[derive(Clone, Debug)]
-pub(crate) struct FirstViolation {
+pub struct FirstViolation {
     /// The number of all violations of the property.
     pub count: u64,
     pub key: Option<KeyId>,
@@ -100,7 +100,7 @@ pub(crate) struct FirstViolation {
 
 /// Examines runs for violations of one property.
 #[derive(Clone, Copy)]
-pub(crate) struct Examiner<'a> {
+pub struct Examiner<'a> {
     pub files: &'a dyn Source,
     pub property: Property,
     pub is_stopped: &'a (dyn Fn() -> bool + Sync),

@@ -9,14 +9,14 @@ use std::ops::RangeInclusive;
 
 use super::Examiner;
 use super::replay::{Recording, Replay};
-use crate::campaign::shrink::MAX_SCRIPTED_REQUESTS;
-use crate::campaign::shrink::record::Request;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::DropReason;
 use crate::scenario::analysis::effects::Timeline;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{self, Name, Select, Step, Targets};
+use crate::shrink::MAX_SCRIPTED_REQUESTS;
+use crate::shrink::record::Request;
 use crate::trace::explain::Explanation;
 
 /// How much of the budget a script of the whole run takes, beyond the unit that each script takes.
@@ -54,7 +54,7 @@ pub(super) struct Reduction<'a> {
 impl Reduction<'_> {
     /// Returns the smallest script found within `budget`, if any has the violation, and the number of runs.
     /// `empty` is the script with all steps and no requests of client groups.
-    pub fn run(
+    pub(super) fn run(
         examiner: &Examiner<'_>,
         explanation: &Explanation,
         empty: Replay,

@@ -7,9 +7,6 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::{Examiner, FAULT_BEGINS, FirstViolation};
-use crate::campaign::shrink::case::{Candidate, is_seen_on_the_way};
-use crate::campaign::shrink::record::Recorder;
-use crate::campaign::shrink::{faults, requests, retries, script};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::{FaultResult, MembershipChangeResult};
 use crate::kernel::ids::{KeyId, OpId};
@@ -19,6 +16,9 @@ use crate::scenario::build::failures::expand_failures;
 use crate::scenario::build::{build_run_config, key_position};
 use crate::scenario::rules;
 use crate::scenario::spec::{Position, Spec};
+use crate::shrink::case::{Candidate, is_seen_on_the_way};
+use crate::shrink::record::Recorder;
+use crate::shrink::{faults, requests, retries, script};
 use crate::trace::explain::{Explanation, TimedClause};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
@@ -35,7 +35,7 @@ pub(super) struct Recording {
 
 /// A script of some of a run's steps and requests.
 #[derive(Clone)]
-pub(crate) struct Replay {
+pub struct Replay {
     pub(super) recording: Rc<Recording>,
     pub(super) removed_steps: BTreeSet<usize>,
     /// The operations of the client groups that the script repeats, each with the IDs of its requests.

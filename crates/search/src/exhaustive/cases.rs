@@ -8,19 +8,19 @@ use std::collections::BTreeSet;
 use super::clients::Clients;
 use super::faults::{AllowedFaults, FaultKindSet};
 use super::schedules::Session;
-use crate::check::probe::{MAX_PROBED_NODES, NodeMask};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::protocol::config::{Fanout, Quorum, WriteCoordinator};
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Position, Spec};
+use dynamo_sim_core::check::probe::{MAX_PROBED_NODES, NodeMask};
 
 /// The maximum number of keys in a search.
 const MAX_KEYS: usize = 32;
 
 /// A node that can take part in an execution.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Participant {
+pub struct Participant {
     /// The number of the key's replicas that the node owns.
     pub replica_count: usize,
     /// Nodes of the same class can be swapped without changing an execution.
@@ -30,7 +30,7 @@ pub(crate) struct Participant {
 }
 
 /// A key and its participating nodes, with a combination of clients.
-pub(crate) struct SearchCase {
+pub struct SearchCase {
     pub(super) position: Position,
     pub(super) clients: Clients,
     /// The key's owners in preference list order, followed by other nodes.
@@ -73,7 +73,7 @@ pub(super) struct CaseBuilder<'a> {
 impl CaseBuilder<'_> {
     /// Returns the cases, starting with those whose replicas are on the fewest nodes. The flag is true if keys were
     /// left out because there are more than `MAX_KEYS`.
-    pub fn build_cases(&self, all_clients: &[Clients]) -> Result<(Vec<SearchCase>, bool), InputError> {
+    pub(super) fn build_cases(&self, all_clients: &[Clients]) -> Result<(Vec<SearchCase>, bool), InputError> {
         let mut cases = Vec::new();
         let mut seen = BTreeSet::new();
         let mut key_count = 0;

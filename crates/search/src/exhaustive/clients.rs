@@ -31,12 +31,12 @@ pub(super) struct Clients {
 
 impl Role {
     /// Returns whether requests go only to owners of the key.
-    pub fn is_ring_aware(&self) -> bool {
+    pub(super) fn is_ring_aware(&self) -> bool {
         matches!(self.group.routing, Routing::RingAware(_))
     }
 
     /// Returns whether a session switches to another node only if its usual one is down.
-    pub fn is_sticky(&self) -> bool {
+    pub(super) fn is_sticky(&self) -> bool {
         match &self.group.routing {
             Routing::LoadBalancer(balancer) => balancer.pick == LoadBalancingStrategy::Sticky,
             Routing::RingAware(polling) => polling.order == ReplicaOrder::List,
@@ -45,7 +45,7 @@ impl Role {
     }
 
     /// Returns whether requests go to another region while all local nodes are down.
-    pub fn fails_over(&self) -> bool {
+    pub(super) fn fails_over(&self) -> bool {
         matches!(&self.group.routing, Routing::LoadBalancer(balancer) if balancer.among == Among::Near && balancer.failover == Failover::Nearest)
     }
 
@@ -109,7 +109,7 @@ fn contactable_nodes(group: &ClientGroup, region: Option<&String>, names: &NameT
 impl Clients {
     /// Returns every combination of a writing role, optionally another role that writes its keys, and optionally
     /// another role that reads them.
-    pub fn combinations(spec: &Spec, names: &NameTable) -> Vec<Clients> {
+    pub(super) fn combinations(spec: &Spec, names: &NameTable) -> Vec<Clients> {
         let mut combinations = Vec::new();
         for groups in spec.groups_by_shared_keys() {
             let roles: Vec<_> =
@@ -138,20 +138,20 @@ impl Clients {
         combinations
     }
 
-    pub fn role(&self, session: Session) -> &Role {
+    pub(super) fn role(&self, session: Session) -> &Role {
         match (session, &self.other_writer, &self.other_reader) {
             (Session::Ben, Some(role), _) | (Session::Cleo, _, Some(role)) => role,
             _ => &self.writer,
         }
     }
 
-    pub fn roles(&self) -> [&Role; 3] {
+    pub(super) fn roles(&self) -> [&Role; 3] {
         Session::ALL.map(|session| self.role(session))
     }
 
     /// Returns whether an operation of `session` may begin while one of the first writer is in flight. A group's
     /// `one_at_a_time` prevents that only within the group.
-    pub fn may_overlap(&self, session: Session) -> bool {
+    pub(super) fn may_overlap(&self, session: Session) -> bool {
         let first = &self.writer.group;
         let group = &self.role(session).group;
         group.name != first.name || !first.one_at_a_time && (first.count > 1 || first.may_overlap())

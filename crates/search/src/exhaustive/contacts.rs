@@ -4,12 +4,18 @@ use super::execution::{Choice, Onset, OutageKind, Phase};
 use super::quorums::{mask_contains, mask_from_indices, mask_indices};
 use super::schedules::Operation;
 use super::successors::Successors;
-use crate::check::probe::NodeMask;
 use crate::kernel::time::Span;
+use dynamo_sim_core::check::probe::NodeMask;
 
 impl Successors<'_> {
     /// Returns the possible phases for the next operation, one for each node that its client may contact.
-    pub fn next_phases(&self, at: Span, operation: Operation, node_hashes: &[u64], is_last_read: bool) -> Vec<Phase> {
+    pub(super) fn next_phases(
+        &self,
+        at: Span,
+        operation: Operation,
+        node_hashes: &[u64],
+        is_last_read: bool,
+    ) -> Vec<Phase> {
         let case = self.case;
         let role = self.case.clients.role(operation.client);
         let stopped = self

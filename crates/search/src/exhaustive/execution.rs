@@ -3,16 +3,16 @@
 //! Nodes are identified by their index among the participants of the execution's case.
 
 use super::schedules::{NextStart, Operation, Session};
-use crate::check::probe::NodeMask;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::workload::OpKind;
+use dynamo_sim_core::check::probe::NodeMask;
 
 /// The reason why a node is unreachable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum OutageKind {
+pub enum OutageKind {
     Down(DiskFate),
     /// The node is on the far side of a partition, with all nodes that are partitioned in the same phase.
     Partitioned,
@@ -23,7 +23,7 @@ pub(crate) enum OutageKind {
 
 /// When an outage begins, relative to its operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Onset {
+pub enum Onset {
     Sudden,
     /// Early enough for the failure detector to notice.
     Detected,
@@ -37,7 +37,7 @@ pub(crate) enum Onset {
 ///
 /// A message is identified by its leg and by the replica that sends or receives it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Choice {
+pub enum Choice {
     /// A read prefers this replica.
     ReadFrom(usize),
     /// A write is forwarded or relayed to this node.
@@ -152,7 +152,7 @@ impl Choice {
 
 /// An operation, or the gap before or after one.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Phase {
+pub struct Phase {
     pub at: Span,
     /// The operation and the node that its client contacts; `None` for a gap.
     pub operation: Option<(Operation, usize)>,
@@ -232,7 +232,7 @@ pub(super) struct OpenOutage {
 
 impl OpenOutage {
     /// Returns the nodes that become reachable when this outage ends. `all` lists the open outages.
-    pub fn nodes(self, all: &[OpenOutage]) -> impl Iterator<Item = usize> {
+    pub(super) fn nodes(self, all: &[OpenOutage]) -> impl Iterator<Item = usize> {
         let is_in_partition =
             move |other: &OpenOutage| other.kind == OutageKind::Partitioned && other.phase == self.phase;
         all.iter()
@@ -243,7 +243,7 @@ impl OpenOutage {
 
 /// A sequence of phases on one case.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Execution {
+pub struct Execution {
     /// The index among the scope's cases, which determines the key and the clients.
     pub case: usize,
     /// Never empty. Executions that extend another share its earlier phases.

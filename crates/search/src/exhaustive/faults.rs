@@ -8,7 +8,7 @@ use crate::scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
 
 /// A bit set of fault kinds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct FaultKindSet(u32);
+pub struct FaultKindSet(u32);
 
 impl FaultKindSet {
     /// An extra bit for a wipe, in which a node loses its disk but keeps running. It is needed because
@@ -51,7 +51,7 @@ pub(super) struct AllowedFaults {
 }
 
 impl AllowedFaults {
-    pub fn new(spec: &Spec, chaos: &Chaos, names: &NameTable) -> AllowedFaults {
+    pub(super) fn new(spec: &Spec, chaos: &Chaos, names: &NameTable) -> AllowedFaults {
         use FaultKind::*;
         let skewed_groups =
             spec.clients.iter().filter(|group| may_skew(chaos, group)).map(|group| group.name.0.clone()).collect();
@@ -98,22 +98,22 @@ impl AllowedFaults {
     }
 
     /// Returns the allowed kinds as a report names them, with a wipe counted as a lost disk.
-    pub fn reported_kinds(&self) -> FaultKindSet {
+    pub(super) fn reported_kinds(&self) -> FaultKindSet {
         let wipe =
             if self.all_kinds.has_wipe() { FaultKindSet::single(FaultKind::LostDisk) } else { FaultKindSet::default() };
         FaultKindSet(self.all_kinds.0 & !FaultKindSet::WIPE.0).union(wipe)
     }
 
-    pub fn may_skew(&self, group: &ClientGroup) -> bool {
+    pub(super) fn may_skew(&self, group: &ClientGroup) -> bool {
         self.all_kinds.contains(FaultKind::Skew) && self.skewed_groups.contains(&group.name.0)
     }
 
-    pub fn for_node(&self, node: NodeId) -> FaultKindSet {
+    pub(super) fn for_node(&self, node: NodeId) -> FaultKindSet {
         self.by_node[node.index()]
     }
 
     /// Returns the spares that may join.
-    pub fn joiners(chaos: &Chaos, names: &NameTable) -> Vec<NodeId> {
+    pub(super) fn joiners(chaos: &Chaos, names: &NameTable) -> Vec<NodeId> {
         let join = if chaos.present.0 > 0.0 { chaos.join.as_on() } else { None };
         let Some(join) = join else { return Vec::new() };
         let selected = names.nodes_of(&join.among);

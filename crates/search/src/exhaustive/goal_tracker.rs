@@ -67,7 +67,7 @@ pub(super) struct GoalTracker<'a> {
 }
 
 impl<'a> GoalTracker<'a> {
-    pub fn new(scope: &'a Scope) -> GoalTracker<'a> {
+    pub(super) fn new(scope: &'a Scope) -> GoalTracker<'a> {
         let goal_schedules = |goal: &Goal| {
             scope.cases.iter().map(|case| schedules_for(goal.property, &case.clients, scope.traits)).collect()
         };
@@ -90,11 +90,11 @@ impl<'a> GoalTracker<'a> {
     }
 
     /// Returns the open goals with their indices.
-    pub fn open_goals(&self) -> impl Iterator<Item = (usize, &Goal)> {
+    pub(super) fn open_goals(&self) -> impl Iterator<Item = (usize, &Goal)> {
         self.goals.iter().enumerate().filter(|(index, _)| self.outcomes[*index].is_none())
     }
 
-    pub fn record_outcome(&mut self, goal: usize, outcome: GoalOutcome) {
+    pub(super) fn record_outcome(&mut self, goal: usize, outcome: GoalOutcome) {
         if self.outcomes[goal].is_none() {
             self.outcomes[goal] = Some(outcome);
             self.refresh_caches();
@@ -119,12 +119,12 @@ impl<'a> GoalTracker<'a> {
         })
     }
 
-    pub fn checks(&self, selection: CheckSelection) -> &Arc<Checks> {
+    pub(super) fn checks(&self, selection: CheckSelection) -> &Arc<Checks> {
         &self.checks[selection.index()]
     }
 
     /// Returns the lookahead for the operations of an execution, optionally followed by `extra`.
-    pub fn lookahead(&mut self, execution: &Execution, extra: Option<Operation>) -> Arc<Lookahead> {
+    pub(super) fn lookahead(&mut self, execution: &Execution, extra: Option<Operation>) -> Arc<Lookahead> {
         let mut key = execution.case as u128;
         for phase in &execution.phases {
             if let Some((operation, _)) = phase.operation {

@@ -5,9 +5,9 @@ use crate::campaign::plan::Campaign;
 use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::verdicts::checklist::Handling;
-use crate::check::expectation::{Expectation, Query, Subject};
-use crate::check::{Property, PropertyResult};
 use crate::scenario::spec::Spec;
+use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
+use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
 const CLIENT_VISIBLE_PROPERTIES: [Property; 12] = [
@@ -43,7 +43,7 @@ pub(crate) enum Assertion {
 
 /// A property that the search tries to violate.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Goal {
+pub struct Goal {
     pub property: Property,
     /// The metric that must be zero, such as a count of stale reads, if the scenario bounds that metric instead of
     /// naming the property.
@@ -52,7 +52,7 @@ pub(crate) struct Goal {
 }
 
 /// Returns whether an expectation is a numeric limit, rather than a property or a harm that must not occur.
-pub(crate) fn is_sla(expectation: &Expectation) -> bool {
+pub fn is_sla(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Metric { .. })
         && (0..expectation.settings.len()).all(|index| ForbiddenHarm::of(expectation, index).is_none())
 }

@@ -12,16 +12,16 @@ use super::traffic::{Traffic, TrafficObserver};
 use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::check::PropertyResult;
-use crate::check::opportunities::Opportunities;
-use crate::check::probe::{Probe, ProbeReport};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
+use dynamo_sim_core::check::PropertyResult;
+use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_core::check::probe::{Probe, ProbeReport};
 
 /// The result of the search for one goal.
 #[derive(Clone, Debug)]
-pub(crate) enum GoalOutcome {
+pub enum GoalOutcome {
     /// A counterexample. No execution with fewer faults violates the goal.
     Violated {
         execution: Execution,
@@ -34,7 +34,7 @@ pub(crate) enum GoalOutcome {
 }
 
 /// An execution that is waiting to be run.
-pub(crate) struct Job {
+pub struct Job {
     pub(super) execution: Execution,
     /// The state in which the last phase begins.
     pub(super) start_state: Arc<State>,
@@ -44,7 +44,7 @@ pub(crate) struct Job {
 }
 
 #[derive(Default)]
-pub(crate) struct JobResult {
+pub struct JobResult {
     pub(super) report: ProbeReport,
     pub(super) traffic: Traffic,
     pub(super) digest: u128,

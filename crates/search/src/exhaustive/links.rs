@@ -16,7 +16,7 @@ const LOSSY_LEGS: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadRequest
 
 impl Successors<'_> {
     /// Returns the ways to lose more messages of the last operation. The first choice of each is the loss.
-    pub fn message_losses(&self, start_state: &State, node_hashes: &[u64]) -> Vec<Choices> {
+    pub(super) fn message_losses(&self, start_state: &State, node_hashes: &[u64]) -> Vec<Choices> {
         let Some((operation, via)) = self.execution.last_phase().operation else { return Vec::new() };
         if self.is_covered_without_faults(operation) || self.is_contact_disconnected() {
             return Vec::new();
@@ -50,7 +50,7 @@ impl Successors<'_> {
     }
 
     /// Returns whether the last operation goes to a node whose links lose everything.
-    pub fn is_contact_disconnected(&self) -> bool {
+    pub(super) fn is_contact_disconnected(&self) -> bool {
         let Some((_, via)) = self.execution.last_phase().operation else { return false };
         self.outages.iter().any(|outage| outage.node == via && outage.kind == OutageKind::Disconnected)
     }

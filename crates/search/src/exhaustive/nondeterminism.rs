@@ -8,11 +8,11 @@ use super::execution::Choice;
 use super::quorums::{Quorums, mask_contains, mask_from_indices, mask_indices};
 use super::schedules::{NextStart, Operation};
 use super::successors::{Choices, Successors};
-use crate::check::probe::NodeMask;
 use crate::network::Leg;
 use crate::protocol::config::{Fanout, NotFoundPolicy};
 use crate::protocol::level::{required_in_region, required_responses};
 use crate::workload::OpKind;
+use dynamo_sim_core::check::probe::NodeMask;
 
 const fn includes_read(operation: Operation) -> bool {
     matches!(operation.kind, OpKind::Get | OpKind::Update)
@@ -88,7 +88,7 @@ impl Successors<'_> {
 
     /// If the last operation chose its read targets or its coordinator at random, returns the actual choices and all
     /// possible ones.
-    pub fn random_outcomes(&self, node_hashes: &[u64]) -> Option<(Choices, Vec<Choices>)> {
+    pub(super) fn random_outcomes(&self, node_hashes: &[u64]) -> Option<(Choices, Vec<Choices>)> {
         let (operation, via) =
             self.execution.last_phase().operation.filter(|(operation, _)| operation.next != NextStart::DuringUpdate)?;
         let joiner = if self.has_join() { self.case.joiner } else { None };
@@ -125,7 +125,7 @@ impl Successors<'_> {
     }
 
     /// Returns the late messages that may be added to the last operation, and the option to skip its read repair.
-    pub fn delay_choices(&self, node_hashes: &[u64]) -> Vec<Choices> {
+    pub(super) fn delay_choices(&self, node_hashes: &[u64]) -> Vec<Choices> {
         let Some((operation, _)) = self.execution.last_phase().operation else { return Vec::new() };
         let is_late =
             |leg: Leg| self.affected_nodes(|choice| matches!(choice, Choice::Late(chosen, _) if chosen == leg));
@@ -232,7 +232,7 @@ impl Successors<'_> {
     }
 
     /// Returns whether the last operation waited for one of its late messages, so that the delay changed nothing.
-    pub fn waited_for_late_message(&self) -> bool {
+    pub(super) fn waited_for_late_message(&self) -> bool {
         self.execution.last_phase().choices.iter().any(|choice| match choice {
             Choice::Late(Leg::WriteRequest, node) => {
                 self.report.write_responders.contains(node) && !self.report.was_in_flight

@@ -1,7 +1,7 @@
 //! Enumerates the sets of replicas that can answer an operation, keeping only one of each group of symmetric sets.
 
 use super::cases::Participant;
-use crate::check::probe::NodeMask;
+use dynamo_sim_core::check::probe::NodeMask;
 
 pub(super) struct Quorums<'a> {
     pub participants: &'a [Participant],
@@ -30,7 +30,7 @@ pub(super) fn mask_from_indices(indices: &[usize]) -> NodeMask {
 
 impl Quorums<'_> {
     /// Returns the subsets of `candidates` that give as many responses as the candidates in `reference` do.
-    pub fn equivalent_sets(&self, reference: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
+    pub(super) fn equivalent_sets(&self, reference: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
         let last_region = self.participants.iter().map(|participant| self.region(participant)).max();
         let mut remaining = vec![0; last_region.unwrap_or(0) + 1];
         for index in reference.iter().filter(|index| mask_contains(candidates, **index)) {

@@ -2,17 +2,17 @@
 
 use super::clients::Clients;
 use super::scope::ClusterTraits;
-use crate::check::Property;
 use crate::scenario::spec::Data;
 use crate::workload::OpKind;
 use crate::workload::config::ContextRule;
+use dynamo_sim_core::check::Property;
 
 /// The maximum number of operations in an execution.
 pub(super) const MAX_OPERATIONS: usize = 3;
 
 /// The sessions of an execution: two that write, and one that only reads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Session {
+pub enum Session {
     Ann,
     Ben,
     Cleo,
@@ -32,7 +32,7 @@ impl Session {
 
 /// When the next operation begins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum NextStart {
+pub enum NextStart {
     /// After this operation has completed.
     AfterCompletion,
     /// Once this operation's messages have arrived, except for late ones.
@@ -43,7 +43,7 @@ pub(crate) enum NextStart {
 
 /// An operation of a schedule.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Operation {
+pub struct Operation {
     pub client: Session,
     pub kind: OpKind,
     pub next: NextStart,

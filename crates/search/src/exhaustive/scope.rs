@@ -12,8 +12,6 @@ use super::scripted_faults::enable_scripted_faults;
 use super::timing::{MAX_EXPIRY_WAIT, Timing};
 use crate::campaign::plan::Campaign;
 use crate::campaign::verdicts::checklist::Handling;
-use crate::check::Property;
-use crate::check::assumptions::ViolatedPrecondition;
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::time::Span;
@@ -30,37 +28,39 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::source::{Edited, Source};
 use crate::scenario::spec::{Chaos, ClientGroup, Mechanism, Spec, Versioning};
 use crate::scenario::{Draft, Setting, load};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
 
 /// The default clients for a scenario that has none.
 const DEFAULT_CLIENTS: &str =
     r#"[{ "count": 2, "arrival": "closed", "mix": { "get": 1, "put": 1, "update": 1, "delete": 1 } }]"#;
 
 /// The search space of one setting.
-pub(crate) struct Scope {
+pub struct Scope {
     /// The scenario without a script, as a file.
     pub(super) file: ExecutionTemplate,
-    pub(crate) spec: Spec,
+    pub spec: Spec,
     files: Files,
     /// The run configuration of `spec`, holding everything that no execution changes.
     template: RunConfig,
     template_names: NameTable,
-    pub(crate) names: NameTable,
-    pub(crate) timing: Timing,
+    pub names: NameTable,
+    pub timing: Timing,
     /// The time that the cluster is given to settle.
     pub(super) settle: Span,
-    pub(crate) cases: Vec<SearchCase>,
+    pub cases: Vec<SearchCase>,
     pub(super) faults: AllowedFaults,
     pub(super) traits: ClusterTraits,
-    pub(crate) goals: Vec<Goal>,
+    pub goals: Vec<Goal>,
     /// The properties that cannot be tested because executions do not settle long enough (`settle`) for repairs to
     /// finish.
     pub(super) needs_longer_settle: Vec<Property>,
     /// Whether a base scenario provides clients, to be used if this one has none.
-    pub(crate) inherits_clients: bool,
+    pub inherits_clients: bool,
     /// How the search handles each expectation.
-    pub(crate) handlings: Vec<Handling>,
+    pub handlings: Vec<Handling>,
     /// Descriptions of the behaviours of this cluster and its clients that no execution covers.
-    pub(crate) uncovered: Vec<&'static str>,
+    pub uncovered: Vec<&'static str>,
 }
 
 /// The features of a cluster that determine which of its executions can differ.
@@ -170,12 +170,12 @@ impl Scope {
     }
 
     /// Returns the name of the participant with the given index in a case.
-    pub(crate) fn node_name(&self, case: usize, index: usize) -> &str {
+    pub fn node_name(&self, case: usize, index: usize) -> &str {
         &self.names.nodes[self.cases[case].nodes[index].index()].name
     }
 
     /// Builds the run configuration for the scenario of an execution.
-    pub(crate) fn build_config(&self, spec: &Spec) -> Result<RunConfig, InputError> {
+    pub fn build_config(&self, spec: &Spec) -> Result<RunConfig, InputError> {
         config_from_template(&self.template, &self.template_names, spec, &self.files)
     }
 
@@ -219,7 +219,7 @@ impl Scope {
     }
 
     /// Returns the fault kinds that executions may have.
-    pub(crate) fn fault_kinds(&self) -> FaultKindSet {
+    pub fn fault_kinds(&self) -> FaultKindSet {
         let may_join = self.cases.iter().any(|case| case.joiner.is_some());
         self.faults.reported_kinds().union(if may_join {
             FaultKindSet::single(FaultKind::MembershipChange)
@@ -230,7 +230,7 @@ impl Scope {
 
     /// Returns the names of the fault classes that `chaos` enables, if the search can try none of them. Otherwise
     /// returns an empty list. Slow nodes and bad links always count as tried, because executions include late messages.
-    pub(crate) fn untried_classes(&self, chaos: Option<&Chaos>) -> Vec<&'static str> {
+    pub fn untried_classes(&self, chaos: Option<&Chaos>) -> Vec<&'static str> {
         let Some(chaos) = chaos.filter(|chaos| chaos.present.0 > 0.0) else { return Vec::new() };
         let is_tried = self.fault_kinds() != FaultKindSet::default()
             || chaos.slow.as_on().is_some()

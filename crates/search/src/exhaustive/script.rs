@@ -9,8 +9,6 @@ use super::quorums::mask_indices;
 use super::schedules::{MAX_OPERATIONS, NextStart, Operation, Session};
 use super::scope::Scope;
 use super::timing::FALLBACK_WAIT;
-use crate::check::assumptions::Guarantee;
-use crate::check::probe::NodeMask;
 use crate::cluster::config::MessageOverride;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
@@ -20,14 +18,16 @@ use crate::scenario::build::DEFAULT_CLIENT_TIMEOUT;
 use crate::scenario::generate::execution_template::ExpectedOutcome;
 use crate::scenario::spec::*;
 use crate::workload::OpKind;
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::probe::NodeMask;
 
-pub(crate) const KEY: &str = "K";
+pub const KEY: &str = "K";
 
 /// A key with the same owners, for operations that are not part of the schedule.
 const OTHER_KEY: &str = "other";
 
 /// The client whose requests serve only to make the failure detector notice an outage.
-pub(crate) const PROBING_CLIENT: &str = "eve";
+pub const PROBING_CLIENT: &str = "eve";
 
 /// The time allowed for a join to complete once its data may move.
 const JOIN_DURATION: Span = Span::from_secs(60);
@@ -117,7 +117,7 @@ impl Scope {
     }
 
     /// Renders a scenario file that fails while the execution violates `goal`, and passes once the cluster is fixed.
-    pub(crate) fn render_file(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
+    pub fn render_file(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
         let name = goal.name();
         // A file may name a property that cannot hold only if it expects the violation.
         let must_break = goal.must_break() || matches!(spec.guarantee(goal.property), Guarantee::CannotHold(_));
@@ -130,7 +130,7 @@ impl Scope {
     }
 
     /// Maps each client of an execution to the name of its group.
-    pub(crate) fn client_groups(&self, execution: &Execution) -> BTreeMap<String, String> {
+    pub fn client_groups(&self, execution: &Execution) -> BTreeMap<String, String> {
         let clients = &self.cases[execution.case].clients;
         Session::ALL.map(|session| (session.name().into(), clients.role(session).group.name.0.clone())).into()
     }
@@ -138,7 +138,7 @@ impl Scope {
     /// Returns the node names on the two sides of the partition that begins in `phase`: first the far side, then the
     /// near side, which has the contacted node. Nodes outside the case could act as stand-ins, so they go to the far
     /// side if a stand-in is there, or if the contacted node is to be isolated.
-    pub(crate) fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
+    pub fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[execution.case];
         let partitioned: Vec<_> = execution.phases[phase]
             .choices
@@ -158,7 +158,7 @@ impl Scope {
     }
 
     /// Returns how much time passes in a gap, if it has a wait.
-    pub(crate) fn wait_duration(&self, execution: &Execution, gap: usize) -> Option<Span> {
+    pub fn wait_duration(&self, execution: &Execution, gap: usize) -> Option<Span> {
         let choices = &execution.phases[gap].choices;
         let explicit =
             choices.iter().find_map(|choice| if let Choice::Wait(time) = choice { Some(*time) } else { None })?;

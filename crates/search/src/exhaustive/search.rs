@@ -16,24 +16,24 @@ use super::schedules::NextStart;
 use super::scope::Scope;
 use super::state::{Granularity, State};
 use super::successors::Successors;
-use crate::check::opportunities::Opportunities;
-use crate::check::probe::hash_ordered;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
+use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_core::check::probe::hash_ordered;
 
 const BATCH_SIZE: usize = 32;
 
 /// The bounds on the search of each setting.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
+pub struct Limits {
     pub faults: u32,
     pub executions: u64,
 }
 
 /// The result of a search.
-pub(crate) struct SearchOutcome {
+pub struct SearchOutcome {
     /// The outcome of each goal, in the scope's order.
     pub outcomes: Vec<GoalOutcome>,
     pub executions: u64,
@@ -56,7 +56,7 @@ pub(crate) type Runner<'a> = dyn Fn(
     + 'a;
 
 /// The state of the exhaustive search of one setting.
-pub(crate) struct Search<'a> {
+pub struct Search<'a> {
     scope: &'a Scope,
     limits: Limits,
     pub(super) prunes: bool,

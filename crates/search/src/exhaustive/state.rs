@@ -6,7 +6,7 @@
 use super::cases::SearchCase;
 use super::execution::{Choice, Execution, OpenOutage, Phase};
 use super::scope::Scope;
-use crate::check::probe::{NodeState, ProbeReport, hash_ordered, hash_unordered};
+use dynamo_sim_core::check::probe::{NodeState, ProbeReport, hash_ordered, hash_unordered};
 
 /// The state in which a phase begins.
 pub(super) struct State {
@@ -25,13 +25,13 @@ pub(super) enum Granularity {
 }
 
 impl State {
-    pub fn initial(case_index: usize, case: &SearchCase) -> State {
+    pub(super) fn initial(case_index: usize, case: &SearchCase) -> State {
         let node_hashes = case.participants.iter().map(|participant| participant.class).collect();
         State { hash: case_index as u64, node_hashes, nodes: vec![NodeState::default(); case.nodes.len()] }
     }
 
     /// Computes the state at the end of an execution.
-    pub fn from_report(
+    pub(super) fn from_report(
         scope: &Scope,
         execution: &Execution,
         (report, outages): (&ProbeReport, &[OpenOutage]),
@@ -73,7 +73,7 @@ impl State {
     }
 
     /// Returns the node hashes for a phase that starts in this state, including its choices and the contacted node.
-    pub fn phase_node_hashes(&self, phase: &Phase) -> Vec<u64> {
+    pub(super) fn phase_node_hashes(&self, phase: &Phase) -> Vec<u64> {
         let mut node_hashes = self.node_hashes.clone();
         if let Some((_, via)) = phase.operation {
             node_hashes[via] = hash_ordered(&[node_hashes[via]]);
@@ -83,7 +83,7 @@ impl State {
     }
 
     /// Hashes a phase that starts in this state and has the given node hashes, with `extra` choices added.
-    pub fn phase_hash(&self, phase: &Phase, node_hashes: &[u64], extra: &[Choice]) -> u64 {
+    pub(super) fn phase_hash(&self, phase: &Phase, node_hashes: &[u64], extra: &[Choice]) -> u64 {
         let mut node_hashes = node_hashes.to_vec();
         add_choices(&mut node_hashes, extra);
         let mut global_hash = if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX };

@@ -12,12 +12,12 @@ use super::schedules::Operation;
 use super::scope::Scope;
 use super::state::State;
 use super::traffic::Traffic;
-use crate::check::probe::{NodeMask, NodeState, ProbeReport};
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::spec::Versioning;
 use crate::workload::OpKind;
+use dynamo_sim_core::check::probe::{NodeMask, NodeState, ProbeReport};
 
 /// Choices that are made together.
 pub(super) type Choices = Vec<Choice>;
@@ -40,7 +40,7 @@ pub(super) struct Successors<'a> {
 
 impl Successors<'_> {
     /// Returns the first node for each distinct hash in `among`, or all of them without pruning.
-    pub fn distinct_nodes(&self, among: NodeMask, node_hashes: &[u64]) -> Vec<usize> {
+    pub(super) fn distinct_nodes(&self, among: NodeMask, node_hashes: &[u64]) -> Vec<usize> {
         let mut nodes: Vec<usize> = Vec::new();
         for node in mask_indices(among) {
             if !self.prunes || !nodes.iter().any(|earlier| node_hashes[*earlier] == node_hashes[node]) {
@@ -50,17 +50,17 @@ impl Successors<'_> {
         nodes
     }
 
-    pub fn all_nodes(&self) -> NodeMask {
+    pub(super) fn all_nodes(&self) -> NodeMask {
         NodeMask::MAX >> (NodeMask::BITS as usize - self.case.nodes.len())
     }
 
     /// Returns the nodes that are unreachable.
-    pub fn unreachable_nodes(&self) -> NodeMask {
+    pub(super) fn unreachable_nodes(&self) -> NodeMask {
         self.outages.iter().fold(0, |mask, outage| mask | 1 << outage.node)
     }
 
     /// Returns the nodes affected by the last phase's choices that satisfy `predicate`.
-    pub fn affected_nodes(&self, predicate: impl Fn(Choice) -> bool) -> NodeMask {
+    pub(super) fn affected_nodes(&self, predicate: impl Fn(Choice) -> bool) -> NodeMask {
         let mut nodes = 0;
         for choice in &self.execution.last_phase().choices {
             if let Some(node) = choice.node()
@@ -73,22 +73,22 @@ impl Successors<'_> {
     }
 
     /// Returns whether the last operation is a final read that fault-free executions already try with every quorum.
-    pub fn is_covered_without_faults(&self, operation: Operation) -> bool {
+    pub(super) fn is_covered_without_faults(&self, operation: Operation) -> bool {
         self.prunes && self.is_last_read && self.scope.any_quorum_may_answer(self.case, operation)
     }
 
     /// For the final read, a fault at a replica matters only if the replica holds a write that the read could then miss.
-    pub fn is_irrelevant_to_last_read(&self, start_state: &State, node: usize) -> bool {
+    pub(super) fn is_irrelevant_to_last_read(&self, start_state: &State, node: usize) -> bool {
         self.prunes && self.is_last_read && !start_state.nodes[node].has_write
     }
 
     /// To avoid duplicates, faults are normally not added to an operation that already has late messages.
-    pub fn has_late_messages(&self) -> bool {
+    pub(super) fn has_late_messages(&self) -> bool {
         self.prunes && self.affected_nodes(|choice| matches!(choice, Choice::Late(..))) != 0
     }
 
     /// Returns whether a fault already affects `node` in the last phase, so that another would add nothing.
-    pub fn is_faulty(&self, node: usize) -> bool {
+    pub(super) fn is_faulty(&self, node: usize) -> bool {
         self.prunes && mask_contains(self.affected_nodes(|choice| choice.fault_kind().is_some()), node)
     }
 
@@ -97,13 +97,18 @@ impl Successors<'_> {
         !self.has_late_messages() && self.affected_nodes(|choice| matches!(choice, Choice::ReachableAfterRead(_))) == 0
     }
 
-    pub fn may_add_outage(&self, node: usize) -> bool {
+    pub(super) fn may_add_outage(&self, node: usize) -> bool {
         self.may_add_outages() && !self.is_faulty(node)
     }
 
     /// Returns the outages that may be added to the last operation. Unless `may_add_fault` is set, only those that
     /// widen its partition are returned.
-    pub fn operation_outages(&self, start_state: &State, node_hashes: &[u64], may_add_fault: bool) -> Vec<Choices> {
+    pub(super) fn operation_outages(
+        &self,
+        start_state: &State,
+        node_hashes: &[u64],
+        may_add_fault: bool,
+    ) -> Vec<Choices> {
         let Some((operation, via)) = self.execution.last_phase().operation else { return Vec::new() };
         let partition = self.execution.last_phase().choices.iter().find(|choice| choice.is_partition());
         if self.is_covered_without_faults(operation) || !self.may_add_outages() || !may_add_fault && partition.is_none()
@@ -141,7 +146,7 @@ impl Successors<'_> {
 
     /// Returns whether a write to a remote region may be relayed through `node`. A fault at that node would then keep
     /// the write from its whole region.
-    pub fn may_relay(&self, operation: Operation, node: usize) -> bool {
+    pub(super) fn may_relay(&self, operation: Operation, node: usize) -> bool {
         let region = |index: usize| self.case.participants[index].region;
         let relays = || mask_indices(self.affected_nodes(|choice| matches!(choice, Choice::ForwardTo(_))));
         self.scope.traits.relays_writes
@@ -154,7 +159,7 @@ impl Successors<'_> {
         node != via && self.case.participants[node].faults.contains(FaultKind::Cut)
     }
 
-    pub fn onsets(&self) -> Vec<Onset> {
+    pub(super) fn onsets(&self) -> Vec<Onset> {
         let mut onsets = vec![Onset::Sudden];
         if self.scope.timing.detection_time.is_some() {
             onsets.push(Onset::Detected);
@@ -190,7 +195,7 @@ impl Successors<'_> {
     }
 
     /// Returns the allowed crashes that differ in the data that the node loses.
-    pub fn distinct_crashes(&self, faults: FaultKindSet, state: &NodeState) -> Vec<DiskFate> {
+    pub(super) fn distinct_crashes(&self, faults: FaultKindSet, state: &NodeState) -> Vec<DiskFate> {
         let mut fates = Vec::new();
         for (disk, loses_more) in
             [(DiskFate::Kept, true), (DiskFate::TailLost, state.is_unflushed), (DiskFate::Lost, state.has_write)]
@@ -215,7 +220,7 @@ impl Successors<'_> {
     }
 
     /// Returns the skews of the last write's clock: ahead if another write follows, and behind if one came before.
-    pub fn clock_skews(&self, has_later_write: bool) -> Choices {
+    pub(super) fn clock_skews(&self, has_later_write: bool) -> Choices {
         let Some((operation, via)) =
             self.execution.last_phase().operation.filter(|(operation, _)| operation.kind != OpKind::Get)
         else {
@@ -247,7 +252,7 @@ impl Successors<'_> {
     }
 
     /// Returns the faults that may be added to the last gap.
-    pub fn gap_faults(&self, node_hashes: &[u64]) -> Choices {
+    pub(super) fn gap_faults(&self, node_hashes: &[u64]) -> Choices {
         let mut choices = Vec::new();
         let untouched = self.all_nodes() & !self.affected_nodes(|_| true);
         for node in self.distinct_nodes(if self.execution.phases.len() > 1 { untouched } else { 0 }, node_hashes) {
@@ -270,12 +275,12 @@ impl Successors<'_> {
         choices
     }
 
-    pub fn has_join(&self) -> bool {
+    pub(super) fn has_join(&self) -> bool {
         self.case.joiner.is_some_and(|node| self.execution.choices().any(|choice| choice == Choice::Join(node)))
     }
 
     /// Returns whether hints or tombstones may expire, or a join may make progress.
-    pub fn is_time_sensitive(&self) -> bool {
+    pub(super) fn is_time_sensitive(&self) -> bool {
         let timing = &self.scope.timing;
         let mut operations = self.execution.phases.iter().filter_map(|phase| phase.operation);
         let has_tombstones =
@@ -284,7 +289,7 @@ impl Successors<'_> {
     }
 
     /// Returns the non-fault choices for the last gap: waiting, or continuing one of the `open_outages`.
-    pub fn non_fault_gap_choices(&self, open_outages: &[OpenOutage]) -> Vec<Choices> {
+    pub(super) fn non_fault_gap_choices(&self, open_outages: &[OpenOutage]) -> Vec<Choices> {
         let touched = self.affected_nodes(|_| true);
         let mut alternatives = Vec::new();
         for outage in open_outages.iter().filter(|outage| !mask_contains(touched, outage.node)) {
@@ -307,7 +312,7 @@ impl Successors<'_> {
 
     /// If the execution ends by waiting for a join to complete, returns variants with shorter waits: one for each
     /// moment at which a node's view of the membership changes.
-    pub fn shorter_waits(&self) -> Vec<Execution> {
+    pub(super) fn shorter_waits(&self) -> Vec<Execution> {
         let phase = self.execution.last_phase();
         let pause = self.scope.timing.pause;
         let Some((Choice::Wait(None), others)) = phase.choices.split_last() else { return Vec::new() };

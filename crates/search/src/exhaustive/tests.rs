@@ -1,9 +1,9 @@
 //! Checks that the search makes every kind of choice, and that pruning does not change the minimum number of faults
 //! that violates a property.
 
-#[path = "../../../tests/commands/check/exhaustive/generator.rs"]
+#[path = "../../../../tests/commands/check/exhaustive/generator.rs"]
 mod drawn;
-#[path = "../../../tests/common/random.rs"]
+#[path = "../../../../tests/common/random.rs"]
 mod rng;
 mod scopes;
 

@@ -36,7 +36,7 @@ const MIN_FAST_MESSAGES: f64 = 0.01;
 
 /// The timing of an execution, derived from the shortest timeout of the cluster.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Timing {
+pub struct Timing {
     /// The delay of a message within a region.
     pub hop_delay: Span,
     /// Long enough for an operation's remaining messages to arrive.

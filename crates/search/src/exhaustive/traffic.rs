@@ -1,7 +1,6 @@
 //! Observes the details of a run that decide whether it is valid, and which faults within an update can follow it.
 
 use super::quorums::mask_from_indices;
-use crate::check::probe::NodeMask;
 use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
@@ -10,6 +9,7 @@ use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::Outcome;
 use crate::version::WriteId;
 use crate::workload::OpKind;
+use dynamo_sim_core::check::probe::NodeMask;
 use dynamo_sim_data::narration::names::parent_op;
 
 /// The get of an update.
@@ -43,7 +43,7 @@ pub(super) struct TrafficObserver<'a> {
 
 impl<'a> TrafficObserver<'a> {
     /// `nodes` lists the participants in index order.
-    pub fn new(key: KeyId, nodes: &'a [NodeId], prompt_latency: Span) -> TrafficObserver<'a> {
+    pub(super) fn new(key: KeyId, nodes: &'a [NodeId], prompt_latency: Span) -> TrafficObserver<'a> {
         TrafficObserver { key, nodes, prompt_latency, operation: None, latest_write: None, traffic: Traffic::default() }
     }
 

@@ -27,7 +27,7 @@ impl Successors<'_> {
     }
 
     /// Returns variants of the execution in which one of the last phase's outages begins only after the get.
-    pub fn postponed_outages(&self) -> Vec<Execution> {
+    pub(super) fn postponed_outages(&self) -> Vec<Execution> {
         if !self.may_split_update() {
             return Vec::new();
         }
@@ -51,7 +51,7 @@ impl Successors<'_> {
     }
 
     /// Returns the ways to end one outage after the get.
-    pub fn outage_endings(&self) -> Vec<Choices> {
+    pub(super) fn outage_endings(&self) -> Vec<Choices> {
         let has_succeeded = self.traffic.update_read.is_some_and(|read| read.has_succeeded);
         // The replicas agree during the first operation, so it does not matter which of them a get misses.
         let is_first_operation = self.execution.phases.len() == 2;
@@ -71,7 +71,7 @@ impl Successors<'_> {
     ///
     /// Such a loss differs from one before or after the update only if it makes a coordinator forget the counter that
     /// it has just used for a concurrent write.
-    pub fn losses_after_read(&self, start_state: &State, node_hashes: &[u64]) -> Vec<Choices> {
+    pub(super) fn losses_after_read(&self, start_state: &State, node_hashes: &[u64]) -> Vec<Choices> {
         let is_concurrent =
             self.execution.operations().iter().rev().take(2).any(|operation| operation.next == NextStart::DuringUpdate);
         let may_reuse_counter = is_concurrent && self.scope.traits.has_inexact_clocks;

@@ -23,7 +23,7 @@ use crate::workload::OpKind;
 
 /// Selects the simulated requests that correspond to one measured series.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RequestFilter {
+pub(super) struct RequestFilter {
     /// The kind of operation.
     pub kind: OpKind,
     /// The index of the client group; `None` for all groups.

@@ -14,7 +14,7 @@ pub(super) struct NormalEquations(Matrix);
 
 impl NormalEquations {
     /// Factorizes the equations. The columns of `rows` must be linearly independent, or `damping` must be positive.
-    pub fn new(rows: &Matrix, damping: f64) -> NormalEquations {
+    pub(super) fn new(rows: &Matrix, damping: f64) -> NormalEquations {
         let size = rows.first().map_or(0, Vec::len);
         let mut factor: Matrix = Vec::new();
         for i in 0..size {
@@ -31,7 +31,7 @@ impl NormalEquations {
         NormalEquations(factor)
     }
 
-    pub fn solve(&self, rhs: &[f64]) -> Vec<f64> {
+    pub(super) fn solve(&self, rhs: &[f64]) -> Vec<f64> {
         let mut x: Vec<f64> = Vec::new();
         for (i, row) in self.0.iter().enumerate() {
             x.push((rhs[i] - dot(&x, row)) / row[i]);

@@ -20,12 +20,11 @@ mod warnings;
 pub use batch::{Batch, Latencies};
 pub use delay::Delay;
 pub use pauses::background_stalls;
-pub(crate) use problem::FitError;
+pub use problem::FitError;
 pub use problem::{Driver, FitLimits, MAX_SERIES, Problem, skip_unsent_updates};
 pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast};
 pub use search::StopReason;
 pub use warnings::{Warning, WarningKind};
-#[cfg(feature = "cli")]
 pub use {forecast::FORECAST_QUANTILES, result::percentile_label};
 
 use forecast::Forecasts;

@@ -34,18 +34,18 @@ pub(super) struct Optimizer {
 }
 
 impl Optimizer {
-    pub fn new(start: Evaluation, jacobian: Matrix, target: Evaluation) -> Optimizer {
+    pub(super) fn new(start: Evaluation, jacobian: Matrix, target: Evaluation) -> Optimizer {
         Optimizer { best: start, uphill: None, jacobian, target, trust_radius: MAX_TRUST_RADIUS }
     }
 
-    pub fn cost(&self, evaluation: &Evaluation) -> f64 {
+    pub(super) fn cost(&self, evaluation: &Evaluation) -> f64 {
         let displacement = difference(&evaluation.parameters, &self.target.parameters);
         difference(&evaluation.errors, &self.target.errors).into_iter().map(huber_loss).sum::<f64>()
             + dot(&displacement, &displacement)
     }
 
     /// Returns the parameters to try next, or `None` if the expected gain is within the noise.
-    pub fn propose(&self) -> Option<Vec<f64>> {
+    pub(super) fn propose(&self) -> Option<Vec<f64>> {
         const MIN_GAIN: f64 = 0.2;
         let current = self.uphill.as_ref().unwrap_or(&self.best);
         let errors = difference(&current.errors, &self.target.errors);
@@ -69,7 +69,7 @@ impl Optimizer {
     }
 
     /// Updates the Jacobian and the trust radius from the evaluation of a proposal.
-    pub fn update(&mut self, next: Evaluation) {
+    pub(super) fn update(&mut self, next: Evaluation) {
         /// Damps the update of the Jacobian after short steps (below about 0.1), whose effect is mostly noise.
         const MIN_SQUARED_STEP: f64 = 0.01;
         let current = self.uphill.as_ref().unwrap_or(&self.best);

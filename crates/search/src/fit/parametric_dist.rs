@@ -41,7 +41,7 @@ impl ParametricDist {
     /// Creates a distribution whose prior is centered on the median and spread of `dist`. `fastest_ns` is the lowest
     /// measured latency. The initial mean pause is longer than that, because much shorter pauses would barely change
     /// the latencies and so give the search no gradient.
-    pub fn centered_on(dist: &Dist, form: DistForm, fastest_ns: f64, longest_ns: f64) -> ParametricDist {
+    pub(super) fn centered_on(dist: &Dist, form: DistForm, fastest_ns: f64, longest_ns: f64) -> ParametricDist {
         let median = Some(dist.quantile(0.5)).filter(|median| *median > 0.0).unwrap_or(fastest_ns / 3.0);
         let spread = (dist.quantile(0.75) - dist.quantile(0.25)) / median / (2.0 * normal_quantile(0.75));
         let spread = if spread > 0.0 { spread.clamp(0.02, 1.5) } else { 0.4 };
@@ -49,14 +49,14 @@ impl ParametricDist {
     }
 
     /// Lowers the pause probability to one request in 2,000.
-    pub fn remove_pauses(&self, parameters: &mut [f64]) {
+    pub(super) fn remove_pauses(&self, parameters: &mut [f64]) {
         if self.form == DistForm::WithPauses {
             parameters[3] = ln(0.0005 / self.center[3]) / PRIOR_STD_DEVS[3];
         }
     }
 
     /// Returns the distribution for `parameters` in the form used by scenarios.
-    pub fn to_spec(&self, parameters: &[f64]) -> DistSpec<Span> {
+    pub(super) fn to_spec(&self, parameters: &[f64]) -> DistSpec<Span> {
         const HOUR_NS: f64 = 3.6e12;
         let value = |index: usize| {
             parameters.get(index).map_or(0.0, |parameter| self.center[index] * exp(PRIOR_STD_DEVS[index] * parameter))

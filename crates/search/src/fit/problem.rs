@@ -22,7 +22,7 @@ pub const MAX_SERIES: usize = 24;
 
 /// The reason why a fit produced no result.
 #[derive(Debug)]
-pub(crate) enum FitError {
+pub enum FitError {
     /// The scenario does not match the measurements.
     Input(InputError),
     Aborted(Abort),

@@ -43,9 +43,11 @@ pub struct FittedDelay {
     /// The minimum and maximum median among the equally good fits, in milliseconds.
     pub p50_range_ms: Option<(f64, f64)>,
     /// Whether the measured latencies depend on this delay. If not, its value is still a guess.
-    pub(crate) affects_measurements: bool,
+    #[doc(hidden)]
+    pub affects_measurements: bool,
     /// The delay's distribution in each fit, best first.
-    pub(crate) values: Vec<DistSpec<Span>>,
+    #[doc(hidden)]
+    pub values: Vec<DistSpec<Span>>,
 }
 
 /// A measured quantile and its simulated counterpart.
@@ -107,7 +109,8 @@ pub struct ComparedSeries {
     /// The comparison of the means, if the measurement has a usable mean.
     pub mean: Option<ComparedMean>,
     /// The simulated distribution for the figure, as pairs of quantile and latency in milliseconds.
-    pub(crate) curve: Vec<(f64, f64)>,
+    #[doc(hidden)]
+    pub curve: Vec<(f64, f64)>,
 }
 
 impl ComparedSeries {

@@ -33,7 +33,7 @@ pub enum StopReason {
 }
 
 /// The result of a search.
-pub struct SearchResult {
+pub(super) struct SearchResult {
     pub stop_reason: StopReason,
     pub evaluations: usize,
     /// The parameters of each fit, best first.

@@ -9,10 +9,9 @@ mod simulated;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::plan::Campaign;
-use super::runs::names::group_names;
-use super::runs::result::{Checks, RunResult};
-use crate::check::expectation::{Query, QueryFilter};
+use crate::campaign::plan::Campaign;
+use crate::campaign::runs::names::group_names;
+use crate::campaign::runs::result::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
@@ -24,6 +23,7 @@ use crate::protocol::config::Quorum;
 use crate::scenario::build::run_config;
 use crate::scenario::source::{Edited, Source};
 use crate::scenario::{self, Setting};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 use ladder::{Rung, below};
 
 /// The maximum number of trials, which bounds memory.
@@ -70,7 +70,7 @@ pub(crate) type BatchSimulator<'a> = dyn Fn(&[(u32, RunConfig)], &Arc<Checks>) -
 ///
 /// # Errors
 /// Fails if there is nothing to predict, a setting cannot be turned into a run, or `simulate` fails.
-pub(crate) fn predict_settings(
+pub fn predict_settings(
     source: &dyn Source,
     campaign: &Campaign,
     options: &PredictionOptions,

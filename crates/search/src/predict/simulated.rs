@@ -2,12 +2,12 @@
 
 use super::Numbers;
 use crate::campaign::runs::result::RunResult;
-use crate::check::expectation::Query;
 use crate::kernel::math;
 use crate::kernel::rng::derive;
 use crate::measure::Metric;
 use crate::measure::freshness::Freshness;
 use crate::measure::models::wars::Estimate;
+use dynamo_sim_core::check::expectation::Query;
 
 /// The number of random half-samples of the runs from which an error is estimated.
 const HALF_SAMPLES: u64 = 20;

@@ -8,10 +8,6 @@ use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::{EVENTS_PER_POLL, simulate_while};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::{bound_rule, expect};
-use crate::check::assumptions::Guarantee;
-use crate::check::expectation::Expectation;
-use crate::check::properties::{Property, PropertyGroup, PropertyResult};
-use crate::check::{ExpectationResult, Verdict as Judged, evaluate};
 use crate::cluster::Simulation;
 use crate::cluster::config::{Action, RunConfig, StepTrigger};
 use crate::cluster::observation::Observer;
@@ -26,6 +22,10 @@ use crate::scenario::source::{Edited, Source};
 use crate::scenario::spec::{self, Cluster, OneOrMany, Spec};
 use crate::scenario::{Loaded, load};
 use crate::workload::config::Arrival;
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::expectation::Expectation;
+use dynamo_sim_core::check::properties::{Property, PropertyGroup, PropertyResult};
+use dynamo_sim_core::check::{ExpectationResult, Verdict as Judged, evaluate};
 
 /// The violation that shrinking must preserve.
 #[derive(Clone, PartialEq, Debug)]
@@ -47,7 +47,7 @@ pub struct Candidate {
 }
 
 /// A candidate with the outcome of its run.
-pub(crate) struct CandidateResult {
+pub struct CandidateResult {
     pub candidate: Candidate,
     pub outcome: RunResult,
     /// The verdicts on the candidate's expectations.
@@ -86,7 +86,7 @@ fn stop_after_grace_period<'a>(is_stopped: &'a StopCheck<'_>) -> impl FnMut(SimT
 }
 
 /// Simulates a run with the given observers; `None` if it was cancelled.
-pub(crate) fn observe<'o>(
+pub fn observe<'o>(
     config: &'o RunConfig,
     observers: &'o mut [&'o mut dyn Observer],
     is_stopped: &StopCheck<'_>,
@@ -163,9 +163,9 @@ pub struct Case<'a> {
     /// Whether the original scenario names a store, whose mechanisms must stay as they are.
     pub(super) has_store: bool,
     /// Tells whether the violation in a run has the original's cause, if that is known.
-    pub(crate) has_same_cause: Option<Box<CauseCheck<'a>>>,
+    pub has_same_cause: Option<Box<CauseCheck<'a>>>,
     /// Whether the result is a regression test, which must keep the user's cluster unchanged.
-    pub(crate) is_regression_test: bool,
+    pub is_regression_test: bool,
     is_stopped: &'a StopCheck<'a>,
 }
 
@@ -194,7 +194,7 @@ impl<'a> Case<'a> {
     }
 
     /// Makes long runs abort once `is_stopped` returns true.
-    pub(crate) fn with_stop_check(self, is_stopped: &'a StopCheck<'a>) -> Case<'a> {
+    pub fn with_stop_check(self, is_stopped: &'a StopCheck<'a>) -> Case<'a> {
         Case { is_stopped, ..self }
     }
 
@@ -320,7 +320,7 @@ impl<'a> Case<'a> {
     }
 
     /// Returns the name of the target, and an example of its violation from this run.
-    pub(crate) fn describe(&self, run: &CandidateResult) -> (String, String) {
+    pub fn describe(&self, run: &CandidateResult) -> (String, String) {
         match &self.target {
             Target::Property(property) => {
                 let example = match run.outcome.findings.get(property) {

@@ -10,16 +10,13 @@ pub mod faults;
 mod nodes;
 mod passes;
 pub mod record;
-pub(crate) mod regression;
+pub mod regression;
 pub mod requests;
-pub(crate) mod retries;
+pub mod retries;
 pub mod script;
 pub mod search;
 mod sequences;
 
-use crate::check::Verdict as Judged;
-use crate::check::expectation::{Expectation, Subject};
-use crate::check::properties::Property;
 use crate::cluster;
 use crate::cluster::outcome::RunOutcome;
 use crate::kernel::time::Span;
@@ -29,6 +26,9 @@ use crate::scenario::decode::defaults;
 use crate::scenario::input_error::InputError;
 use crate::scenario::source::Source;
 use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
+use dynamo_sim_core::check::Verdict as Judged;
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::check::properties::Property;
 use record::Recorder;
 
 pub use case::{Case, Target};
@@ -168,7 +168,7 @@ fn build_result(
 }
 
 /// Runs a scenario to measure its size, which is all zero if the run is cancelled.
-pub(crate) fn size_of_run(case: &Case<'_>, spec: &Spec) -> Size {
+pub fn size_of_run(case: &Case<'_>, spec: &Spec) -> Size {
     let run = case.prepare(spec).and_then(|candidate| Some((case.record_requests(&candidate)?, candidate)));
     run.map(|((recorder, end), candidate)| measure_size(&candidate, &recorder, &end)).unwrap_or_default()
 }
@@ -301,7 +301,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
 }
 
 /// Returns the error message for a run that has no violation to shrink.
-pub(crate) fn no_violation_message(wanted: Option<Property>) -> String {
+pub fn no_violation_message(wanted: Option<Property>) -> String {
     match wanted {
         Some(property) => format!("property `{}` is not violated in this run", property.name()),
         None => "this run violates no property or expectation".into(),
@@ -310,7 +310,7 @@ pub(crate) fn no_violation_message(wanted: Option<Property>) -> String {
 
 /// Like [`find`], but returns `Ok(None)` if the run has no violation. An expectation for which `is_last_resort` returns
 /// true is chosen only if no other can be shrunk.
-pub(crate) fn find_violation(
+pub fn find_violation(
     files: &dyn Source,
     single: &Spec,
     wanted: Option<Property>,
@@ -336,7 +336,7 @@ pub(crate) fn find_violation(
     }
     let mut reasons = Vec::new();
     let run = case::run_spec(files, &single).ok_or("cannot run the scenario; use `run` to see the error")?;
-    let expectations = super::verdicts::expect::expectations(&run.candidate.loaded)?;
+    let expectations = crate::campaign::verdicts::expect::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     violated.sort_by_key(|judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
@@ -350,7 +350,7 @@ pub(crate) fn find_violation(
                 continue;
             }
             Subject::Property { .. } => {
-                super::verdicts::expect::asserted_properties(&run.outcome, [&expectations[index]])
+                crate::campaign::verdicts::expect::asserted_properties(&run.outcome, [&expectations[index]])
                     .into_iter()
                     .find_map(try_property)
             }

@@ -67,14 +67,14 @@ impl Recorder {
     }
 
     /// Returns a record of some requests of the client groups.
-    pub(crate) fn select(&self, keep: impl Fn(&Request) -> bool) -> Recorder {
+    pub fn select(&self, keep: impl Fn(&Request) -> bool) -> Recorder {
         let requests = self.requests.iter().filter(|request| !request.op.is_scripted() && keep(request));
         let attempts = requests.clone().map(|request| (request.op, self.attempts(request).to_vec())).collect();
         Recorder { requests: requests.cloned().collect(), attempts, ..Recorder::default() }
     }
 
     /// Returns the one or two requests of each operation.
-    pub(crate) fn operations(&self) -> impl Iterator<Item = Vec<&Request>> {
+    pub fn operations(&self) -> impl Iterator<Item = Vec<&Request>> {
         let mut operations: BTreeMap<_, Vec<&Request>> = BTreeMap::new();
         for request in &self.requests {
             operations.entry((request.session, request.op.number() / 2)).or_default().push(request);

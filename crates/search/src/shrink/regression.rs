@@ -36,7 +36,7 @@ pub(super) fn build_test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult
 ///
 /// A fix may make the operations of the counterexample fail, and then nothing else would test the property. Returns
 /// `None` if the scenario has client groups or chaos.
-pub(crate) fn with_control_operations(spec: &Spec) -> Option<Spec> {
+pub fn with_control_operations(spec: &Spec) -> Option<Spec> {
     if !spec.clients.is_empty() || spec.chaos.is_some() {
         return None;
     }

@@ -116,7 +116,7 @@ fn client_names(spec: &Spec, config: &RunConfig, recorder: &Recorder) -> BTreeMa
 }
 
 /// Returns the group of `original` from which `client_names` derived `client`; `None` for a client of its script.
-pub(crate) fn original_group_name(original: &Spec, client: &str) -> Option<String> {
+pub fn original_group_name(original: &Spec, client: &str) -> Option<String> {
     if scripted_clients(original).iter().any(|name| name.0 == client) {
         return None;
     }

@@ -9,13 +9,12 @@ use crate::kernel::time::Span;
 use crate::scenario::build::BuiltRun;
 use crate::scenario::generate::single_write;
 use crate::scenario::spec::{Action, ClientGroup, Delete, Get, Location, Name, Position, Put, Spec, Update};
+use crate::trace::explain::RENAMED_KEY;
 use crate::version::Scheme;
 use crate::workload::OpKind;
 
 /// The prefix of the groups' only key. A group numbers its keys, so the recorded key must be renamed.
 const KEY_PREFIX: &str = "key";
-pub(crate) const RENAMED_KEY: &str = "key1";
-
 /// Converts the recorded requests, and keeps such writes to one key, which is given with its ring position.
 /// Returns `None` if there are none.
 pub(crate) fn with_retrying_groups(

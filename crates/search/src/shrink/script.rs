@@ -31,7 +31,7 @@ fn dependency(step: &Step) -> Option<&Name> {
 }
 
 /// Returns the scenario without the given steps, their dependents, and references to clients that no longer exist.
-pub(crate) fn without_steps(spec: &Spec, indices: &BTreeSet<usize>) -> Spec {
+pub fn without_steps(spec: &Spec, indices: &BTreeSet<usize>) -> Spec {
     let mut spec = spec.clone();
     let mut removed_names: BTreeSet<Name> = BTreeSet::new();
     let mut index = 0;

@@ -10,7 +10,7 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::pluralize;
 use crate::protocol::disk::DiskFate;
-use crate::trace::recording::{HintOutcome, Recording, SpanKind, StateSpan};
+use crate::recording::{HintOutcome, Recording, SpanKind, StateSpan};
 use crate::version::Version;
 use dynamo_sim_data::narration::formatting::{format_duration, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;

@@ -7,10 +7,10 @@ use crate::cluster::observation::Reception;
 use crate::kernel::ids::KeyId;
 use crate::measure::humanize::pluralize;
 use crate::network::Leg;
+use crate::op_kind_name;
 use crate::plot::{SMALL, truncate};
 use crate::protocol::operation::Outcome;
-use crate::trace::op_kind_name;
-use crate::trace::recording::{ListingPurpose, Message, MessageStatus, Operation, Recording};
+use crate::recording::{ListingPurpose, Message, MessageStatus, Operation, Recording};
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::formatting::{drop_reason_label, format_outcome, join_truncated};
@@ -27,7 +27,7 @@ fn loss_reason(message: &Message) -> Option<&'static str> {
 }
 
 /// Returns whether a message is a response. Repairs and hints use one message type for both requests and responses.
-pub fn is_response(recording: &Recording, message: &Message) -> bool {
+pub(super) fn is_response(recording: &Recording, message: &Message) -> bool {
     match message.leg {
         Leg::ClientResponse | Leg::WriteAck | Leg::ReadResponse => true,
         // Each message of an exchange causes the next. Messages to the node that began the exchange count as responses.
@@ -47,7 +47,7 @@ pub fn is_response(recording: &Recording, message: &Message) -> bool {
 }
 
 /// Returns the label of a message. Versions appear as IDs; values are shown only where they are written and read.
-pub fn message_label(
+pub(super) fn message_label(
     recording: &Recording,
     names: TraceFormatter<'_>,
     message: &Message,
@@ -114,7 +114,7 @@ fn batch_label(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<Key
     format!("{}: {prefix}{}{more}", message.leg.name().replace('_', "-"), join_truncated(entries, ", "))
 }
 
-pub fn version_ids(names: TraceFormatter<'_>, versions: &[Version]) -> String {
+pub(super) fn version_ids(names: TraceFormatter<'_>, versions: &[Version]) -> String {
     if versions.is_empty() {
         return "not found".into();
     }
@@ -122,14 +122,14 @@ pub fn version_ids(names: TraceFormatter<'_>, versions: &[Version]) -> String {
 }
 
 /// Formats the value of a version, truncated because a set such as a shopping cart may be large.
-pub fn value_label(names: TraceFormatter<'_>, version: &Version) -> String {
+pub(super) fn value_label(names: TraceFormatter<'_>, version: &Version) -> String {
     /// The maximum width of a value in pixels, so that it fits into a column of a printed paper.
     const WIDTH_MAX: f64 = 160.0;
     truncate(&names.value(version.value()), SMALL, WIDTH_MAX)
 }
 
 /// Formats a version's value and ID.
-pub fn version_label(names: TraceFormatter<'_>, version: &Version) -> String {
+pub(super) fn version_label(names: TraceFormatter<'_>, version: &Version) -> String {
     format!("{} {}", value_label(names, version), names.version_id(version))
 }
 
@@ -163,7 +163,7 @@ fn request_label(recording: &Recording, names: TraceFormatter<'_>, operation: &O
 }
 
 /// Returns the note for an outcome that no response shows, such as a stale read or a client timeout.
-pub fn outcome_note(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> Option<String> {
+pub(super) fn outcome_note(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> Option<String> {
     if operation.missed_count > 0 {
         let missed = operation.missed_versions.iter().map(|index| &recording.versions[*index as usize].version);
         let missed: Vec<Version> = missed.cloned().collect();

@@ -10,10 +10,11 @@ mod incidents;
 mod labels;
 mod mermaid;
 mod scope;
-pub(crate) mod violations;
+pub mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::TraceFilter;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate;
 use crate::check::Property;
@@ -22,9 +23,8 @@ use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
 use crate::network::Leg;
+use crate::recording::{CreatedVersion, Message, Recording};
 use crate::scenario::input_error::InputError;
-use crate::trace::TraceFilter;
-use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::version::{Scheme, Version};
 use dynamo_sim_data::narration::names::TraceFormatter;
 use incidents::{Incident, IncidentKind};
@@ -38,7 +38,7 @@ const ROWS_PER_PAUSE: usize = 8;
 
 /// A sequence diagram before it is drawn.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Diagram {
+pub struct Diagram {
     /// Columns in the order of their first messages.
     participants: Vec<Participant>,
     /// The rows, from top to bottom.

@@ -9,9 +9,9 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::network::Leg;
+use crate::recording::{CreatedVersion, Message, Recording};
 use crate::scenario::input_error::InputError;
-use crate::trace::recording::{CreatedVersion, Message, Recording};
-use crate::trace::{Kind, TraceFilter};
+use crate::{Kind, TraceFilter};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The maximum number of selected messages. A reader cannot follow more in one diagram.
@@ -56,7 +56,7 @@ impl Scope {
     ///
     /// # Errors
     /// Fails if the filter names something that does not exist in the run, or selects nothing or too much.
-    pub fn from_filter(
+    pub(super) fn from_filter(
         recording: &Recording,
         config: &RunConfig,
         filter: &TraceFilter,
@@ -110,7 +110,7 @@ impl Scope {
         Ok(scope)
     }
 
-    pub fn covers(&self, time: SimTime) -> bool {
+    pub(super) fn covers(&self, time: SimTime) -> bool {
         (self.from..=self.to).contains(&time)
     }
 

@@ -7,11 +7,11 @@ use crate::check::PropertyResult;
 use crate::cluster::config::{Action, Inspect, RunConfig, Step};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
-use crate::trace::recording::{Operation, Recording};
+use crate::recording::{Operation, Recording};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Violation {
+pub struct Violation {
     /// The time of the violation, which is the end of the run if the final state shows it.
     pub at: SimTime,
     pub keys: BTreeSet<KeyId>,
@@ -36,7 +36,7 @@ impl Violation {
 }
 
 /// Returns the first violation of each checked property, and every step whose expectation failed.
-pub(crate) fn collect_violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
+pub fn collect_violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
     let names = TraceFormatter { config };
     let mut found = Vec::new();
     for (property, finding) in &run.findings {

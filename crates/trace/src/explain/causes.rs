@@ -13,7 +13,7 @@ use crate::version::{Order, Scheme, Version, order};
 
 /// The reason why a read missed a write.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum StaleReadCause {
+pub enum StaleReadCause {
     NoOverlap,
     StandIn,
     OwnersChanged,

@@ -14,7 +14,6 @@ mod tracker;
 use std::collections::BTreeSet;
 
 use crate::campaign::runs::result::RunResult;
-use crate::campaign::shrink::retries::RENAMED_KEY;
 use crate::check::Property;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
@@ -22,22 +21,24 @@ use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
 pub(crate) use causes::StaleReadCause;
-pub(crate) use sentences::join_with_and;
+pub use sentences::join_with_and;
 pub(crate) use told::Told;
-pub(crate) use tracker::WriteTracker;
+pub use tracker::WriteTracker;
 use tracker::{ReplicaEvent, TrackedOp};
 
-pub(crate) const UNKNOWN_MECHANISM: &str = "an unknown cause";
-pub(crate) const EQUAL_TIMESTAMPS: &str = "equal timestamps";
-pub(crate) const OWNERS_CHANGED: &str = "a change of owners";
-pub(crate) const REPEATED_WRITE: &str = "a write that takes effect twice";
+pub const RENAMED_KEY: &str = "key1";
+
+pub const UNKNOWN_MECHANISM: &str = "an unknown cause";
+pub const EQUAL_TIMESTAMPS: &str = "equal timestamps";
+pub const OWNERS_CHANGED: &str = "a change of owners";
+pub const REPEATED_WRITE: &str = "a write that takes effect twice";
 
 /// The number of reads before a read that are searched for a newer value.
 const MAX_EARLIER_READS: usize = 64;
 
 /// The events that led to a violation, and its cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Explanation {
+pub struct Explanation {
     /// The events, in no particular order.
     pub events: Vec<TimedClause>,
     pub cause: Cause,
@@ -52,7 +53,7 @@ pub(crate) struct Explanation {
 
 /// Why a violation happened.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Cause {
+pub struct Cause {
     /// A noun phrase that all violations of this kind share.
     pub mechanism: &'static str,
     /// What happened in this run, as the end of a sentence that begins with "because".
@@ -60,7 +61,7 @@ pub(crate) struct Cause {
 }
 
 /// The time of an event and a clause that describes it.
-pub(crate) type TimedClause = (SimTime, String);
+pub type TimedClause = (SimTime, String);
 
 impl Explanation {
     /// Returns whether `other`, from a variation of the same run, is about the same write and the same mechanism.

@@ -5,8 +5,8 @@ use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Explanation};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
+use crate::node_events::applied_by_labels;
 use crate::protocol::node_event::AppliedBy;
-use crate::trace::node_events::applied_by_labels;
 
 /// A node's copy of a write, and the event with which the node got it.
 #[derive(Clone, Copy)]

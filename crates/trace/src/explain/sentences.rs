@@ -8,15 +8,15 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
 use crate::network::DropReason;
+use crate::op_kind_name;
 use crate::protocol::config::Deletes;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::Outcome;
-use crate::trace::op_kind_name;
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::parent_op;
 
 /// Joins items as `a`, `a and b` or `a, b and c`. An empty list yields `no replica`.
-pub(crate) fn join_with_and(mut items: Vec<String>) -> String {
+pub fn join_with_and(mut items: Vec<String>) -> String {
     let last = items.pop().unwrap_or_else(|| "no replica".into());
     if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }

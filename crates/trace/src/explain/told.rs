@@ -12,7 +12,7 @@ use crate::workload::OpKind;
 
 /// The facts in the events of an explanation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Told {
+pub struct Told {
     /// The crashes and wipes.
     pub faults: Vec<(SimTime, NodeId)>,
     /// The missed messages: when, by which node, and why. `None` means that the node was down or paused.
@@ -42,7 +42,7 @@ impl Told {
 
 /// What happened to a request. It has no times or IDs, because those differ between a run and its script.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct RequestSummary {
+pub struct RequestSummary {
     /// The replicas that served a read, or the non-owners that acknowledged a write.
     replicas: BTreeSet<NodeId>,
     /// The owners that stand-ins replaced.

@@ -53,11 +53,11 @@ pub(super) enum ReplicaEvent {
 }
 
 impl ReplicaEvent {
-    pub const fn is_holding(self) -> bool {
+    pub(super) const fn is_holding(self) -> bool {
         matches!(self, ReplicaEvent::Stored | ReplicaEvent::Restored | ReplicaEvent::Hinted(_))
     }
 
-    pub const fn is_message_event(self) -> bool {
+    pub(super) const fn is_message_event(self) -> bool {
         use ReplicaEvent::*;
         matches!(self, Sent | Dropped(_) | ReceiverDown | ReceiverPaused | Received | Shed)
     }
@@ -127,7 +127,7 @@ type HeldWrite = (OpId, Option<NodeId>);
 
 /// An observer that tracks the reads and writes of one key, or of all keys.
 #[derive(Debug)]
-pub(crate) struct WriteTracker<'a> {
+pub struct WriteTracker<'a> {
     pub(super) names: TraceFormatter<'a>,
     tracked_key: Option<KeyId>,
     operations: Map<OpId, TrackedOp>,
@@ -608,21 +608,21 @@ impl TrackedOp {
         operation
     }
 
-    pub fn outcome(&self) -> Option<Outcome> {
+    pub(super) fn outcome(&self) -> Option<Outcome> {
         self.ended.map(|(_, outcome)| outcome)
     }
 
-    pub fn ended_at(&self) -> SimTime {
+    pub(super) fn ended_at(&self) -> SimTime {
         self.ended.map_or(SimTime::MAX, |(time, _)| time)
     }
 
-    pub fn succeeded_by(&self, time: SimTime) -> bool {
+    pub(super) fn succeeded_by(&self, time: SimTime) -> bool {
         self.outcome() == Some(Outcome::Ok) && self.ended_at() <= time
     }
 
     /// Returns whether the response at `position` in `quorum_replicas` came from a stand-in, which may run on an
     /// owner's node.
-    pub fn is_stand_in(&self, position: usize) -> bool {
+    pub(super) fn is_stand_in(&self, position: usize) -> bool {
         let occurrences =
             |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.quorum_replicas[position]).count();
         occurrences(&self.quorum_replicas[..=position])
@@ -631,58 +631,58 @@ impl TrackedOp {
     }
 
     /// Returns the versions of this write, oldest first.
-    pub fn versions(&self) -> impl Iterator<Item = &Version> {
+    pub(super) fn versions(&self) -> impl Iterator<Item = &Version> {
         let initial = self.version.iter().filter(|_| self.creations.is_empty());
         self.creations.iter().map(|(.., version)| version).chain(initial)
     }
 
     /// Returns when this write was last coordinated, or else sent.
-    pub fn coordinated_at(&self) -> SimTime {
+    pub(super) fn coordinated_at(&self) -> SimTime {
         self.creations.last().map_or(self.started_at, |(time, ..)| *time)
     }
 
     /// Returns R or W. Pending replicas respond in addition to those, and the level `any` names no replica.
-    pub fn quorum_size(&self) -> usize {
+    pub(super) fn quorum_size(&self) -> usize {
         self.quorum_replicas.iter().filter(|node| !self.pending.contains(node)).count().max(1)
     }
 
-    pub fn has_stand_in(&self) -> bool {
+    pub(super) fn has_stand_in(&self) -> bool {
         (0..self.quorum_replicas.len()).any(|position| self.is_stand_in(position))
     }
 
     /// Returns whether every counted response of `node` came from a stand-in.
-    pub fn only_stands_in(&self, node: NodeId) -> bool {
+    pub(super) fn only_stands_in(&self, node: NodeId) -> bool {
         let mut responses = self.quorum_replicas.iter().enumerate();
         responses.all(|(position, other)| *other != node || self.is_stand_in(position))
     }
 
-    pub fn is_delete(&self) -> bool {
+    pub(super) fn is_delete(&self) -> bool {
         self.version.as_ref().is_some_and(Version::is_tombstone)
     }
 
-    pub fn noun(&self) -> &'static str {
+    pub(super) fn noun(&self) -> &'static str {
         if self.is_delete() { "the delete" } else { "the write" }
     }
 
     /// Returns whether this read returned a version of `write`.
-    pub fn returned(&self, write: &TrackedOp) -> bool {
+    pub(super) fn returned(&self, write: &TrackedOp) -> bool {
         self.read.iter().any(|version| operation_of(version.write()) == write.id)
     }
 
     /// Returns the time at which `node` responded to this read.
-    pub fn responded_at(&self, node: NodeId) -> SimTime {
+    pub(super) fn responded_at(&self, node: NodeId) -> SimTime {
         let response =
             self.replica_events.iter().rfind(|(time, replica, _)| *replica == node && *time <= self.ended_at());
         response.map_or(self.ended_at(), |(time, ..)| *time)
     }
 
     /// Returns the time at which the last replica of this read's quorum served it. The client learns the result later.
-    pub fn served_at(&self) -> SimTime {
+    pub(super) fn served_at(&self) -> SimTime {
         self.quorum_replicas.iter().map(|node| self.responded_at(*node)).max().unwrap_or(self.ended_at())
     }
 
     /// Returns the owners of the key, followed by any other node involved in this write.
-    pub fn involved_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(super) fn involved_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         let mut nodes = Vec::new();
         for node in self.owners.iter().copied().chain(self.replica_events.iter().map(|(_, node, _)| *node)) {
             if !nodes.contains(&node) {
@@ -694,7 +694,7 @@ impl TrackedOp {
 
     /// Returns the latest event of this write at `node`, up to `until`. Storage events take precedence, because later
     /// messages add no information, unless they carry a new version of a displaced write.
-    pub fn last_event(&self, node: NodeId, until: SimTime) -> Option<(SimTime, ReplicaEvent)> {
+    pub(super) fn last_event(&self, node: NodeId, until: SimTime) -> Option<(SimTime, ReplicaEvent)> {
         let events = self
             .replica_events
             .iter()
@@ -708,11 +708,11 @@ impl TrackedOp {
         stored.filter(|event| !is_outdated(event)).or_else(|| events.clone().next_back())
     }
 
-    pub fn is_held_by(&self, node: NodeId, time: SimTime) -> bool {
+    pub(super) fn is_held_by(&self, node: NodeId, time: SimTime) -> bool {
         self.last_event(node, time).is_some_and(|(_, event)| event.is_holding())
     }
 
-    pub fn is_initial(&self) -> bool {
+    pub(super) fn is_initial(&self) -> bool {
         self.version.as_ref().is_some_and(Version::is_initial)
     }
 }

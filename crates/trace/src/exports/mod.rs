@@ -3,5 +3,5 @@
 mod operations;
 mod perfetto;
 
-pub(crate) use operations::operations_csv;
-pub(crate) use perfetto::perfetto_json;
+pub use operations::operations_csv;
+pub use perfetto::perfetto_json;

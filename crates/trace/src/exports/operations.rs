@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 
 use crate::cluster::config::RunConfig;
 use crate::measure::number::plain;
-use crate::results::tables::{to_csv, to_strings};
+use crate::op_kind_name;
+use crate::recording::Recording;
 use crate::scenario::files::cell_escape::encode_key_cell;
-use crate::trace::op_kind_name;
-use crate::trace::recording::Recording;
 use crate::version::Version;
 use crate::workload::OpKind;
+use dynamo_sim_data::csv_writer::{to_csv, to_strings};
 use dynamo_sim_data::narration::formatting::join_truncated;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Returns a CSV table of the operations with the `selected` indices. An update is a single row.
-pub(crate) fn operations_csv(recording: &Recording, config: &RunConfig, selected: &BTreeSet<u32>) -> Vec<u8> {
+pub fn operations_csv(recording: &Recording, config: &RunConfig, selected: &BTreeSet<u32>) -> Vec<u8> {
     let names = TraceFormatter { config };
     let mut rows = vec![to_strings(&[
         "at_ms",

@@ -13,8 +13,8 @@ use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::{Endpoint, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
-use crate::trace::op_kind_name;
-use crate::trace::recording::{MessageStatus, Recording, SpanKind};
+use crate::op_kind_name;
+use crate::recording::{MessageStatus, Recording, SpanKind};
 use crate::workload::config::Routing;
 use dynamo_sim_data::narration::formatting::drop_reason_keyword;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
@@ -88,7 +88,7 @@ struct PerfettoWriter<'a> {
 }
 
 /// Returns the trace events for the messages and operations with the given indices, and for all faults and counters.
-pub(crate) fn perfetto_json(
+pub fn perfetto_json(
     recording: &Recording,
     config: &RunConfig,
     messages: &[u32],

@@ -1,7 +1,7 @@
 //! A whole run as plain data in chronological order, for the playback page, sequence diagrams and exports.
 //!
 //! [`Recorder`] observes a run. Whenever state changes, such as a node's versions or suspicions, the recorder reads it
-//! from the nodes instead of deriving it from other events. Unlike a [`crate::trace::Trace`], a recording uses memory
+//! from the nodes instead of deriving it from other events. Unlike a [`crate::Trace`], a recording uses memory
 //! in proportion to the run.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
@@ -30,10 +30,10 @@ use crate::version::{Siblings, Version, WriteId};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::key_filter::KeyFilter;
 
-pub(crate) use recorder::Recorder;
+pub use recorder::Recorder;
 
 /// Simulates a run and records it.
-pub(crate) fn record(config: &RunConfig) -> (Recording, RunOutcome) {
+pub fn record(config: &RunConfig) -> (Recording, RunOutcome) {
     let mut recorder = Recorder::new(config);
     let mut checker = recorder.checker();
     let end = crate::cluster::run(config, &mut [&mut recorder, &mut checker]);

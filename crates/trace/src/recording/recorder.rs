@@ -17,6 +17,7 @@ use crate::cluster::observation::{FinishedOperation, Header, Interest, Observati
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
+use crate::messages::mentioned_keys;
 use crate::network::{Leg, MessageFate};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::{Message as Sent, ReadPart};
@@ -25,7 +26,6 @@ use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::ring::Placement;
 use crate::staleness::ReadVerdict;
 use crate::store::HintKey;
-use crate::trace::messages::mentioned_keys;
 use crate::version::{Siblings, Version};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
@@ -35,7 +35,7 @@ type EventSite = (SimTime, NodeId);
 
 /// Records a run.
 #[derive(Debug)]
-pub(crate) struct Recorder<'a> {
+pub struct Recorder<'a> {
     config: &'a RunConfig,
     recording: Recording,
     /// The index of each operation, keyed by (ID, whether it is an update). The flag is needed because an update has

@@ -104,11 +104,16 @@ const SCENARIOS: [(&str, usize); 5] =
 
 fn test_runs() -> impl Iterator<Item = (String, RunConfig)> {
     let generated = SWARM_SEEDS.into_iter().map(|seed| {
-        let (loaded, _) = swarm::load(&swarm::built_in(), &[], Some(seed)).expect("the profile is right");
+        let (loaded, _) = swarm::load(
+            &crate::scenario::source::Memory::new(swarm::BUILT_IN, include_str!("../../../../scenarios/check.json")),
+            &[],
+            Some(seed),
+        )
+        .expect("the profile is right");
         (format!("seed {seed}"), loaded, 0, seed)
     });
     let files = SCENARIOS.into_iter().map(|(name, setting)| {
-        let file = format!("{}/scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"));
+        let file = format!("{}/../../scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"));
         let loaded = load(&Disk::open(&file).expect("the file is there"), &[]).expect("the scenario is right");
         (format!("{name}, setting {setting}"), loaded, setting, 1)
     });

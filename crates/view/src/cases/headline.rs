@@ -2,12 +2,12 @@
 
 use super::{MIN_RELIABLE_EVENTS, format_duration, format_rough_percent, format_two_digits, notes};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
+use crate::harm_text::per_run_sentence;
 use crate::measure::humanize::{pluralize, precise_percent};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SweepSummary;
 use crate::scenario::text::escape_control_chars;
-use crate::view::harm_text::per_run_sentence;
-use crate::view::scope_labels::describe_scope;
+use crate::scope_labels::describe_scope;
 
 /// The drill without a fault.
 const BASELINE: &str = "none";

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::{assignments, numbered_list, wrap_with_label};
 use crate::measure::humanize::pluralize;
-use crate::trace::diagnosis::{Cure, Diagnosis};
+use crate::search::diagnosis::{Cure, Diagnosis};
 
 const INDENT: &str = "            ";
 

@@ -2,9 +2,9 @@
 
 use super::{Report, describe_remedy, wrap_with_label};
 use crate::campaign::Status;
-use crate::campaign::check::SettingVerdict;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::scenario::generate::swarm::PinnedField;
+use crate::search::check::SettingVerdict;
 
 /// The label of the settings with each verdict, in the order of their rows.
 const VERDICT_LABELS: [(Option<Status>, &str); 5] = [
@@ -17,7 +17,7 @@ const VERDICT_LABELS: [(Option<Status>, &str); 5] = [
 
 impl Report<'_> {
     /// Returns a row of settings for each verdict, with at most `limit` settings in each.
-    pub(in crate::view) fn setting_rows(&self, limit: usize) -> Vec<String> {
+    pub(crate) fn setting_rows(&self, limit: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for (status, label) in VERDICT_LABELS {
             let settings = self.outcome.settings.iter().filter(|verdict| verdict.status == status);
@@ -70,7 +70,7 @@ fn describe_setting(verdict: &SettingVerdict) -> String {
 }
 
 /// Says what a check does not try because the scenario sets `fields`.
-pub(in crate::view) fn describe_pinned_fields(fields: &[PinnedField]) -> Option<String> {
+pub(crate) fn describe_pinned_fields(fields: &[PinnedField]) -> Option<String> {
     let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
     for field in fields {
         match groups.iter_mut().find(|(untried, _)| *untried == field.untried) {

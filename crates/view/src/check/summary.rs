@@ -1,23 +1,21 @@
 //! The default, one-screen output of `check`: the verdict, harms seen by clients, and what was not tried.
 
 use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
-use crate::view::omissions;
+use crate::omissions;
 use std::collections::BTreeSet;
 
 use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};
 use crate::campaign::Status;
-use crate::campaign::check::{
-    CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation,
-};
 use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
 use crate::campaign::nines::refers_to_nines;
-use crate::check::Property;
-use crate::check::expectation::{Expectation, Subject};
+use crate::check_format::{coverage_line, totals_line, truncate_example};
 use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
+use crate::outcome_tables::DetailLevel;
 use crate::scenario::generate::swarm::{FaultKind, Remedy};
-use crate::view::check_format::{coverage_line, totals_line, truncate_example};
-use crate::view::outcome_tables::DetailLevel;
+use crate::search::check::{CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
 
 /// The maximum number of lines in the summary: the height of a terminal, minus the usual notes and the throughput line
 /// that the CLI adds.
@@ -76,7 +74,7 @@ impl Report<'_> {
     }
 
     /// Formats the verdict, and says if it covers no random faults.
-    pub(in crate::view) fn verdict_sentence(&self) -> String {
+    pub(crate) fn verdict_sentence(&self) -> String {
         let verdict = self.verdict_with_omissions();
         if self.has_only_own_faults && matches!(self.outcome.verdict, Status::Passed | Status::Inconclusive) {
             format!("{verdict} {OWN_FAULTS_NOTE}")
@@ -141,11 +139,12 @@ impl Report<'_> {
                     truncated_list(self.outcome.coverage_broken().iter().map(|point| point.name()), 1)
                 ),
             },
+            _ => unreachable!("every variant is listed"),
         }
     }
 
     /// Returns whether the exit status is 0 although a named property was not tested.
-    pub(in crate::view) fn is_untested(&self) -> bool {
+    pub(crate) fn is_untested(&self) -> bool {
         self.outcome.verdict == Status::Passed && !self.outcome.decisions.iter().all(has_passed)
     }
 
@@ -158,7 +157,7 @@ impl Report<'_> {
     }
 
     /// Returns sentences about what the verdict does not cover.
-    pub(in crate::view) fn caveats(&self) -> Vec<String> {
+    pub fn caveats(&self) -> Vec<String> {
         let omissions = omissions::describe_omissions(self.outcome.omissions());
         let caveats = self.asserted_properties_caveat().into_iter().chain(omissions).chain(self.scope_caveats());
         caveats.chain(self.untested_durability_caveat()).collect()

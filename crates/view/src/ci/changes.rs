@@ -2,16 +2,16 @@
 
 use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase};
-use crate::measure::humanize::pluralize;
-use crate::results::compare::{Change, ChangeVerdict, Changes};
-use crate::view::comparison::{
+use crate::compare::{Change, ChangeVerdict, Changes};
+use crate::comparison::{
     change_cells, comparison_heading, comparison_verdict, partition_rows, prefix_with_setting, replay_commands,
 };
-use crate::view::omissions::describe_omissions;
+use crate::measure::humanize::pluralize;
+use crate::omissions::describe_omissions;
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 
-pub(crate) fn markdown(changes: &Changes) -> String {
+pub fn markdown(changes: &Changes) -> String {
     let mut page = Markdown::new(changes.status(), &comparison_verdict(changes));
     page.paragraph(&comparison_heading(changes, 6));
     let (changed, unchanged) = partition_rows(changes);
@@ -33,7 +33,7 @@ fn cells_with_emoji(row: &Change) -> [String; 4] {
     [name, old, new, if has_verdict { format!("{} {verdict}", status_emoji(row.verdict.status())) } else { verdict }]
 }
 
-pub(crate) fn suite(changes: &Changes) -> Suite {
+pub fn suite(changes: &Changes) -> Suite {
     let mut cases: Vec<TestCase> = changes.rows.iter().map(test_case).collect();
     if cases.is_empty() {
         cases.push(TestCase::new("compare", changes.status(), &changes.statement()));

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
-use crate::campaign::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, SettingVerdict, is_cross_seed};
 use crate::campaign::verdicts::decision::ExpectationDecision;
-use crate::check::Verdict;
-use crate::check::expectation::{Expectation, Subject};
+use crate::check::{Report, harm_lines};
 use crate::measure::humanize::{capitalize, pluralize};
 use crate::protocol::coverage::CoveragePoint;
-use crate::view::check::{Report, harm_lines};
+use crate::search::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, SettingVerdict, is_cross_seed};
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
 
 /// The maximum number of seeds listed for one test case.
 const MAX_LISTED_SEEDS: usize = 20;
@@ -29,7 +29,7 @@ struct CaseOutcome {
 }
 
 /// Builds the JUnit suite of a check, including the harms found in a user's scenario.
-pub(crate) fn suite(report: &Report<'_>) -> Suite {
+pub fn suite(report: &Report<'_>) -> Suite {
     let mut cases = test_cases(report.seeds, report.expectations, report.outcome, report.replay);
     for (name, command) in report.test_commands() {
         if let Some(case) = cases.iter_mut().find(|case| case.name == name) {
@@ -64,11 +64,12 @@ fn setting_case(verdict: &SettingVerdict) -> TestCase {
         (Some(Status::Violated | Status::Failed), failing) => {
             format!("{failing} of {} failed", pluralize(verdict.runs, "run"))
         }
+        _ => unreachable!("every variant is listed"),
     };
     TestCase { name: format!("setting: {}", verdict.name), subject: None, status: verdict.status, text }
 }
 
-pub(crate) fn markdown(report: &Report<'_>) -> String {
+pub fn markdown(report: &Report<'_>) -> String {
     let heading = format!("{}: {}", report.name, report.verdict_sentence());
     let mut page = if report.is_untested() {
         Markdown::without_verdict(&heading)
@@ -88,7 +89,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     page.test_commands(&report.test_commands().into_iter().map(|(_, command)| command).collect::<Vec<_>>());
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands and faults tried", |page| {
-        page.code(&(report.survey_text() + &crate::view::check_format::totals_line(report.seeds)))
+        page.code(&(report.survey_text() + &crate::check_format::totals_line(report.seeds)))
     });
     page.finish()
 }

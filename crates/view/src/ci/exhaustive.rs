@@ -3,7 +3,7 @@
 
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
-use crate::view::exhaustive::{Report, StoryFinding};
+use crate::exhaustive::{Report, StoryFinding};
 
 fn test_cases(report: &Report) -> Vec<TestCase> {
     let case = |finding: &StoryFinding| {
@@ -33,12 +33,12 @@ fn test_cases(report: &Report) -> Vec<TestCase> {
     cases
 }
 
-pub(crate) fn suite(report: &Report) -> Suite {
+pub fn suite(report: &Report) -> Suite {
     Suite { output: report.scope_lines().join("\n"), ..Suite::new(&report.name, test_cases(report)) }
         .with_omissions(report.omissions(), report.status())
 }
 
-pub(crate) fn markdown(report: &Report) -> String {
+pub fn markdown(report: &Report) -> String {
     let mut page = Markdown::new(report.status(), &format!("{}: {}", report.name, report.verdict_sentence()));
     let mut remarks = report.caveats();
     remarks.extend(report.output_error.clone());

@@ -5,6 +5,7 @@
 //! always 0 so that identical runs produce identical reports.
 
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
+use crate::omissions::Explanation;
 use std::fmt::Write;
 
 use crate::campaign::Status;
@@ -14,7 +15,7 @@ use crate::plot::escaped;
 use crate::results::provenance::program;
 
 record! {
-    pub(crate) struct Suite {
+    pub struct Suite {
         pub(super) name: String,
         pub(super) cases: Vec<TestCase>,
         /// Metadata for scripts. CI systems display neither this field nor `output`.
@@ -37,29 +38,29 @@ record! {
 
 impl TestCase {
     /// Creates a test case. `name` must be stable across builds, so that CI systems can tell when it started failing.
-    pub fn new(name: &str, status: Status, text: &str) -> TestCase {
+    pub(super) fn new(name: &str, status: Status, text: &str) -> TestCase {
         TestCase { name: name.into(), subject: None, status: Some(status), text: text.into() }
     }
 
     /// Creates a test case from a verdict. An untested verdict becomes a skipped case.
-    pub fn from_decision(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
+    pub(super) fn from_decision(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
         let status = decision.and_then(Decision::status);
         TestCase { name: name.into(), subject: None, status, text: text.into() }
     }
 
     /// Creates a skipped case for a harm, which neither passes nor fails. `name` must not depend on the harm's count.
-    pub fn harm(name: &str, text: &str) -> TestCase {
+    pub(super) fn harm(name: &str, text: &str) -> TestCase {
         TestCase { name: format!("harm: {name}"), subject: None, status: None, text: text.into() }
     }
 
     /// Creates a skipped case for an omission, or an error if the omission makes the result inconclusive.
-    pub fn from_omission(omission: &Omission) -> TestCase {
+    pub(super) fn from_omission(omission: &Omission) -> TestCase {
         let status = if omission.excuse == OmissionKind::Unexcused { Some(Status::Inconclusive) } else { None };
         TestCase { name: format!("not judged: {}", omission.what), subject: None, status, text: omission.explanation() }
     }
 
     /// Returns the name to display next to the verdict.
-    pub fn label(&self) -> &str {
+    pub(super) fn label(&self) -> &str {
         self.subject.as_ref().unwrap_or(&self.name)
     }
 
@@ -69,6 +70,7 @@ impl TestCase {
             Some(Status::Passed) => None,
             Some(Status::Inconclusive) => Some("error"),
             Some(Status::Violated | Status::Failed) => Some("failure"),
+            _ => unreachable!("every variant is listed"),
         }
     }
 }

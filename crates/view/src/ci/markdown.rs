@@ -16,24 +16,24 @@ const MAX_TEXT_CHARS: usize = 600;
 pub(super) struct Markdown(String);
 
 impl Markdown {
-    pub fn new(status: Status, verdict: &str) -> Markdown {
+    pub(super) fn new(status: Status, verdict: &str) -> Markdown {
         Markdown(format!("### {} {}\n\n", status_emoji(status), escape_inline(verdict, "|")))
     }
 
     /// Starts a report that has no verdict, and therefore no status symbol.
-    pub fn without_verdict(heading: &str) -> Markdown {
+    pub(super) fn without_verdict(heading: &str) -> Markdown {
         Markdown(format!("### {}\n\n", escape_inline(heading, "|")))
     }
 
-    pub fn paragraph(&mut self, text: &str) {
+    pub(super) fn paragraph(&mut self, text: &str) {
         self.0 += &format!("{}\n\n", escape_line(text));
     }
 
-    pub fn list(&mut self, items: impl IntoIterator<Item: AsRef<str>>) {
+    pub(super) fn list(&mut self, items: impl IntoIterator<Item: AsRef<str>>) {
         self.block("", items.into_iter().map(|item| format!("- {}", escape_line(item.as_ref()))).collect(), "");
     }
 
-    pub fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
+    pub(super) fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
         let row = |cells: [String; N]| format!("| {} |", cells.map(|cell| escape_inline(&cell, "\\|")).join(" | "));
         let header_lines = format!("{}\n|{}\n", row(header.map(String::from)), "---|".repeat(N));
         self.block(&header_lines, rows.into_iter().map(row).collect(), "");
@@ -41,14 +41,14 @@ impl Markdown {
 
     /// Adds a table of numbers, followed by a paragraph that explains its intervals.
     #[cfg(feature = "cli")]
-    pub fn number_table(&mut self, table: &crate::plot::table::Table) {
-        let (header_lines, rows) = crate::view::table_files::markdown_lines(table);
+    pub(super) fn number_table(&mut self, table: &crate::plot::table::Table) {
+        let (header_lines, rows) = crate::table_files::markdown_lines(table);
         self.block(&header_lines, rows, "");
         self.paragraph(&[std::slice::from_ref(&table.subtitle), &table.notes].concat().join(" "));
     }
 
     /// Adds a table of the test cases that did not pass, violations first.
-    pub fn problem_table(&mut self, cases: &[TestCase]) {
+    pub(super) fn problem_table(&mut self, cases: &[TestCase]) {
         let mut problems: Vec<_> = cases.iter().filter_map(|case| Some((case.status?, case))).collect();
         problems.retain(|(status, _)| *status != Status::Passed);
         problems.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
@@ -62,14 +62,14 @@ impl Markdown {
         self.table(["verdict", "of", "why"], problems.into_iter().map(row));
     }
 
-    pub fn code(&mut self, text: &str) {
+    pub(super) fn code(&mut self, text: &str) {
         let fence = code_fence(text, 3);
         let lines = text.lines().map(|line| escape_control_chars(line).into()).collect();
         self.block(&format!("{fence}text\n"), lines, &format!("{fence}\n"));
     }
 
     /// Adds the commands that write regression tests, if there are any.
-    pub fn test_commands(&mut self, commands: &[String]) {
+    pub(super) fn test_commands(&mut self, commands: &[String]) {
         if !commands.is_empty() {
             self.paragraph(super::TEST_ADVICE);
             self.code(&commands.join("\n"));
@@ -77,14 +77,14 @@ impl Markdown {
     }
 
     /// Adds a collapsed `<details>` section. The summary is raw HTML, so it must not contain a user's text.
-    pub fn collapsible(&mut self, summary: &str, content: impl FnOnce(&mut Markdown)) {
+    pub(super) fn collapsible(&mut self, summary: &str, content: impl FnOnce(&mut Markdown)) {
         self.0 += &format!("<details><summary>{summary}</summary>\n\n");
         content(self);
         self.0 += "</details>\n\n";
     }
 
     /// Returns the report, which ends with an empty line so that another report can be appended.
-    pub fn finish(self) -> String {
+    pub(super) fn finish(self) -> String {
         format!("{}<sub>{}</sub>\n\n", self.0, program())
     }
 
@@ -113,6 +113,7 @@ pub(super) fn status_emoji(status: Status) -> &'static str {
         Status::Passed => "✅",
         Status::Inconclusive => "⚠️",
         Status::Violated | Status::Failed => "❌",
+        _ => unreachable!("every variant is listed"),
     }
 }
 
@@ -122,7 +123,7 @@ fn code_fence(text: &str, min_length: usize) -> String {
 }
 
 /// Escapes text for the start of a line, where it could begin a list, a rule or a GitLab quick action.
-pub(in crate::view) fn escape_line(text: &str) -> String {
+pub(crate) fn escape_line(text: &str) -> String {
     let mut text = escape_inline(text, "|");
     let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
     if rest.starts_with(['-', '+', '/']) || rest.starts_with(". ") || rest.starts_with(") ") {
@@ -132,7 +133,7 @@ pub(in crate::view) fn escape_line(text: &str) -> String {
 }
 
 /// Escapes all markup in `text`. `pipe` replaces `|` within code spans, since tables need it escaped.
-pub(in crate::view) fn escape_inline(text: &str, pipe: &str) -> String {
+pub(crate) fn escape_inline(text: &str, pipe: &str) -> String {
     let text = escape_control_chars(text);
     let (kept, rest) = text.split_at(text.char_indices().nth(MAX_TEXT_CHARS).map_or(text.len(), |(end, _)| end));
     kept.split_whitespace().map(|word| escape_word(pipe, word)).collect::<Vec<_>>().join(" ")

@@ -1,14 +1,14 @@
 //! Reports for CI systems. `junit` and `markdown` are the writers; the other modules build the report of each command.
 
-pub(crate) mod changes;
-pub(crate) mod check;
-pub(crate) mod exhaustive;
+pub mod changes;
+pub mod check;
+pub mod exhaustive;
 mod junit;
 pub(super) mod markdown;
 #[cfg(feature = "cli")]
-pub(crate) mod results;
+pub mod results;
 #[cfg(feature = "cli")]
-pub(crate) mod scenarios;
+pub mod scenarios;
 
 use crate::campaign::Status;
 use junit::{Suite, TestCase};
@@ -18,13 +18,13 @@ use markdown::Markdown;
 const TEST_ADVICE: &str = "To write a regression test:";
 
 /// Returns the JUnit report of a command that ended with an error.
-pub(crate) fn junit_error_report(name: &str, command: &str, message: &str) -> String {
+pub fn junit_error_report(name: &str, command: &str, message: &str) -> String {
     Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, message)]).to_xml()
 }
 
 /// Returns the Markdown report of a command that ended with an error.
 #[cfg(feature = "cli")]
-pub(crate) fn markdown_error_report(name: &str, command: &str, message: &str) -> String {
+pub fn markdown_error_report(name: &str, command: &str, message: &str) -> String {
     let mut page = Markdown::new(Status::Failed, &format!("{name}: {command} ended with an error"));
     page.code(message);
     page.finish()

@@ -3,21 +3,21 @@
 use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
+use crate::cases::{self, CaseSelection, CaseSheet};
+use crate::caveats::Caveats;
 use crate::measure::humanize::{pluralize, with_commas};
+use crate::omissions;
+use crate::outcome_tables::setup;
 use crate::plot::table::Table;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SingleRunSummary, Summary, SweepSummary};
-use crate::view::cases::{self, CaseSelection, CaseSheet};
-use crate::view::caveats::Caveats;
-use crate::view::omissions;
-use crate::view::outcome_tables::setup;
-use crate::view::terminal::{render_run_outcomes, render_sweep_outcomes};
+use crate::terminal::{render_run_outcomes, render_sweep_outcomes};
 
 /// The width of the table of client outcomes, in columns.
 const WIDTH: usize = 100;
 
 /// The input to the CI reports of a run or a sweep.
-pub(crate) struct Report<'a> {
+pub struct Report<'a> {
     pub name: &'a str,
     pub status: Status,
     pub summary: &'a Summary,

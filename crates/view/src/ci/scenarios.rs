@@ -1,7 +1,7 @@
 //! The combined report of a command that was given several scenarios.
 
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::view::omissions::describe_omissions;
+use crate::omissions::describe_omissions;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,12 +12,12 @@ use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase, changes, check, exhaustive, junit, markdown_error_report, results};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
+use crate::compare::{ChangeVerdict, Changes};
+use crate::comparison::{comparison_verdict, prefix_with_setting};
 use crate::encoding::{Encoded, record};
 use crate::measure::humanize::{pluralize, truncated_list};
-use crate::results::compare::{ChangeVerdict, Changes};
 use crate::results::files::pretty;
 use crate::scenario::text::escape_control_chars;
-use crate::view::comparison::{comparison_verdict, prefix_with_setting};
 
 /// The Markdown size in bytes beyond which no more per-scenario reports are appended. GitHub allows 65,536 characters
 /// in a comment.
@@ -30,7 +30,7 @@ const NOT_TESTED: &str = "with a property that was not tested";
 
 record! {
     /// The outcome of one scenario of a suite.
-    pub(crate) struct ScenarioReport {
+    pub struct ScenarioReport {
         /// `Failed` for any error.
         status: Status,
         pub exit_status: u8,
@@ -58,7 +58,7 @@ record! {
 record! {
     /// A message from a scenario's process to the suite. The folder is sent first, followed by the report or an error.
     #[derive(Default)]
-    pub(crate) struct ScenarioMessage {
+    pub struct ScenarioMessage {
         pub folder: Option<String>,
         pub report: Option<ScenarioReport>,
         pub error: Option<String>,
@@ -91,7 +91,7 @@ impl ScenarioReport {
             .with_untested_category(untested)
     }
 
-    pub fn from_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
+    pub fn from_check(file: &str, report: &crate::check::Report<'_>) -> ScenarioReport {
         let seed =
             report.seeds.failures.first().map_or(String::new(), |failure| format!("; see seed {}", failure.seed));
         let added = if report.has_added_faults { "; the file has no faults, so random ones were added" } else { "" };
@@ -102,7 +102,7 @@ impl ScenarioReport {
             .with_untested_category(report.is_untested().then_some(NOT_TESTED))
     }
 
-    pub fn from_exhaustive_check(file: &str, report: &crate::view::exhaustive::Report) -> ScenarioReport {
+    pub fn from_exhaustive_check(file: &str, report: &crate::exhaustive::Report) -> ScenarioReport {
         let answer = report.verdict_sentence();
         Self::new(
             file,
@@ -280,7 +280,7 @@ impl ScenarioReport {
 }
 
 /// The reports of all scenarios, in the order of the arguments.
-pub(crate) struct SuiteReport(pub Vec<ScenarioReport>);
+pub struct SuiteReport(pub Vec<ScenarioReport>);
 
 impl SuiteReport {
     /// Creates a suite report. Skipped scenarios do not affect the status, unless all are skipped, which is
@@ -315,7 +315,7 @@ impl SuiteReport {
     }
 
     pub fn text(&self, has_details: bool) -> String {
-        let mark = crate::view::check::status_symbol;
+        let mark = crate::check::status_symbol;
         let width = self.0.iter().map(|report| report.junit.name.chars().count()).max().unwrap_or(0);
         let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
         for report in &self.0 {

@@ -81,7 +81,7 @@ pub(super) struct Predecessors<'a> {
 }
 
 impl<'a> Predecessors<'a> {
-    pub fn new(old: &'a Spec, new: &'a Spec) -> Predecessors<'a> {
+    pub(super) fn new(old: &'a Spec, new: &'a Spec) -> Predecessors<'a> {
         let matches = match_groups(old, new).into_iter().map(|[old, new]| (&*new.name, old)).collect();
         Predecessors { old, matches }
     }
@@ -89,7 +89,7 @@ impl<'a> Predecessors<'a> {
     /// Returns the old groups that did the reads or writes of `group`, as selected by `has_role`. That is its match, if
     /// it had this role. Otherwise the load may have moved from any group, most likely from one with the same keys and
     /// location.
-    pub fn find(&self, group: &ClientGroup, has_role: fn(&ClientGroup) -> bool) -> Vec<&'a ClientGroup> {
+    pub(super) fn find(&self, group: &ClientGroup, has_role: fn(&ClientGroup) -> bool) -> Vec<&'a ClientGroup> {
         if !has_role(group) {
             return Vec::new();
         }

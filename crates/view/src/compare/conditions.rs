@@ -39,7 +39,7 @@ pub(super) struct TestConditions {
 }
 
 impl TestConditions {
-    pub fn between(old: &Spec, new: &Spec) -> TestConditions {
+    pub(super) fn between(old: &Spec, new: &Spec) -> TestConditions {
         let groups = match_groups(old, new);
         let names: Vec<_> = groups.iter().map(|pair| pair.map(|group| group.name.to_string())).collect();
         let old_names = BTreeMap::from_iter(names.into_iter().map(|[old, new]| (new, old)));
@@ -67,7 +67,7 @@ impl TestConditions {
     }
 
     /// Lists the conditions that differ, such as `duration and faults`.
-    pub fn describe_differences(&self) -> Option<String> {
+    pub(super) fn describe_differences(&self) -> Option<String> {
         let conditions =
             [(self.duration_differs, "duration"), (self.faults_differ, "faults"), (self.load_differs, "load")];
         let names: Vec<_> = conditions.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name).collect();
@@ -77,7 +77,7 @@ impl TestConditions {
         })
     }
 
-    pub fn old_group_name<'a>(&'a self, group: &'a str) -> &'a str {
+    pub(super) fn old_group_name<'a>(&'a self, group: &'a str) -> &'a str {
         match &self.swapped_regions {
             Some([old, new]) if group == new => old,
             Some([old, new]) if group == old => new,
@@ -86,13 +86,13 @@ impl TestConditions {
     }
 
     /// Returns whether both sides settled long enough for their last writes to reach all replicas.
-    pub fn have_settled(&self) -> bool {
+    pub(super) fn have_settled(&self) -> bool {
         self.settle.iter().flatten().all(|settle| CheckHarmKind::Divergence.is_measurable_after(*settle))
     }
 
     /// Names a difference in test conditions that could have made this metric worse. For example, sibling counts and
     /// the age of stale data grow with the length of a run.
-    pub fn find_confounder(&self, metric: &Metric) -> Option<&'static str> {
+    pub(super) fn find_confounder(&self, metric: &Metric) -> Option<&'static str> {
         match self.settle {
             _ if self.duration_differs => Some("different duration"),
             Some([old, new]) if new != old && metric.is_of_the_whole_run() => Some("different `settle`"),
@@ -101,7 +101,7 @@ impl TestConditions {
     }
 
     /// Changes verdicts to undecided where the test conditions, rather than the cluster, may explain them.
-    pub fn mark_confounded(&self, rows: &mut [Measurement]) {
+    pub(super) fn mark_confounded(&self, rows: &mut [Measurement]) {
         let [old_settle, new_settle] = self.settle.unwrap_or_default();
         let is_repair_row = |measurement: &&Measurement| {
             measurement.subject.needs_settle() || measurement.subject == MeasureKind::ReplicaRestoreTime

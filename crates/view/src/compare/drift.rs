@@ -19,7 +19,7 @@ const MAIN_METRICS: [&str; 9] = [
 
 const MAIN_METRICS_LABEL: &str = "latency percentiles, success rate, stale reads and lost writes";
 
-pub(crate) fn main_metrics() -> Vec<Metric> {
+pub fn main_metrics() -> Vec<Metric> {
     MAIN_METRICS.iter().map(|path| Metric::from_path(path).expect("it is in the table of metrics")).collect()
 }
 
@@ -57,7 +57,7 @@ impl MetricDrift {
 
 /// The metrics that differ between stored results and their replay.
 #[derive(Default)]
-pub(crate) struct Drift(Vec<MetricDrift>);
+pub struct Drift(Vec<MetricDrift>);
 
 impl Drift {
     /// Records a metric if its values differ. Does nothing if either is missing.

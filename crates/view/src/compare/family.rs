@@ -12,7 +12,7 @@ pub(super) struct RowFamily {
 
 impl RowFamily {
     /// Derives the family from the metric's path, so that a newly added metric needs no entry here.
-    pub fn from_metric(metric: &Metric) -> RowFamily {
+    pub(super) fn from_metric(metric: &Metric) -> RowFamily {
         let path = metric.to_string();
         let mut segments = path.split(['.', '(']).peekable();
         let op = OpClass::ALL.iter().map(|op| op.as_str()).find(|op| segments.next_if_eq(op).is_some());
@@ -28,7 +28,7 @@ impl RowFamily {
     }
 
     /// Returns whether a row for `other` makes a row for this family redundant.
-    pub fn is_subsumed_by(&self, other: &RowFamily) -> bool {
+    pub(super) fn is_subsumed_by(&self, other: &RowFamily) -> bool {
         self.topic == other.topic && (self.op == other.op || self.op.is_none())
     }
 }

@@ -19,7 +19,7 @@ const CHECKSUM_KEY: &str = "xxh3";
 const MAX_VALUE_CHARS: usize = 40;
 
 /// A stored value that a replay does not reproduce.
-pub(crate) struct ValueMismatch {
+pub struct ValueMismatch {
     /// The file name and the position within it.
     pub location: String,
     pub stored: String,
@@ -27,7 +27,7 @@ pub(crate) struct ValueMismatch {
 }
 
 /// The accumulated result of comparing files.
-pub(crate) struct FileDiff {
+pub struct FileDiff {
     /// Whether both sides come from the same build, so that everything except the wording of messages must be equal.
     /// Otherwise only numbers present in both are compared.
     is_exact: bool,

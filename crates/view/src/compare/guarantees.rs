@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use super::client_groups::Predecessors;
 use super::run::StoredRun;
 use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
-use crate::check::Property;
-use crate::check::assumptions::ViolatedPrecondition;
 use crate::kernel::time::Span;
 use crate::protocol::config::Deletes;
 use crate::scenario::analysis::quorums::ReplicationFactors;
 use crate::scenario::analysis::quorums::overlap::{GroupQuorums, Overlap, Quorums};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
 
 /// A threat is a reason why a property can be violated. If one of these threats appears, a guarantee counts as lost
 /// even if the property was not guaranteed before. For example, a store that orders writes by timestamp never
@@ -35,7 +35,7 @@ pub(super) enum Weakening<'a> {
 }
 
 impl Weakening<'_> {
-    pub fn into_loss_reason(self) -> Option<String> {
+    pub(super) fn into_loss_reason(self) -> Option<String> {
         if let Weakening::Lost(reason) = self { Some(reason.into()) } else { None }
     }
 }

@@ -31,7 +31,7 @@ pub(super) struct SettingMatches<'a> {
 }
 
 impl<'a> SettingMatches<'a> {
-    pub fn new([old_settings, new_settings]: &'a [Vec<StoredSetting>; 2]) -> SettingMatches<'a> {
+    pub(super) fn new([old_settings, new_settings]: &'a [Vec<StoredSetting>; 2]) -> SettingMatches<'a> {
         let old_index = SettingIndex::new(old_settings);
         let new_index = SettingIndex::new(new_settings);
         let mut matching = SettingMatches::default();

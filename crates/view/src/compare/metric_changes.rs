@@ -184,7 +184,7 @@ impl MetricChange {
 
     /// Returns the factor by which the metric changed in the direction of `mean_change`. For a count, this is the
     /// factor for the total or the factor for the count per operation, whichever is smaller.
-    pub fn factor(&self) -> f64 {
+    pub(super) fn factor(&self) -> f64 {
         let (better, worse) = if self.mean_change > 0.0 { (0, 1) } else { (1, 0) };
         if self.never_ended[worse] > self.never_ended[better] {
             return f64::INFINITY;

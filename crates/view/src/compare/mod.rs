@@ -7,10 +7,10 @@
 mod client_groups;
 mod conditions;
 #[cfg(feature = "cli")]
-pub(crate) mod drift;
+pub mod drift;
 mod family;
 #[cfg(feature = "cli")]
-pub(crate) mod file_diff;
+pub mod file_diff;
 mod fisher;
 mod guarantees;
 mod input_diff;
@@ -18,6 +18,7 @@ mod matching;
 mod metric_changes;
 mod notices;
 mod pairs;
+mod reports;
 mod run;
 mod second_tier;
 mod setting;
@@ -31,17 +32,17 @@ mod write_quorums;
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::error::{Cause, StoredError};
-use super::settings_table::StoredCell;
 use crate::campaign::Status;
 use crate::campaign::harms::total::few_seeds_warning;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::encoding::{keyed, record};
 use crate::measure::humanize::{pluralize, truncated_list};
+use crate::results::error::{Cause, StoredError};
+use crate::results::settings_table::StoredCell;
 use matching::{SettingMatches, unify_axis_spellings};
 use setting::SettingComparison;
-pub(crate) use side::ComparisonSide;
+pub use side::ComparisonSide;
 use side::StoredSetting;
 
 const SIDE_NAMES: [&str; 2] = ["old", "new"];
@@ -87,7 +88,8 @@ impl ChangeVerdict {
         }
     }
 
-    pub(crate) const fn status(self) -> Status {
+    #[doc(hidden)]
+    pub const fn status(self) -> Status {
         match self {
             Self::Worse => Status::Violated,
             Self::Undecided => Status::Inconclusive,
@@ -184,9 +186,11 @@ record! {
         /// What was not compared, and why.
         pub notes: Vec<String>,
         /// The notes about guarantees that the new side may lack, without setting names.
-        pub(crate) warnings: Vec<String> [Sparse],
+        #[doc(hidden)]
+        pub warnings: Vec<String> [Sparse],
         /// The settings and directories that have no verdict.
-        pub(crate) left_out: Vec<Omission> [Sparse],
+        #[doc(hidden)]
+        pub left_out: Vec<Omission> [Sparse],
         /// Whether a metric was skipped because the two builds count it differently.
         pub(crate) recounted: bool [Sparse],
     }
@@ -251,7 +255,8 @@ impl Changes {
     }
 
     /// Returns a caveat about what this number of seeds cannot show.
-    pub(crate) fn caveat(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn caveat(&self) -> Option<String> {
         let has_outlier = self.rows.iter().any(|row| row.verdict == ChangeVerdict::Undecided && row.replay.is_some());
         let more_seeds_hint = if has_outlier { " More seeds may give a verdict." } else { "" };
         let caveat = match self.seeds.0 {
@@ -272,7 +277,8 @@ impl Changes {
     ///
     /// # Errors
     /// Fails if the sides have no setting in common, or their runs cannot be read.
-    pub(crate) fn from_sides(sides: [&ComparisonSide<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
+    #[doc(hidden)]
+    pub fn from_sides(sides: [&ComparisonSide<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
         let names = [0, 1].map(|index| match sides[index].results.path().display().to_string() {
             path if path.is_empty() => SIDE_NAMES[index].into(),
             path => path,

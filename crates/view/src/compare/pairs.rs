@@ -3,8 +3,8 @@
 use crate::campaign::aggregate::slice::MetricSlice;
 use crate::campaign::statistics::cell::{Cell, Statistic};
 use crate::campaign::statistics::reduction::ReduceOptions;
-use crate::check::expectation::Query;
 use crate::scenario::show::catalog::NameCatalog;
+use dynamo_sim_core::check::expectation::Query;
 use std::collections::BTreeMap;
 
 use super::family::RowFamily;
@@ -56,7 +56,7 @@ pub(super) struct PairedRuns<'a> {
 
 impl<'a> PairedRuns<'a> {
     /// Pairs runs with equal seeds first, and the rest in order. Both sides must be sorted by seed.
-    pub fn new(old: &'a [StoredRun], new: &'a [StoredRun], are_drills: bool) -> PairedRuns<'a> {
+    pub(super) fn new(old: &'a [StoredRun], new: &'a [StoredRun], are_drills: bool) -> PairedRuns<'a> {
         PairedRuns {
             runs: [old, new],
             pairs: shared_seeds_first(old, new).zip(shared_seeds_first(new, old)).map(Into::into).collect(),
@@ -68,7 +68,7 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// Creates a row with an old and a new value, but no per-pair differences to test.
-    pub fn untested_row(
+    pub(super) fn untested_row(
         &self,
         subject: MeasureKind,
         measure: &str,
@@ -86,7 +86,7 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// Returns each side's table cell over the paired runs, or `None` unless both have a comparable value.
-    pub fn table_cells(&self, queries: [&Query; 2]) -> Option<[Cell; 2]> {
+    pub(super) fn table_cells(&self, queries: [&Query; 2]) -> Option<[Cell; 2]> {
         let slices = [0, 1].map(|side| {
             let mut slice = MetricSlice::new(queries[side], &self.parts[side], 1);
             for run in self.pairs.iter().map(|pair| pair[side]) {
@@ -105,7 +105,7 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// Returns the harm and recovery rows, which need no histograms.
-    pub fn harm_and_recovery_rows(&self) -> Vec<Measurement> {
+    pub(super) fn harm_and_recovery_rows(&self) -> Vec<Measurement> {
         let mut rows: Vec<_> = CheckHarmKind::ALL.into_iter().filter_map(|kind| self.harm_row(kind)).collect();
 
         let replica_rows = [
@@ -331,7 +331,7 @@ impl<'a> PairedRuns<'a> {
 
     /// Builds a row for successful operations per second. Closed-loop clients send less to a slower cluster, which
     /// latencies do not show.
-    pub fn throughput_row(&self) -> Option<Measurement> {
+    pub(super) fn throughput_row(&self) -> Option<Measurement> {
         let mut measurement =
             self.mean_row(MeasureKind::Throughput, "throughput", "per_s", &self.paired_values(|run| run.throughput))?;
         for difference in &mut measurement.differences {
@@ -364,7 +364,7 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// Pools the latencies of one of [`OPS`] over all pairs. A side that did not store them is `None`.
-    pub fn pooled_latencies(&self, op: usize) -> [Option<LatencyPool>; 2] {
+    pub(super) fn pooled_latencies(&self, op: usize) -> [Option<LatencyPool>; 2] {
         [0, 1].map(|side| {
             self.pairs.iter().try_fold(LatencyPool::default(), |mut pool, pair| {
                 let latencies = &pair[side].latencies.as_ref()?[op];
@@ -375,7 +375,7 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// Returns a row for each percentile that has enough operations.
-    pub fn latency_rows(&self) -> Vec<Measurement> {
+    pub(super) fn latency_rows(&self) -> Vec<Measurement> {
         let op_rows = |op| match self.pooled_latencies(op) {
             [Some(old), Some(new)] => QUANTILES.map(|q| self.latency_row(op, q, [&old, &new])).into(),
             _ => Vec::new(),
@@ -386,7 +386,7 @@ impl<'a> PairedRuns<'a> {
     /// Builds the row for one percentile. A single run has too few operations for its own percentile, so the test
     /// compares each run's fraction of slow operations. As in tables, failed operations count as slow if there are
     /// enough of them to shift the percentile.
-    pub fn latency_row(&self, op: usize, q: f64, pools: [&LatencyPool; 2]) -> Option<Measurement> {
+    pub(super) fn latency_row(&self, op: usize, q: f64, pools: [&LatencyPool; 2]) -> Option<Measurement> {
         let failed = pools.map(|pool| pool.failed as f64 / (pool.ok.count + pool.failed).max(1) as f64);
         let failures_reach = [0, 1].map(|side| failed[side] > 1.0 - q && pools[side].failed as f64 >= MIN_TAIL_SAMPLES);
         let counts_failures = (0..2).any(|side| {

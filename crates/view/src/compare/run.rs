@@ -11,10 +11,10 @@ use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
-use crate::check::Property;
-use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The operations whose latency is compared. An update counts as a get and a put.
 pub(super) const OPS: [OpClass; 3] =
@@ -54,7 +54,7 @@ pub(super) struct StoredRun {
 
 impl StoredRun {
     /// Creates a run from its metrics alone.
-    pub fn from_metrics(seed: u64, digest: &str, metric_value: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
+    pub(super) fn from_metrics(seed: u64, digest: &str, metric_value: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
         // Compare all keys that differ at the end, not only those that differ permanently. Keys that may still be
         // repaired are not a harm, but having more of them after the same time is still worse.
         let divergent_keys = metric_value(&Metric::DivergentKeysEnd);
@@ -92,7 +92,7 @@ impl StoredRun {
     }
 
     /// Creates a run from a journal record.
-    pub fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
+    pub(super) fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
         run.metrics = metric_changes::metrics_by_subset(row);

@@ -3,7 +3,7 @@
 
 use super::pairs::PairedRuns;
 use crate::campaign::statistics::cell::Cell;
-use crate::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
@@ -49,7 +49,7 @@ struct Candidate {
 impl SecondTier {
     /// Collects the metrics that changed by more than the tolerance. Per-second rates are skipped if the length of the
     /// run or window may differ.
-    pub fn from_pairs(
+    pub(super) fn from_pairs(
         paired: &PairedRuns<'_>,
         conditions: &TestConditions,
         are_drills: bool,
@@ -101,7 +101,7 @@ impl SecondTier {
 
     /// Returns a row for each family with a significant change that `first_tier` does not show. `test_counts` covers
     /// the whole table.
-    pub fn rows(
+    pub(super) fn rows(
         &self,
         test_counts: [usize; 2],
         conditions: &TestConditions,

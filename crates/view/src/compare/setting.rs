@@ -23,12 +23,12 @@ use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
 use crate::campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::NoticeKind;
-use crate::check::Property;
 use crate::measure::humanize::{duration_ms, truncated_list};
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
 use crate::results::upgrade::contents::ResurrectionCounting;
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};
+use dynamo_sim_core::check::Property;
 
 /// Describes how two sets of results differ in counting resurrected deletes, if they do.
 fn resurrection_counting_note(old: ResurrectionCounting, new: ResurrectionCounting) -> Option<&'static str> {
@@ -70,7 +70,7 @@ pub(super) struct SettingComparison<'a> {
 }
 
 impl<'a> SettingComparison<'a> {
-    pub fn new(
+    pub(super) fn new(
         sides: [&'a ComparisonSide<'a>; 2],
         SettingPair { settings, name, swapped_regions }: SettingPair<'a>,
         tolerance: f64,

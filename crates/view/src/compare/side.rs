@@ -22,7 +22,7 @@ use crate::scenario::spec::Spec;
 use crate::scenario::sweep::original_axis_name;
 
 /// The stored results of one side, old or new.
-pub(crate) struct ComparisonSide<'a> {
+pub struct ComparisonSide<'a> {
     pub(super) results: &'a Results,
     pub(super) journal: Option<FinishedJournal<'a>>,
     /// The stored scenario, with its data files.
@@ -91,7 +91,7 @@ impl StoredSetting {
     }
 
     /// Returns whether the setting replays a trace that the results have no copy of.
-    pub fn is_missing_trace(&self) -> bool {
+    pub(super) fn is_missing_trace(&self) -> bool {
         self.spec.iter().flat_map(|spec| &spec.clients).any(|group| group.is_trace() && group.trace().is_none())
     }
 }

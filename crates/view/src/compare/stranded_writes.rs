@@ -6,9 +6,9 @@ use std::rc::Rc;
 use super::metric_changes;
 use super::run::StoredRun;
 use crate::campaign::harms::CheckHarmKind;
-use crate::check::Property;
 use crate::measure::humanize::pluralize;
 use crate::measure::{Metric, MetricValue};
+use dynamo_sim_core::check::Property;
 
 /// If only one side counted stranded writes, removes them from its lost writes. Returns a note if there were any.
 pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<String> {

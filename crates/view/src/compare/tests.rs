@@ -111,7 +111,8 @@ fn longer_drill_does_not_dilute_harms() {
 /// Simulates a scenario from `tests/data/compare` with one field overridden.
 fn simulate_runs(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<StoredRun> {
     let scenario =
-        crate::Scenario::load(format!("{}/tests/data/compare/{name}.json", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        dynamo_sim::Scenario::load(format!("{}/../../tests/data/compare/{name}.json", env!("CARGO_MANIFEST_DIR")))
+            .unwrap();
     let directory = tempfile::tempdir().unwrap();
     let sweep =
         scenario.set(path, value).unwrap().seeds(1..=seeds).validate().unwrap().sweep_into(directory.path()).unwrap();
@@ -189,5 +190,5 @@ fn table_of_error_rates() {
         table += &format!("{name}: unchanged {same:.1?}, changed {changed:.1?}\n");
         assert!(same.iter().all(|[worse, _]| *worse <= 5.0), "{table}");
     }
-    std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/target/compare-rates.txt"), table).unwrap();
+    std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/compare-rates.txt"), table).unwrap();
 }

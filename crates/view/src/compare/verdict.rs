@@ -30,7 +30,7 @@ pub(super) enum MeasureKind {
 
 impl MeasureKind {
     /// Returns whether the row describes the end of a run, and so depends on the length of `settle`.
-    pub fn needs_settle(self) -> bool {
+    pub(super) fn needs_settle(self) -> bool {
         self == MeasureKind::Unrecovered || matches!(self, MeasureKind::Harm(kind) if kind.declaration().needs_settle)
     }
 }
@@ -137,7 +137,7 @@ impl Measurement {
     }
 
     /// Marks a row as better if the change rules its harm out, however rare the harm was in the old runs.
-    pub fn credit_gained_guarantee(&mut self) {
+    pub(super) fn credit_gained_guarantee(&mut self) {
         if self.gains_guarantee && self.row.verdict > Undecided && self.row.new == Some(0.0) {
             self.row.verdict = Better;
             self.row.reason = "a guarantee is gained".into();

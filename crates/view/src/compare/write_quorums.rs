@@ -30,19 +30,19 @@ pub(super) struct WriteQuorums<'a> {
 
 impl<'a> WriteQuorums<'a> {
     /// Builds the rings of both sides with the same `seeds`, so that equal configurations never differ by chance.
-    pub fn new(settings: [&StoredSetting; 2], specs: [&'a Spec; 2], seeds: &[u64]) -> WriteQuorums<'a> {
+    pub(super) fn new(settings: [&StoredSetting; 2], specs: [&'a Spec; 2], seeds: &[u64]) -> WriteQuorums<'a> {
         let spreads = [0, 1].map(|side| setting_spreads(settings[side], specs[side], seeds));
         WriteQuorums { specs, spreads }
     }
 
     /// Returns whether the failure domains of this side's writes are unknown. `side` is 0 for old and 1 for new.
-    pub fn lacks_domains(&self, side: usize) -> bool {
+    pub(super) fn lacks_domains(&self, side: usize) -> bool {
         let spreads = &self.spreads[side];
         !spreads.is_empty() && spreads.iter().all(|spread| spread.domains.is_none())
     }
 
     /// Returns the reduction with the lowest new count for each measure.
-    pub fn reductions(&self) -> Vec<Reduction> {
+    pub(super) fn reductions(&self) -> Vec<Reduction> {
         let [old, new] = self.specs;
         let predecessors = Predecessors::new(old, new);
         let mut writers = Vec::new();

@@ -24,7 +24,7 @@ pub(super) struct BackgroundEvent {
 }
 
 impl BackgroundEvent {
-    pub fn sentence(&self) -> String {
+    pub(super) fn sentence(&self) -> String {
         format!(
             "{}{}{}.",
             self.prefix,
@@ -68,7 +68,7 @@ pub(super) struct BackgroundObserver<'a> {
 }
 
 impl<'a> BackgroundObserver<'a> {
-    pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> BackgroundObserver<'a> {
+    pub(super) fn new(config: &'a RunConfig, key: Option<KeyId>) -> BackgroundObserver<'a> {
         let (operations, losses, happenings, writes, repairs, first_forward) = Default::default();
         let steps = vec![SimTime::ZERO; config.steps.len()];
         BackgroundObserver {

@@ -6,7 +6,6 @@ use crate::kernel::time::SimTime;
 use crate::protocol::config::JoinMode;
 use std::sync::Arc;
 
-use crate::campaign::exhaustive::{Choice, Execution, Goal, KEY, NextStart, Onset, OutageKind, Phase, Scope};
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::measure::humanize::span;
@@ -14,6 +13,7 @@ use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
+use crate::search::exhaustive::{Choice, Execution, Goal, KEY, NextStart, Onset, OutageKind, Phase, Scope};
 use crate::trace::explain::{WriteTracker, join_with_and};
 use crate::trace::op_kind_name;
 

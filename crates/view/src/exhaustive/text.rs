@@ -3,14 +3,14 @@
 
 use super::{Report, StoryFinding};
 use crate::campaign::Status;
+use crate::check::{
+    WIDTH, describe_pinned_fields, join_paragraphs, numbered_list, status_symbol, wrap_list, wrap_with_label,
+};
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
+use crate::omissions;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::text::escape_control_chars;
 use crate::trace::explain::join_with_and;
-use crate::view::check::{
-    WIDTH, describe_pinned_fields, join_paragraphs, numbered_list, status_symbol, wrap_list, wrap_with_label,
-};
-use crate::view::omissions;
 
 /// The maximum number of counterexamples narrated without `--details`.
 const MAX_NARRATED: usize = 2;
@@ -24,12 +24,12 @@ pub(super) fn format_subject(property: &str, setting: &str) -> String {
 }
 
 impl StoryFinding {
-    pub(in crate::view) fn subject(&self) -> String {
+    pub fn subject(&self) -> String {
         format_subject(&self.property, &self.setting)
     }
 
     /// Formats the finding as one sentence, without a full stop.
-    pub(in crate::view) fn sentence(&self) -> String {
+    pub fn sentence(&self) -> String {
         let subject = self.subject();
         match (self.faults, self.survives, &self.not_tested) {
             (.., Some(reason)) => format!("{subject} was not tested: {reason}"),
@@ -46,14 +46,14 @@ impl StoryFinding {
         }
     }
 
-    pub(in crate::view) fn counterexample_lines(&self) -> Vec<String> {
+    pub(crate) fn counterexample_lines(&self) -> Vec<String> {
         let cause = self.cause.iter().flat_map(|cause| wrap_with_label("    cause   ", cause));
         let repeat = self.command.iter().map(|command| format!("    repeat  {command}"));
         numbered_list(&self.steps).into_iter().chain(cause).chain(repeat).collect()
     }
 
     /// Formats the minimum number of faults as a table cell.
-    pub(in crate::view) fn min_faults_cell(&self) -> String {
+    pub(crate) fn min_faults_cell(&self) -> String {
         let sign =
             if self.status == Status::Passed { String::new() } else { format!("{} ", status_symbol(self.status)) };
         sign + &match (self.faults, self.survives) {
@@ -67,7 +67,7 @@ impl StoryFinding {
 
 impl Report {
     /// Formats the verdict as one sentence.
-    pub(in crate::view) fn verdict_sentence(&self) -> String {
+    pub(crate) fn verdict_sentence(&self) -> String {
         let status = self.status();
         let omitted = self.omissions();
         match omissions::inconclusive_reason(omitted) {
@@ -89,7 +89,7 @@ impl Report {
     }
 
     /// Returns sentences about what the verdict does not cover.
-    pub(in crate::view) fn caveats(&self) -> Vec<String> {
+    pub fn caveats(&self) -> Vec<String> {
         let mut caveats = omissions::describe_omissions(self.omissions());
         if self.status() != Status::Violated && self.limits.faults > 0 {
             caveats.extend(describe_pinned_fields(&self.pinned_fields));
@@ -152,7 +152,7 @@ impl Report {
 
     /// Returns the findings with a counterexample. Those that fail the check come first, then those of named
     /// properties, then those with fewest faults.
-    pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
+    pub fn violations(&self) -> Vec<&StoryFinding> {
         let mut violations: Vec<_> = self.findings.iter().filter(|finding| finding.faults.is_some()).collect();
         violations.sort_by_key(|finding| (finding.status != Status::Violated, !finding.is_named, finding.faults));
         violations
@@ -222,7 +222,7 @@ impl Report {
     }
 
     /// Describes what was and was not tried.
-    pub(in crate::view) fn scope_lines(&self) -> Vec<String> {
+    pub(crate) fn scope_lines(&self) -> Vec<String> {
         let keys = match self.key_owners.first() {
             Some(owners) if self.key_owners.len() == 1 => {
                 format!("one key (owned by {})", join_with_and(owners.clone()))

@@ -13,7 +13,7 @@ fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Cel
 }
 
 /// The failure rate of operations during one fault.
-pub struct FaultFailures<'a> {
+pub(super) struct FaultFailures<'a> {
     window: &'a str,
     pub rate: f64,
     pub interval: Option<(f64, f64)>,
@@ -31,7 +31,7 @@ pub(super) fn success_during_single_fault(setting: &Setting) -> Option<Cell> {
 }
 
 /// Returns the failure rate during the worst fault.
-pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<FaultFailures<'a>> {
+pub(super) fn worst_failures<'a>(setting: &Setting<'a>) -> Option<FaultFailures<'a>> {
     let (window, success) = match success_during_single_fault(setting) {
         Some(success) => ("during", success),
         None => worst_window(setting, "ops.success")?,
@@ -51,7 +51,7 @@ fn worst_window_label<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -
 }
 
 /// Returns a phrase that says in which window the [`worst_failures`] of `settings` occur, such as `during faults`.
-pub fn failure_window_label(settings: &[&Setting]) -> String {
+pub(super) fn failure_window_label(settings: &[&Setting]) -> String {
     let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|worst| worst.rate > 0.0);
     match &distinct(failing.map(|worst| worst.window))[..] {
         [only] => describe_window(only),
@@ -60,7 +60,7 @@ pub fn failure_window_label(settings: &[&Setting]) -> String {
 }
 
 /// Plots each setting's success rate in its worst window.
-pub fn figure(settings: &Settings) -> Option<Figure> {
+pub(super) fn figure(settings: &Settings) -> Option<Figure> {
     let y = settings.name_axis()?;
     let windows = distinct(settings.list.iter().flat_map(|setting| settings.numbers.fault_windows(setting.number)));
     let is_recovery = |window: &str| settings.list[0].numbers.is_recovery(window);

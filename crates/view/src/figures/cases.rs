@@ -12,7 +12,7 @@ const STRIPS_MAX: usize = 30;
 
 /// Plots the cases of the recommended setting, or else of the first setting. If several cases have the same name, only
 /// the worst is drawn, unless the request selects cases by the value of an axis.
-pub fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
+pub(super) fn figure(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
     let values = &sweep.values;
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
     let first = best.chain(&values.settings).find(|setting| request.selects(setting))?;

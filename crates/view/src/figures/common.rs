@@ -7,6 +7,7 @@ use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
+use crate::percentile::{Percentile, WITH_FAILURES};
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::lookup::ValueWithInterval;
 use crate::results::lookup::{Cell, MissingReason};
@@ -14,22 +15,21 @@ use crate::results::reader::{Row, RunFiles};
 use crate::results::setup::Setup;
 use crate::results::tables::POOLED_PREFIX;
 use crate::scenario::sweep::original_axis_name;
-use crate::view::percentile::{Percentile, WITH_FAILURES};
-pub use crate::view::scope_labels::describe_window;
+pub(crate) use crate::scope_labels::describe_window;
 
 /// The maximum number of dot series per panel, which is the size of the colour palette.
-pub const SERIES_MAX: usize = 7;
+pub(crate) const SERIES_MAX: usize = 7;
 /// The maximum number of lines that a reader can distinguish in one panel.
-pub const LINES_MAX: usize = 5;
+pub(crate) const LINES_MAX: usize = 5;
 /// The maximum number of vertically stacked panels.
-pub const PANELS_MAX: usize = 6;
+pub(crate) const PANELS_MAX: usize = 6;
 /// The maximum number of setting names that fit on a vertical axis.
-pub const NAMES_MAX: usize = 60;
+pub(crate) const NAMES_MAX: usize = 60;
 /// The operation kinds.
-pub const OPERATIONS: [&str; 4] = ["get", "put", "update", "multi_get"];
+pub(crate) const OPERATIONS: [&str; 4] = ["get", "put", "update", "multi_get"];
 
 /// Formats an axis value. Bare numbers and booleans are prefixed with the axis name.
-pub fn value_label(axis: &str, value: &str) -> String {
+pub(crate) fn value_label(axis: &str, value: &str) -> String {
     if value.parse::<f64>().is_ok() || ["true", "false", "on", "off"].contains(&value) {
         truncate_label(&format!("{}={value}", original_axis_name(axis)))
     } else {
@@ -38,7 +38,7 @@ pub fn value_label(axis: &str, value: &str) -> String {
 }
 
 /// Truncates `text` to fit in a label.
-pub fn truncate_label(text: &str) -> String {
+pub(crate) fn truncate_label(text: &str) -> String {
     const LENGTH: usize = 28;
     match text.char_indices().nth(LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -47,7 +47,7 @@ pub fn truncate_label(text: &str) -> String {
 }
 
 /// Returns the caption's note that one storage worker per node was assumed; empty unless `is_assumed`.
-pub fn one_worker_note(is_assumed: bool) -> &'static str {
+pub(crate) fn one_worker_note(is_assumed: bool) -> &'static str {
     if is_assumed { ", one storage worker per node (the default)" } else { "" }
 }
 
@@ -60,7 +60,7 @@ pub(super) fn scenario_label(name: &str, setup: Option<&Setup>) -> String {
 }
 
 /// Builds the subtitle for a figure of a single run.
-pub fn run_subtitle(run: &RunFiles, description: &str) -> String {
+pub(crate) fn run_subtitle(run: &RunFiles, description: &str) -> String {
     let values: String = run.values.setting.0.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
     let worker = one_worker_note(run.values.assumes_one_worker);
     let scenario = scenario_label(&run.values.scenario, run.values.setup.as_ref());
@@ -68,7 +68,7 @@ pub fn run_subtitle(run: &RunFiles, description: &str) -> String {
 }
 
 /// Returns the value in `column` if it is a finite number.
-pub fn finite_value(row: &Row<'_>, column: &str) -> Option<f64> {
+pub(crate) fn finite_value(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
@@ -100,13 +100,13 @@ pub(super) fn tail_percentile<'a>(
 
 /// Returns the column name of the [`tail_percentile`] that counts failed operations too. Under overload, the successful
 /// operations alone would look fast.
-pub fn tail_latency_column(settings: &Settings, op: &str, window: &str) -> Option<String> {
+pub(crate) fn tail_latency_column(settings: &Settings, op: &str, window: &str) -> Option<String> {
     tail_percentile(settings, op, window, true).map(Percentile::column_name)
 }
 
 /// Returns a note listing the settings in which so many operations failed that the percentile in `column` has no value
 /// to plot. For example, P99 has none if more than 1 % fail.
-pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
+pub(crate) fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
     let failing = settings.list.iter().filter_map(|setting| {
         Some(format!(
             "{} ({})",
@@ -126,21 +126,21 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
 }
 
 /// Creates an axis without fixed limits, which spans the plotted values.
-pub fn axis(label: impl Into<String>, scale: Scale, form: NumberFormat) -> Axis {
+pub(crate) fn axis(label: impl Into<String>, scale: Scale, form: NumberFormat) -> Axis {
     Axis { label: label.into(), scale, form, least: None, most: None }
 }
 
-pub fn series(name: impl Into<String>, color: usize, mark: SeriesStyle, points: Vec<Point>) -> Series {
+pub(crate) fn series(name: impl Into<String>, color: usize, mark: SeriesStyle, points: Vec<Point>) -> Series {
     Series { name: name.into(), color, pale: false, mark, points }
 }
 
 /// Creates the axis for the metric in `column`.
-pub fn metric_axis(column: &str, scale: Scale) -> Axis {
+pub(crate) fn metric_axis(column: &str, scale: Scale) -> Axis {
     axis(metric_label(column), scale, metric_format(column))
 }
 
 /// Pluralizes one of the [`OPERATIONS`], as in `gets` or `multi-gets`.
-pub fn pluralize_op(op: &str) -> String {
+pub(crate) fn pluralize_op(op: &str) -> String {
     format!("{}s", op.replace('_', "-"))
 }
 
@@ -159,16 +159,16 @@ fn metric_format(column: &str) -> NumberFormat {
 }
 
 /// Returns a column's label, including its unit.
-pub fn metric_label(column: &str) -> String {
+pub(crate) fn metric_label(column: &str) -> String {
     append_unit(metric_name(column))
 }
 
-pub fn append_unit((label, unit): (String, &str)) -> String {
+pub(crate) fn append_unit((label, unit): (String, &str)) -> String {
     if unit.is_empty() { label } else { format!("{label} ({unit})") }
 }
 
 /// Returns a column's display name and unit.
-pub fn metric_name(column: &str) -> (String, &'static str) {
+pub(crate) fn metric_name(column: &str) -> (String, &'static str) {
     let (name, unit) = split_unit(column.strip_prefix(POOLED_PREFIX).unwrap_or(column));
     if let Some(percentile) = Percentile::from_csv_column(column)
         && unit == "ms"
@@ -196,12 +196,12 @@ fn operations_name(op: &str) -> String {
 }
 
 /// Returns a metric's name for use mid-sentence, without its unit.
-pub fn metric_phrase(column: &str) -> String {
+pub(crate) fn metric_phrase(column: &str) -> String {
     lowercase_first(&metric_name(column).0)
 }
 
 /// Lowercases the first letter for use within a sentence, except in names such as `P99`.
-pub fn lowercase_first(text: &str) -> String {
+pub(crate) fn lowercase_first(text: &str) -> String {
     let mut chars = text.chars();
     match (chars.next(), chars.next()) {
         (Some(first), Some(second)) if second.is_lowercase() => {
@@ -211,7 +211,7 @@ pub fn lowercase_first(text: &str) -> String {
     }
 }
 
-pub fn uppercase_first(text: &str) -> String {
+pub(crate) fn uppercase_first(text: &str) -> String {
     text.get(..1).map_or_else(|| text.to_string(), |first| first.to_uppercase() + &text[1..])
 }
 
@@ -225,7 +225,7 @@ fn split_unit(column: &str) -> (&str, &'static str) {
 }
 
 /// Formats `items` as a list for a sentence, truncating it if long.
-pub fn format_list(items: &[String]) -> String {
+pub(crate) fn format_list(items: &[String]) -> String {
     const SHOWN: usize = 8;
     let omitted_count = items.len().saturating_sub(SHOWN);
     let separator = if items.iter().any(|item| item.contains(',')) { "; " } else { ", " };
@@ -234,7 +234,7 @@ pub fn format_list(items: &[String]) -> String {
 }
 
 /// Lists the items after the first `limit` as not drawn.
-pub fn not_drawn_note(items: &[String], limit: usize) -> Option<String> {
+pub(crate) fn not_drawn_note(items: &[String], limit: usize) -> Option<String> {
     if items.len() <= limit {
         return None;
     }
@@ -251,7 +251,7 @@ pub(super) fn unfinished_estimate(cell: &Cell) -> Option<ValueWithInterval> {
 }
 
 /// Returns the start of a note about unfinished values of `metric`.
-pub fn unfinished_note_prefix(metric: Option<&Metric>) -> String {
+pub(crate) fn unfinished_note_prefix(metric: Option<&Metric>) -> String {
     match metric.and_then(Metric::cause_of_lower_bound) {
         Some(cause) => format!("Only a lower bound, because {cause}"),
         None => "Not reached by the end of the run".into(),
@@ -259,7 +259,7 @@ pub fn unfinished_note_prefix(metric: Option<&Metric>) -> String {
 }
 
 /// Returns the distinct values in order of first occurrence.
-pub fn distinct<'a>(values: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+pub(crate) fn distinct<'a>(values: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     values.into_iter().filter(|value| seen.insert(*value)).map(String::from).collect()
 }

@@ -7,19 +7,19 @@ use super::harms::{bar, format_rate};
 use super::settings::{Setting, Settings, window_query};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::harms::HarmKind;
+use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
 use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic, ZeroMeaning};
-use crate::view::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
 
 use crate::measure::Metric;
 use crate::measure::humanize::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
 use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
+use crate::metric_columns::has_custom_table;
+use crate::percentile::{Percentile, stat_label};
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
 use crate::results::outcomes::{self, ALL_CLIENTS, GETS, Outcome, PERCENTILES, PUTS, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn};
 use crate::results::tables::POOLED_PREFIX;
-use crate::view::metric_columns::has_custom_table;
-use crate::view::percentile::{Percentile, stat_label};
-use crate::view::scope_labels::{describe_filters, describe_scope};
+use crate::scope_labels::{describe_filters, describe_scope};
 
 /// The maximum number of columns that stay legible in one column of a paper.
 const NARROW_COLUMNS_MAX: usize = 4;
@@ -85,7 +85,7 @@ impl Category {
 
 /// The origin of a column's values.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Source {
+pub(super) enum Source {
     Medians,
     Pooled,
     Harm(HarmKind),
@@ -96,7 +96,7 @@ pub enum Source {
 }
 
 /// A scorecard column with its cells.
-pub struct Criterion {
+pub(super) struct Criterion {
     pub column: Column,
     /// One cell per displayed setting.
     pub cells: Vec<Bar>,
@@ -124,7 +124,7 @@ impl Criterion {
 
     /// Returns whether the cell in `row` is over 5 % better than that in `other`. A guaranteed zero is better than one
     /// that was only observed, and any value is better than none.
-    pub fn is_better(&self, row: usize, other: usize) -> bool {
+    pub(super) fn is_better(&self, row: usize, other: usize) -> bool {
         let never = ZERO_LABELS[GUARANTEED];
         match (self.cells[row].value, self.cells[other].value) {
             _ if self.cells[row].text == never => self.cells[other].text != never,
@@ -137,7 +137,7 @@ impl Criterion {
 
 /// Builds the columns for the `visible` settings. An upper bound on lost writes or on an uncategorized metric is
 /// omitted as uninformative if its value is zero in all of them.
-pub fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
+pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
     let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
     if bounds.is_empty() {
         return criteria_without_bounds(settings, visible);

@@ -138,8 +138,8 @@ fn is_inside_word(label: &str, offset: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{RELEASED_LABELS, to_current_wording};
-    use crate::view::figures::common::{append_unit, metric_label, metric_name, uppercase_first};
-    use crate::view::figures::edits::parse_rename_rule;
+    use crate::figures::common::{append_unit, metric_label, metric_name, uppercase_first};
+    use crate::figures::edits::parse_rename_rule;
 
     #[test]
     fn earlier_metric_labels_convert_to_current_labels() {

@@ -3,31 +3,7 @@
 use super::earlier_labels::{from_released_label, to_current_wording};
 use super::metric_labels::{RELATIVE_TO, possible_labels};
 use crate::plot::Drawing;
-use crate::plot::figure::{Axis, Scale};
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::options::{AxisOverride, StyleOverride};
-
-impl AxisOverride {
-    /// Applies the scale and limits to `axis`.
-    ///
-    /// # Errors
-    /// Fails if a logarithmic axis is given a limit of 0.
-    pub fn apply(&self, axis: &mut Axis) -> Result<(), InputError> {
-        axis.scale = self.is_log.map_or(axis.scale.clone(), |is_log| if is_log { Scale::Log } else { Scale::Linear });
-        if axis.scale == Scale::Log && [self.min, self.max].contains(&Some(0.0)) {
-            return Err(InputError::new(format!(
-                "the logarithmic axis {:?} cannot have a limit of 0; add `linear,` before the limits",
-                axis.label
-            )));
-        }
-        // Drop a default limit if it contradicts the user's.
-        axis.least = self.min.or(axis
-            .least
-            .filter(|least| (*least > 0.0 || self.is_log != Some(true)) && self.max.is_none_or(|most| *least < most)));
-        axis.most = self.max.or(axis.most.filter(|most| self.min.is_none_or(|least| least < *most)));
-        Ok(())
-    }
-}
+use crate::scenario::show::options::StyleOverride;
 
 /// Returns the length of `old` if it occurs at byte `offset`, as the whole label or as a part such as `quorum` in
 /// `R=quorum`. Words within a sentence do not match, since consistency levels are called `one`, `any` and `all`.
@@ -88,7 +64,7 @@ fn unit_suffix(label: &str) -> &str {
 
 /// Removes "with failures" from a label, for results in which nothing failed.
 pub fn strip_failures_qualifier(label: &str) -> String {
-    label.replace(&format!(" {}", crate::view::percentile::WITH_FAILURES), "")
+    label.replace(&format!(" {}", crate::percentile::WITH_FAILURES), "")
 }
 
 /// Restyles the lines whose name, or a part of it, is the label in `change`. Returns whether any matched.

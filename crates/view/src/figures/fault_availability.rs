@@ -8,19 +8,19 @@ use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use super::trade_off::operation_name;
 use crate::campaign::harms::HarmKind::FailedOperations;
+use crate::cell::unseen_zeros_note;
 use crate::kernel::math::ln;
 use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::outcomes::Window;
 use crate::results::summary::Levels;
-use crate::view::cell::unseen_zeros_note;
 
-pub const NAME: &str = "fault-availability";
+pub(super) const NAME: &str = "fault-availability";
 
 /// Longer consistency level names are abbreviated in labels.
 const LEVEL_LENGTH_MAX: usize = 5;
 
 /// Returns a figure for each combination of the axes other than N, R, W and the fault.
-pub fn figures(settings: &Settings) -> Vec<Figure> {
+pub(super) fn figures(settings: &Settings) -> Vec<Figure> {
     phases::phase_figures(settings, NAME).into_iter().filter_map(|file| figure(settings, file)).collect()
 }
 

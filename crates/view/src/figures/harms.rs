@@ -4,11 +4,11 @@ use super::common::{NAMES_MAX, format_list, uppercase_first};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
+use crate::cell::{cell_text, unseen_zeros_note};
+use crate::harm_text;
 use crate::measure::humanize::{pluralize, precise_percent, round_significant, with_commas};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::lookup::{Cell, ZeroMeaning};
-use crate::view::cell::{cell_text, unseen_zeros_note};
-use crate::view::harm_text;
 
 /// Names the operations that a harm's rate is relative to.
 fn denominator_name(kind: HarmKind) -> &'static str {
@@ -16,11 +16,12 @@ fn denominator_name(kind: HarmKind) -> &'static str {
         HarmKind::LostWrites => "acknowledged writes",
         HarmKind::StaleReads => "successful reads",
         HarmKind::FailedOperations => "all operations",
+        _ => unreachable!("every variant is listed"),
     }
 }
 
 /// Returns the harm that a `summary.csv` column measures, as a rate or a count.
-pub fn harm_kind_for_column(column: &str) -> Option<HarmKind> {
+pub(super) fn harm_kind_for_column(column: &str) -> Option<HarmKind> {
     match column {
         "lost.writes" | "lost.fraction" => Some(HarmKind::LostWrites),
         "stale.reads" | "stale.fraction" => Some(HarmKind::StaleReads),
@@ -29,7 +30,7 @@ pub fn harm_kind_for_column(column: &str) -> Option<HarmKind> {
 }
 
 /// Returns the `summary.csv` column that holds a harm's pooled rate.
-pub fn rate_column(kind: HarmKind) -> String {
+pub(super) fn rate_column(kind: HarmKind) -> String {
     format!("harms.{}.fraction", kind.key())
 }
 
@@ -39,12 +40,12 @@ fn harm_cells(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<Cell> {
 }
 
 /// Returns a note that an unobserved harm is not ruled out.
-pub fn unseen_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+pub(super) fn unseen_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
     unseen_zeros_note(&harm_cells(settings, kinds)).map(|limit| limit + ".")
 }
 
 /// Returns the assumptions behind guaranteed zeros, if there are any.
-pub fn guaranteed_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+pub(super) fn guaranteed_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
     harm_cells(settings, kinds)
         .iter()
         .find(|cell| cell.zero_meaning() == Some(ZeroMeaning::Guaranteed))
@@ -52,7 +53,7 @@ pub fn guaranteed_zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option
 }
 
 /// Describes what the guaranteed zeros of these harms assume, and what they do not cover.
-pub fn guarantee_assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
+pub(super) fn guarantee_assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
     let note = "Never: ruled out by the configuration, given the faults in this scenario";
     let caveat =
         settings.iter().find_map(|setting| kinds.iter().find_map(|kind| setting.stored.caveat(kind.to_check_kind())));
@@ -71,12 +72,12 @@ pub(super) fn bar(cell: &Cell, format_value: &dyn Fn(f64) -> String) -> Bar {
 }
 
 /// Returns the notes that explain guaranteed and unobserved zeros.
-pub fn zero_notes(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<String> {
+pub(super) fn zero_notes(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<String> {
     guaranteed_zero_note(settings, kinds).into_iter().chain(unseen_zero_note(settings, kinds)).collect()
 }
 
 /// Builds the figure for one harm. Returns `None` if no setting has it.
-pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scorecard> {
+pub(super) fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scorecard> {
     let mut harms: Vec<(&Setting, &Harm)> =
         settings.list.iter().filter_map(|setting| Some((setting, setting.harm(kind)?))).collect();
     harms.sort_by(|a, b| b.1.fraction.total_cmp(&a.1.fraction));
@@ -168,7 +169,7 @@ fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
 }
 
 /// Formats a rate below 10% with two digits, since its confidence interval supports no more.
-pub fn format_rate(fraction: f64) -> String {
+pub(super) fn format_rate(fraction: f64) -> String {
     match fraction {
         0.0 => "0".into(),
         ..0.1 => precise_percent(round_significant(fraction, 2)),

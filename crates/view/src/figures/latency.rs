@@ -25,7 +25,7 @@ fn figure(name: &str, title: String, subtitle: String, panels: Vec<Panel>, notes
 }
 
 /// Builds a run's latency figure, with all operation kinds.
-pub fn run_figure(run: &RunFiles) -> Option<Figure> {
+pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
         let points: Vec<_> =
             run.latency_ccdf(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }).collect();
@@ -46,7 +46,7 @@ pub fn run_figure(run: &RunFiles) -> Option<Figure> {
 
 /// Builds a sweep's latency figure. Up to five settings share one panel. With more, one axis selects the panel and
 /// another the colour, which is `by` if that names an axis. With a single axis, consecutive settings share a panel.
-pub fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
+pub(super) fn sweep_figure(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let tails = settings.numbers.latency_ccdfs(op);
     let mut curves = Vec::new();
     let mut has_failures = false;

@@ -8,40 +8,40 @@ use super::common::{
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES_AXIS;
 use crate::campaign::harms::HarmKind;
+use crate::percentile::Percentile;
 use crate::results::lookup::Cell;
 use crate::results::summary::Levels;
 use crate::scenario::sweep::original_axis_name;
-use crate::view::percentile::Percentile;
 
 /// The stored percentiles, highest first.
-pub const PERCENTILES: [&str; 3] = ["p999", "p99", "p50"];
+pub(super) const PERCENTILES: [&str; 3] = ["p999", "p99", "p50"];
 /// The maximum number of files per figure. Each combination of the other axes gets one.
 const FILES_MAX: usize = 12;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Parameter {
+pub(super) enum Parameter {
     N,
     R,
     W,
 }
 
 impl Parameter {
-    pub fn letter(self) -> &'static str {
+    pub(super) fn letter(self) -> &'static str {
         ["N", "R", "W"][self as usize]
     }
 
     /// Returns this parameter's effective value in `setting`: a number or a consistency level name.
-    pub fn value_in<'a>(self, setting: &'a Setting) -> &'a str {
+    pub(super) fn value_in<'a>(self, setting: &'a Setting) -> &'a str {
         &setting.levels[self as usize]
     }
 
     /// Formats a label such as `R=2`.
-    pub fn label(self, value: &str) -> String {
+    pub(super) fn label(self, value: &str) -> String {
         format!("{}={value}", self.letter())
     }
 
     /// Returns this parameter's distinct values. Numbers are sorted, and names keep the sweep's order.
-    pub fn values(self, settings: &[&Setting]) -> Vec<String> {
+    pub(super) fn values(self, settings: &[&Setting]) -> Vec<String> {
         let mut values = distinct(settings.iter().map(|setting| self.value_in(setting)));
         if values.iter().all(|value| value.parse::<u8>().is_ok()) {
             values.sort_by_key(|value| value.parse::<u8>().ok());
@@ -50,7 +50,7 @@ impl Parameter {
     }
 
     /// Groups the settings by this parameter's value.
-    pub fn group_settings<'a>(self, settings: &[&'a Setting<'a>]) -> Vec<(String, Vec<&'a Setting<'a>>)> {
+    pub(super) fn group_settings<'a>(self, settings: &[&'a Setting<'a>]) -> Vec<(String, Vec<&'a Setting<'a>>)> {
         let with_value =
             |value: &str| settings.iter().copied().filter(|setting| self.value_in(setting) == value).collect();
         self.values(settings).into_iter().map(|value| (value.clone(), with_value(&value))).collect()
@@ -73,25 +73,25 @@ impl Parameter {
     }
 
     /// Returns the name of the axis that varies this parameter; empty if there is none.
-    pub fn axis<'a>(self, settings: &'a Settings) -> &'a str {
+    pub(super) fn axis<'a>(self, settings: &'a Settings) -> &'a str {
         settings.axes.iter().find(|axis| self.is_varied_by(settings, axis)).map_or("", String::as_str)
     }
 }
 
 /// Settings that differ only in N, R and W.
-pub struct Group<'a> {
+pub(super) struct Group<'a> {
     /// The group's values on the other axes; empty if there are no other axes.
     pub label: String,
     pub settings: Vec<&'a Setting<'a>>,
 }
 
 /// Returns the sweep's groups; empty if no axis varies R or W.
-pub fn groups<'a>(settings: &'a Settings<'a>) -> Vec<Group<'a>> {
+pub(super) fn groups<'a>(settings: &'a Settings<'a>) -> Vec<Group<'a>> {
     groups_across(settings, "")
 }
 
 /// Like [`groups`], but a group's settings may also differ on the axis `across`.
-pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<'a>> {
+pub(super) fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<'a>> {
     let varies = |axis: &str, parameters: &[Parameter]| {
         axis == CANDIDATES_AXIS || parameters.iter().any(|parameter| parameter.is_varied_by(settings, axis))
     };
@@ -111,13 +111,13 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
 }
 
 /// Lists the groups after the first `limit` as not drawn.
-pub fn omitted_groups_note(groups: &[Group], limit: usize) -> Option<String> {
+pub(super) fn omitted_groups_note(groups: &[Group], limit: usize) -> Option<String> {
     let labels: Vec<String> = groups.iter().map(|group| group.label.clone()).collect();
     not_drawn_note(&labels, limit).map(|note| note + " Use --where to select them.")
 }
 
 /// Returns the groups that get a file, each with its file name and a note on the omitted groups.
-pub fn assign_file_names<'g, 'a>(
+pub(super) fn assign_file_names<'g, 'a>(
     figure: &str,
     groups: &'g [Group<'a>],
 ) -> Vec<(&'g Group<'a>, String, Option<String>)> {
@@ -132,18 +132,18 @@ pub fn assign_file_names<'g, 'a>(
 }
 
 /// Returns whether axes vary both R and W, and not only together.
-pub fn vary_independently(settings: &Settings) -> bool {
+pub(super) fn vary_independently(settings: &Settings) -> bool {
     let [r, w] = [Parameter::R, Parameter::W];
     !r.axis(settings).is_empty() && !w.axis(settings).is_empty() && r.axis(settings) != w.axis(settings)
 }
 
 /// Returns whether any setting gives R or W as a consistency level name.
-pub fn has_named_levels(settings: &[&Setting]) -> bool {
+pub(super) fn has_named_levels(settings: &[&Setting]) -> bool {
     settings.iter().flat_map(|setting| &setting.levels).any(|level| level.parse::<u8>().is_err())
 }
 
 /// Explains a label such as `1&3`, if any setting has one.
-pub fn mixed_levels_note(settings: &Settings) -> Option<String> {
+pub(super) fn mixed_levels_note(settings: &Settings) -> Option<String> {
     let mixed =
         settings.list.iter().flat_map(|setting| &setting.levels).find(|level| level.contains(Levels::SEPARATOR))?;
     Some(format!(
@@ -184,7 +184,7 @@ impl TradeOffMetrics for Latencies {
 }
 
 /// One percentile of read and write latency.
-pub struct Latencies {
+pub(super) struct Latencies {
     percentile: &'static str,
     window: String,
     harm_window: String,
@@ -194,7 +194,7 @@ pub struct Latencies {
 impl Latencies {
     /// Chooses the requested percentile. Without a request, chooses the highest percentile that is known precisely: in
     /// every setting, the upper end of its confidence interval is less than twice the lower end.
-    pub fn from_settings(settings: &Settings) -> Latencies {
+    pub(super) fn from_settings(settings: &Settings) -> Latencies {
         let kinds = Percentile::with_fallbacks("", "50");
         let kind = kinds.into_iter().find(|kind| is_stored(settings, *kind)).unwrap_or(kinds[3]);
         let (window, harm_window) = (settings.latency_window(), settings.harm_window());
@@ -233,12 +233,12 @@ impl Latencies {
     }
 
     /// Returns the percentile's name, such as `P99.9`.
-    pub fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         Percentile { digits: &self.percentile[1..], ..self.kind }.label("")
     }
 
     /// Returns notes that define the latencies and list the settings that lack them.
-    pub fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
+    pub(super) fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
         let pooled_suffix = if self.kind.is_median_of_runs { "" } else { " and pooled across runs" };
         let failures = if self.kind.includes_failures { " (failed operations are included)" } else { "" };
         let name = self.name();

@@ -8,6 +8,7 @@ use super::numeric_axis::NumericAxis;
 use super::settings::{Setting, Settings};
 use super::{Request, custom};
 use crate::campaign::harms::HarmKind;
+use crate::figures::metric_labels::QuantityLabels;
 use crate::measure::Metric;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
@@ -33,7 +34,7 @@ pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result
 
 /// Suggests a custom figure for results that have no standard figure.
 #[cfg(not(target_family = "wasm"))]
-pub(crate) fn custom_figure_hint(results: &crate::results::reader::Results) -> String {
+pub fn custom_figure_hint(results: &crate::results::reader::Results) -> String {
     let crate::results::reader::Results::Sweep(sweep) = results else { return "this run has no data to plot".into() };
     let request = Request::default();
     let settings = Settings::new(sweep, &request);
@@ -54,14 +55,14 @@ fn parse_finite(text: &str) -> Option<f64> {
 }
 
 /// Chooses a logarithmic scale if the values span more than a decade.
-pub fn choose_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
+pub(super) fn choose_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let min = values.clone().fold(f64::INFINITY, f64::min);
     let max = values.fold(0.0, f64::max);
     if min > 0.0 && max / min > 10.0 { Scale::Log } else { Scale::Linear }
 }
 
 /// Chooses the scale for a sweep axis: logarithmic only if that also narrows the widest gap between its values.
-pub fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
+pub(super) fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let mut sorted = Vec::from_iter(values.clone());
     sorted.sort_by(f64::total_cmp);
     let widest_gap = |transform: fn(f64) -> f64| {
@@ -75,7 +76,7 @@ pub fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone) -> Sca
 }
 
 /// Plots one metric, with one row per setting.
-pub fn figure_by_setting(settings: &Settings, column: &str) -> Option<Figure> {
+pub(super) fn figure_by_setting(settings: &Settings, column: &str) -> Option<Figure> {
     dot_plot(settings, column, |_, _| true)
 }
 
@@ -125,7 +126,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
 }
 
 /// Plots each setting's time from the last write or the end of a fault until all replicas agree.
-pub fn convergence_figure(settings: &Settings) -> Option<Figure> {
+pub(super) fn convergence_figure(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
     // A run without writes after a fault has a convergence time of 0, which is not worth a figure.
     settings.numbers.column(TIME, "all").iter().find(|time| time.magnitude() > Some(0.0))?;
@@ -176,7 +177,7 @@ fn add_recovery(settings: &Settings, figure: &mut Figure) {
 }
 
 /// Plots ring balance against metadata size (Dynamo, Figure 8).
-pub fn balance_figure(settings: &Settings) -> Option<Figure> {
+pub(super) fn balance_figure(settings: &Settings) -> Option<Figure> {
     const BALANCE: &str = "ring.efficiency";
     const FIELD: &str = "per_node";
     let sweep = settings.files;
@@ -205,7 +206,7 @@ pub fn balance_figure(settings: &Settings) -> Option<Figure> {
 
 /// Plots the metrics that have expectations, against the longest numeric axis or else by setting. Skips metrics that
 /// are always 0 or that another figure already shows.
-pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
+pub(super) fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let sweep = settings.files;
     let metric_names = sweep.values.expect.iter().filter_map(|verdict| verdict.subject.as_ref()?.metric.as_deref());
     let columns: Vec<String> = metric_names.filter_map(|name| Some(Metric::from_column(name)?.column())).collect();
@@ -257,7 +258,7 @@ fn is_ever_above_zero(settings: &Settings, column: &str) -> bool {
 
 /// Adds figures for the first few metrics that vary with the settings, and for the time to recover from a fault. Does
 /// nothing for sweeps over R, W or the load, whose curves already show the effect of that axis.
-pub fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawing>) {
+pub(super) fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
         || drawings.iter().any(|drawing| drawing.caption().name == "throughput-latency")
     {

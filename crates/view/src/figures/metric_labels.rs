@@ -1,19 +1,30 @@
 //! Builds the labels and axes for the metrics in custom figures.
 
 use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
-use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Unit};
+use crate::percentile::Percentile;
 use crate::plot::figure::{Axis, NumberFormat, Scale};
 use crate::scenario::show::custom_figure::{DataSource, POOLED_PREFIX, PlottedQuantity};
-use crate::view::percentile::Percentile;
-use crate::view::scope_labels::describe_filters;
+use crate::scope_labels::describe_filters;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The separator between a metric's label and its baseline's label.
 pub(super) const RELATIVE_TO: &str = ", relative to ";
 
-impl PlottedQuantity {
-    pub(super) fn unit(&self) -> Unit {
+/// The unit, labels and axis of a plotted quantity.
+pub(super) trait QuantityLabels {
+    fn unit(&self) -> Unit;
+    fn name_and_unit(&self) -> (String, &'static str);
+    fn with_scope(&self, name: String) -> String;
+    fn label(&self) -> String;
+    /// Returns a short line label, such as `get P99.9`.
+    fn line_label(&self) -> String;
+    fn axis(&self) -> Axis;
+}
+
+impl QuantityLabels for PlottedQuantity {
+    fn unit(&self) -> Unit {
         match &self.source {
             DataSource::Metric(metric) => metric.unit(),
             DataSource::Failures(_) => Unit::Fraction,
@@ -40,12 +51,11 @@ impl PlottedQuantity {
         [vec![name], describe_filters(&self.narrow)].concat().join(", ")
     }
 
-    pub(super) fn label(&self) -> String {
+    fn label(&self) -> String {
         self.with_scope(self.name_and_unit().0)
     }
 
-    /// Returns a short line label, such as `get P99.9`.
-    pub(super) fn line_label(&self) -> String {
+    fn line_label(&self) -> String {
         let path = self.metric().map_or(self.column.clone(), Metric::to_string);
         let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return self.label();
@@ -56,14 +66,14 @@ impl PlottedQuantity {
         self.with_scope(if kind == "latency" { name } else { format!("successful {name}") })
     }
 
-    pub(super) fn axis(&self) -> Axis {
+    fn axis(&self) -> Axis {
         let form = if self.unit() == Unit::Fraction { NumberFormat::Percent } else { NumberFormat::Plain };
         axis(self.with_scope(append_unit(self.name_and_unit())), Scale::Linear, form)
     }
 }
 
 /// Returns the label for an axis shared by metrics with the same unit.
-pub fn shared_label(metrics: &[&PlottedQuantity]) -> String {
+pub(super) fn shared_label(metrics: &[&PlottedQuantity]) -> String {
     let are_latencies = metrics.iter().all(|metric| metric.column.contains(".latency"));
     match metrics[0].unit() {
         _ if metrics.len() == 1 => metrics[0].axis().label,
@@ -80,7 +90,7 @@ pub fn shared_label(metrics: &[&PlottedQuantity]) -> String {
 }
 
 /// Returns every label that a figure may give the metric named `text`.
-pub fn possible_labels(text: &str) -> Vec<String> {
+pub(super) fn possible_labels(text: &str) -> Vec<String> {
     let median_label = text.parse::<Query>().ok().filter(|query| query.narrow == QueryFilter::default());
     let median_label = median_label.map(|query| append_unit(metric_name(&query.metric.column())));
     let labels = PlottedQuantity::from_name(text, &[])

@@ -8,9 +8,9 @@ mod charts;
 pub(super) mod common;
 mod criteria;
 mod custom;
-pub(crate) mod data_export;
+pub mod data_export;
 mod earlier_labels;
-pub(crate) mod edits;
+pub mod edits;
 mod fault_availability;
 mod harms;
 mod latency;
@@ -28,7 +28,7 @@ mod request;
 mod scorecard;
 mod settings;
 mod styles;
-pub(crate) mod tail;
+pub mod tail;
 mod throughput_latency;
 mod timeline;
 mod trade_off;
@@ -40,23 +40,23 @@ use crate::plot::figure::Figure;
 use crate::results::outcomes::windows;
 use crate::results::reader::{Results, RunFiles, SweepFiles};
 use custom::overview;
-pub(crate) use custom::overview::NAME as OVERVIEW;
+pub use custom::overview::NAME as OVERVIEW;
 use levels::Parameter::{self, R, W};
 use settings::Settings;
 
 pub use charts::all;
-pub(crate) use common::sanitize_file_name;
-pub(crate) use custom::custom_figure;
+pub use common::sanitize_file_name;
+pub use custom::custom_figure;
 pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
-pub(crate) use metric::custom_figure_hint;
-pub(crate) use numeric_axis::unit_size_on_axis;
+pub use metric::custom_figure_hint;
+pub use numeric_axis::unit_size_on_axis;
 #[cfg(not(target_family = "wasm"))]
-pub(crate) use recommendations::suggestions;
-pub(crate) use request::{Request, axis_value};
+pub use recommendations::suggestions;
+pub use request::{Request, axis_value};
 pub(super) use settings::quorums_overlap;
 pub(super) use settings::window_query;
-pub(crate) use visibility::add_predictions;
+pub use visibility::add_predictions;
 
 type RunFigureBuilder = fn(&RunFiles) -> Option<Figure>;
 type SweepFigureBuilder = fn(&Settings<'_>) -> Vec<Drawing>;
@@ -87,7 +87,7 @@ const GRIDS: &str = "quorums";
 const FAULT_CURVES: &str = "fault-trade-off";
 const FAULT_GRIDS: &str = "fault-quorums";
 /// The read-only and write-only variants of the curves.
-pub(crate) const SINGLE_SIDE_CURVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
+pub const SINGLE_SIDE_CURVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
 const SWEEP_FIGURES: &[(&str, SweepFigureBuilder)] = &[
     (OVERVIEW, |sweep| into_drawings(overview::figure(sweep), Drawing::Facets)),
@@ -133,7 +133,7 @@ fn single_side_drawings(settings: &Settings, side: Parameter, name: &str) -> Vec
 }
 
 /// Returns whether `name` refers to the figure with the file stem `stem`.
-pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
+pub fn matches_name(stem: &str, name: &str) -> bool {
     let has_group_suffix =
         stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !SINGLE_SIDE_CURVES.contains(&stem);
     stem == name
@@ -143,7 +143,7 @@ pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
 
 /// Describes what a sweep needs for the figure `name`, where that is not obvious.
 #[cfg(not(target_family = "wasm"))]
-pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
+pub fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
         CURVES => Some(
             "curves require a sweep over R or W that measures stale reads and latency; use `scorecard` to compare \
@@ -166,7 +166,7 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
 
 /// Explains why a sweep over cases lacks a figure that other sweeps have.
 #[cfg(not(target_family = "wasm"))]
-pub(crate) fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'static str> {
+pub fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'static str> {
     let Results::Sweep(sweep) = results else { return None };
     if !sweep.values.has_cases() || SWEEP_FIGURES.iter().all(|(other, _)| *other != name) {
         None
@@ -194,7 +194,7 @@ pub fn drawings(results: &Results) -> Vec<Drawing> {
 }
 
 /// Builds the figures that the results have data for, limited to the requested settings and percentile.
-pub(crate) fn build_drawings(results: &Results, request: &Request) -> Vec<Drawing> {
+pub fn build_drawings(results: &Results, request: &Request) -> Vec<Drawing> {
     match results {
         Results::Run(run) => RUN_FIGURES.iter().filter_map(|(_, build)| build(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {

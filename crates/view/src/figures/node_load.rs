@@ -11,7 +11,7 @@ const LOAD_METRICS: [(&str, &str); 3] = [
 ];
 
 /// Draws one bar per node, and a line at the fraction that perfect balance would give.
-pub fn figure(run: &RunFiles) -> Option<Figure> {
+pub(super) fn figure(run: &RunFiles) -> Option<Figure> {
     let nodes = &run.values.nodes;
     let names: Vec<String> = nodes.names().map(String::from).collect();
     let mut panels = Vec::new();

@@ -6,7 +6,7 @@ use crate::scenario::sweep::original_axis_name;
 use crate::scenario::values::quantity::AxisUnit;
 
 /// An axis whose labels are numbers, rates, durations or sizes.
-pub struct NumericAxis {
+pub(super) struct NumericAxis {
     pub name: String,
     /// The name to display.
     title: String,
@@ -16,14 +16,14 @@ pub struct NumericAxis {
 }
 
 impl NumericAxis {
-    pub fn from_settings(settings: &Settings, name: &str) -> Option<NumericAxis> {
+    pub(super) fn from_settings(settings: &Settings, name: &str) -> Option<NumericAxis> {
         Some(NumericAxis {
             title: settings.axis_label(name),
             ..NumericAxis::from_labels(name, &settings.values(name))?
         })
     }
 
-    pub fn from_labels(name: &str, labels: &[String]) -> Option<NumericAxis> {
+    pub(super) fn from_labels(name: &str, labels: &[String]) -> Option<NumericAxis> {
         let unit = AxisUnit::detect(labels)?;
         let units = display_units(unit);
         let max = labels.iter().filter_map(|label| unit.parse_value(label)).fold(0.0, f64::max);
@@ -37,16 +37,16 @@ impl NumericAxis {
     }
 
     /// Returns a setting's coordinate on this axis.
-    pub fn position(&self, setting: &Setting) -> Option<f64> {
+    pub(super) fn position(&self, setting: &Setting) -> Option<f64> {
         self.position_of_label(setting.value(&self.name))
     }
 
-    pub fn position_of_label(&self, label: &str) -> Option<f64> {
+    pub(super) fn position_of_label(&self, label: &str) -> Option<f64> {
         Some(self.unit.parse_value(label)? / self.display_unit.1)
     }
 
     /// Returns the axis name with its unit.
-    pub fn label(&self) -> String {
+    pub(super) fn label(&self) -> String {
         match self.display_unit.0 {
             "" => self.title.clone(),
             unit => format!("{} ({unit})", self.title),

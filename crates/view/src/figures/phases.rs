@@ -7,13 +7,13 @@ use super::levels::{self, Group, Parameter, TradeOffMetrics};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::Stat;
+use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint, stat_label};
 use crate::results::lookup::Cell;
 use crate::results::outcomes::sample_size::PercentileBasis;
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, sample_size};
-use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint, stat_label};
 
 /// A figure row: a set of settings in one phase.
-pub struct PhaseRow<'a> {
+pub(super) struct PhaseRow<'a> {
     pub title: String,
     pub settings: Vec<&'a Setting<'a>>,
     table: &'a [Outcome],
@@ -23,7 +23,7 @@ pub struct PhaseRow<'a> {
 }
 
 /// The contents of one figure file.
-pub struct PhaseFigure<'a> {
+pub(super) struct PhaseFigure<'a> {
     pub name: String,
     /// The values on the other axes, with a leading comma; empty if there are none.
     pub title_suffix: String,
@@ -34,7 +34,7 @@ pub struct PhaseFigure<'a> {
 
 /// Returns one figure per combination of the axes other than N, R, W and the fault; empty if the results have no
 /// phases.
-pub fn phase_figures<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<PhaseFigure<'a>> {
+pub(super) fn phase_figures<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<PhaseFigure<'a>> {
     if settings.files.values.phases.is_empty() || settings.files.window.is_some() {
         return Vec::new();
     }
@@ -154,12 +154,12 @@ impl<'a> PhaseRow<'a> {
     }
 
     /// Selects percentiles for this row alone, so that a short fault does not lower those of the fault-free phase.
-    pub fn with_own_percentiles(self, settings: &Settings) -> PhaseRow<'a> {
+    pub(super) fn with_own_percentiles(self, settings: &Settings) -> PhaseRow<'a> {
         PhaseRow { stats: select_percentiles(settings, &self.outcomes()), ..self }
     }
 
     /// Returns the name of the read or write percentile, such as `P99.9`.
-    pub fn percentile_name(&self, side: Parameter) -> String {
+    pub(super) fn percentile_name(&self, side: Parameter) -> String {
         stat_label(self.stats[usize::from(side == Parameter::W)].unwrap_or(Stat::P50))
     }
 }

@@ -7,13 +7,13 @@ use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_name
 use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
-use crate::check::evaluate::median;
 use crate::measure::humanize::round_significant;
+use crate::numbers::format_failure_range;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::group_digits;
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::lookup::{Cell, ZeroMeaning};
-use crate::view::numbers::format_failure_range;
+use dynamo_sim_core::check::evaluate::median;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.
 const MARGIN_RANGE_FACTOR: f64 = 1.5;
@@ -22,7 +22,7 @@ const NONE_SEEN: &str = "0";
 const MEDIAN_ZERO: &str = "0*";
 
 /// Builds one figure per combination of the axes other than N, R and W.
-pub fn figures(settings: &Settings) -> Vec<Grids> {
+pub(super) fn figures(settings: &Settings) -> Vec<Grids> {
     let groups = levels::groups(settings);
     if groups.is_empty() {
         return Vec::new();
@@ -38,7 +38,7 @@ pub fn figures(settings: &Settings) -> Vec<Grids> {
 }
 
 /// Builds the grids for before, during and after a fault.
-pub fn fault_figures(settings: &Settings, name: &str) -> Vec<Grids> {
+pub(super) fn fault_figures(settings: &Settings, name: &str) -> Vec<Grids> {
     with_shared_color_scale(
         phases::phase_figures(settings, name).into_iter().map(|file| phase_figure(settings, file)).collect(),
     )

@@ -3,19 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{SINGLE_SIDE_CURVES, known, matches_name, sanitize_file_name};
+use crate::cell::{are_close, cells_agree};
 use crate::measure::Metric;
+use crate::metric_columns::do_failed_writes_explain_sync;
+use crate::outcome_tables::measure::class_label;
 use crate::plot::Drawing;
 use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
 use crate::results::summary::SweepSummary;
-use crate::view::cell::{are_close, cells_agree};
-use crate::view::metric_columns::do_failed_writes_explain_sync;
-use crate::view::outcome_tables::measure::class_label;
 
 /// The figures that rarely answer a sweep's question, and so come last.
 const BACKGROUND: [&str; 6] = ["failures", "stale-reads", "availability", "latency-get", "latency-put", "convergence"];
 
 /// Returns the names of up to `count` figures that answer the most, in reading order.
-pub(crate) fn suggestions<'a>(sweep: &SweepSummary, drawings: &[&'a Drawing], count: usize) -> Vec<&'a str> {
+pub fn suggestions<'a>(sweep: &SweepSummary, drawings: &[&'a Drawing], count: usize) -> Vec<&'a str> {
     let names: Vec<_> = drawings.iter().map(|drawing| drawing.caption().name).collect();
     // A figure that is split over many files shows only a slice of the sweep in each.
     let is_slice = |name: &str| {

@@ -7,13 +7,13 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
 use crate::measure::humanize::pluralize;
+use crate::metric_columns::unequal_runs_note;
 use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
-use crate::view::metric_columns::unequal_runs_note;
 
 /// The maximum number of rows that can be read at a glance.
 pub(super) const ROWS_MAX: usize = 40;
 
-pub fn figure(settings: &Settings) -> Option<Scorecard> {
+pub(super) fn figure(settings: &Settings) -> Option<Scorecard> {
     let visible = visible_settings(settings);
     let criteria = criteria::build(settings, &visible);
     if visible.len() < 2 || criteria.is_empty() {
@@ -44,7 +44,7 @@ pub fn figure(settings: &Settings) -> Option<Scorecard> {
 
 /// Returns the scorecard, renamed to `name`, as a substitute for a trade-off figure that has no data. Users' scripts
 /// rely on that figure's file to exist.
-pub fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
+pub(super) fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
     if settings.files.values.axes.iter().all(|axis| axis.load) && settings.frontier.is_none() {
         return None;
     }

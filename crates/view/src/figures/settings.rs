@@ -13,7 +13,6 @@ use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::statistics::level;
-use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::share::percent;
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
@@ -22,13 +21,14 @@ use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Sta
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingSummary};
 use crate::scenario::sweep::original_axis_name;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 use std::rc::Rc;
 
 /// The names of the N, R and W axes.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
 
 /// One setting of a sweep.
-pub struct Setting<'a> {
+pub(crate) struct Setting<'a> {
     pub number: usize,
     /// The axis name and value for each axis.
     values: Vec<(String, &'a str)>,
@@ -53,24 +53,24 @@ pub struct Setting<'a> {
 
 impl<'a> Setting<'a> {
     /// Returns a default point linked to this setting.
-    pub fn point(&self) -> Point {
+    pub(crate) fn point(&self) -> Point {
         Point { setting: Some(self.number as u64), ..Point::default() }
     }
 
     /// Returns the value on `axis`; empty if there is no such axis.
-    pub fn value(&self, axis: &str) -> &'a str {
+    pub(crate) fn value(&self, axis: &str) -> &'a str {
         self.values.iter().find(|(name, _)| name == axis).map_or("", |(_, value)| value)
     }
 
-    pub fn harm(&self, kind: HarmKind) -> Option<&Harm> {
+    pub(crate) fn harm(&self, kind: HarmKind) -> Option<&Harm> {
         self.harms.iter().find(|harm| harm.kind == kind)
     }
 
-    pub fn quorums_overlap(&self) -> bool {
+    pub(crate) fn quorums_overlap(&self) -> bool {
         quorums_overlap(self.stored)
     }
 
-    pub fn guarantee(&self, kind: HarmKind) -> Option<Result<(), &'a str>> {
+    pub(crate) fn guarantee(&self, kind: HarmKind) -> Option<Result<(), &'a str>> {
         guarantee(self.stored, kind)
     }
 
@@ -106,20 +106,20 @@ pub(super) fn qualified_axis_name(numbers: &MetricReader, axis: &str) -> String 
 }
 
 /// Returns whether every read shares a replica with every write.
-pub fn quorums_overlap(setting: &SettingSummary) -> bool {
+pub(crate) fn quorums_overlap(setting: &SettingSummary) -> bool {
     let by_count = u32::from(setting.r) + u32::from(setting.w) > u32::from(setting.n);
     setting.levels.as_ref().map_or(by_count, |levels| levels.overlap.key() == "always")
 }
 
 /// Returns `Ok` if the configuration rules out a harm, `Err` with the reason if not, or `None` if unknown.
-pub fn guarantee(setting: &SettingSummary, kind: HarmKind) -> Option<Result<(), &str>> {
+pub(super) fn guarantee(setting: &SettingSummary, kind: HarmKind) -> Option<Result<(), &str>> {
     let property = kind.to_check_kind().declaration().ruled_out_by?.name();
     let found = setting.guarantees.iter().find(|guarantee| guarantee.property == property)?;
     Some(if found.guaranteed { Ok(()) } else { Err(&found.because) })
 }
 
 /// The selected settings of a sweep, and their labels.
-pub struct Settings<'a> {
+pub(crate) struct Settings<'a> {
     pub files: &'a SweepFiles,
     pub request: &'a Request,
     /// The settings that the request selects, in the order of the result files.
@@ -166,7 +166,7 @@ fn quorum_dimensions(settings: &[Setting]) -> Vec<(String, Vec<String>)> {
 }
 
 impl<'a> Settings<'a> {
-    pub fn new(files: &'a SweepFiles, request: &'a Request) -> Settings<'a> {
+    pub(crate) fn new(files: &'a SweepFiles, request: &'a Request) -> Settings<'a> {
         let answer = if files.values.is_answer_hidden { None } else { files.values.answer.as_ref() };
 
         let mut numbers = MetricReader::new(ResultFiles::Sweep(files));
@@ -247,37 +247,37 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns the setting with this number, if the request selects it.
-    pub fn find(&self, number: usize) -> Option<&Setting<'a>> {
+    pub(crate) fn find(&self, number: usize) -> Option<&Setting<'a>> {
         self.list.get(self.list.binary_search_by_key(&number, |setting| setting.number).ok()?)
     }
 
     /// Returns whether any selected setting has a whole-run value in `column`.
-    pub fn has_column(&self, column: &str) -> bool {
+    pub(crate) fn has_column(&self, column: &str) -> bool {
         self.list.iter().any(|setting| setting.column_cell(column, "all").magnitude().is_some())
     }
 
     /// Returns warnings that the recommendation may be too optimistic.
-    pub fn warnings(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         self.answer.into_iter().flat_map(|answer| &answer.warnings).map(|text| format!("{}.", uppercase_first(text)))
     }
 
     /// Returns the requested window, or else the one in which the Pareto frontier compares latency.
-    pub fn latency_window(&self) -> &'a str {
+    pub(crate) fn latency_window(&self) -> &'a str {
         self.files.window.as_deref().or(self.frontier.map(|frontier| frontier.window)).unwrap_or("all")
     }
 
     /// Returns the window in which harms are measured.
-    pub fn harm_window(&self) -> &'a str {
+    pub(crate) fn harm_window(&self) -> &'a str {
         self.files.window.as_deref().unwrap_or("all")
     }
 
     /// Appends the window to an axis label. The whole run is named only if it has faults.
-    pub fn label_with_window(&self, label: &str, window: &str) -> String {
+    pub(crate) fn label_with_window(&self, label: &str, window: &str) -> String {
         Settings::label_with_window_for(&Vec::from_iter(&self.list), label, window)
     }
 
     /// Like [`Settings::label_with_window`], for a subset of the settings.
-    pub fn label_with_window_for(subset: &[&Setting], label: &str, window: &str) -> String {
+    pub(crate) fn label_with_window_for(subset: &[&Setting], label: &str, window: &str) -> String {
         let windows = || subset.iter().flat_map(|setting| &setting.windows).copied();
         let fault_windows = subset.iter().flat_map(|setting| setting.numbers.step_windows(setting.number));
         let faults = match &distinct(fault_windows.filter(|name| !subset[0].numbers.is_recovery(name)))[..] {
@@ -292,12 +292,12 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns the values on `axis` in order of first occurrence.
-    pub fn values(&self, axis: &str) -> Vec<String> {
+    pub(crate) fn values(&self, axis: &str) -> Vec<String> {
         distinct(self.list.iter().map(|setting| setting.value(axis)))
     }
 
     /// Returns an axis of setting names, or `None` for one setting or too many.
-    pub fn name_axis(&self) -> Option<Axis> {
+    pub(crate) fn name_axis(&self) -> Option<Axis> {
         if !(2..=NAMES_MAX).contains(&self.list.len()) {
             return None;
         }
@@ -308,12 +308,12 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns the name of an axis, with its client group if there are several.
-    pub fn axis_label(&self, axis: &str) -> String {
+    pub(crate) fn axis_label(&self, axis: &str) -> String {
         self.files.values.group_axis_label(axis).unwrap_or_else(|| original_axis_name(axis).into())
     }
 
     /// Returns the headings for [`Settings::label_parts`].
-    pub fn label_headings(&self) -> Vec<String> {
+    pub(crate) fn label_headings(&self) -> Vec<String> {
         if self.only_quorums_vary {
             QUORUM_AXES.map(str::to_uppercase).to_vec()
         } else {
@@ -322,7 +322,7 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns a setting's N, R and W, or its values on the varying axes.
-    pub fn label_parts(&self, setting: &Setting) -> Vec<String> {
+    pub(crate) fn label_parts(&self, setting: &Setting) -> Vec<String> {
         if self.only_quorums_vary {
             setting.quorum.iter().map(|part| truncate_label(part)).collect()
         } else {
@@ -331,12 +331,12 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns the title of an axis that lists settings.
-    pub fn axis_title(&self) -> String {
+    pub(crate) fn axis_title(&self) -> String {
         self.label_headings().join(if self.only_quorums_vary { "/" } else { ", " })
     }
 
     /// Names the varying axes for a figure title.
-    pub fn varied_axes_label(&self) -> String {
+    pub(crate) fn varied_axes_label(&self) -> String {
         if self.only_quorums_vary {
             return self.axis_title();
         }
@@ -344,7 +344,7 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns a setting's label: `3/1/2`, or its values on the varying axes.
-    pub fn label(&self, setting: &Setting) -> String {
+    pub(crate) fn label(&self, setting: &Setting) -> String {
         if self.only_quorums_vary {
             return self.label_parts(setting).join("/");
         }
@@ -361,7 +361,7 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns a setting's label with only its values on `axes`.
-    pub fn label_for_axes(&self, setting: &Setting, axes: &[String]) -> String {
+    pub(crate) fn label_for_axes(&self, setting: &Setting, axes: &[String]) -> String {
         let parts: Vec<String> = axes.iter().map(|axis| value_label(axis, setting.value(axis))).collect();
         if parts.is_empty() { format!("setting {}", setting.number) } else { parts.join(", ") }
     }
@@ -381,19 +381,19 @@ impl<'a> Settings<'a> {
     }
 
     /// Builds the subtitle for a figure labelled with settings.
-    pub fn subtitle_with_keys(&self, description: &str) -> String {
+    pub(crate) fn subtitle_with_keys(&self, description: &str) -> String {
         let key =
             if self.axes.is_empty() { String::new() } else { format!(" Labels are {}.", self.varied_axes_label()) };
         format!("{}{key}", self.subtitle(description))
     }
 
     /// Builds the subtitle for a figure whose labels name N, R and W, but no other axis.
-    pub fn subtitle_naming_axes(&self, description: &str) -> String {
+    pub(crate) fn subtitle_naming_axes(&self, description: &str) -> String {
         if self.only_quorums_vary { self.subtitle(description) } else { self.subtitle_with_keys(description) }
     }
 
     /// Builds a figure's subtitle. It ends with `description`, which explains the points and intervals.
-    pub fn subtitle(&self, description: &str) -> String {
+    pub(crate) fn subtitle(&self, description: &str) -> String {
         let settings = match self.list.len() {
             1 => "one setting".to_string(),
             count => format!("{} settings", group_digits(&count.to_string())),
@@ -452,7 +452,7 @@ impl<'a> Settings<'a> {
     }
 
     /// Describes the points and intervals of medians over seeds.
-    pub fn describe_medians(&self) -> String {
+    pub(crate) fn describe_medians(&self) -> String {
         self.describe_medians_excluding(0)
     }
 

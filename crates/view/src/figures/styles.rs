@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::common::{OPERATIONS, distinct, pluralize_op, value_label};
+use crate::figures::metric_labels::QuantityLabels;
 use crate::results::lookup::{MetricReader, ResultFiles};
 use crate::scenario::show::custom_figure::{Dimension, PlottedQuantity};
 use crate::scenario::show::options::FigureKind;
@@ -27,7 +28,7 @@ fn style_key(dimension: &str, value: &str) -> String {
 
 impl Styles {
     /// Assigns the styles. `derived` lists extra dimensions with their values, such as the clients' R.
-    pub fn new(numbers: &MetricReader, derived: Vec<(String, Vec<String>)>) -> Styles {
+    pub(super) fn new(numbers: &MetricReader, derived: Vec<(String, Vec<String>)>) -> Styles {
         let settings = numbers.settings();
         let parts = &numbers.parts;
         let axes = settings.iter().take(1).flat_map(|labels| labels.iter().enumerate()).map(|(index, (axis, _))| {
@@ -74,12 +75,12 @@ impl Styles {
     }
 
     /// Returns the style of the line with these pairs of dimension and value.
-    pub fn style_for(&self, values: &[(&str, &str)]) -> usize {
+    pub(super) fn style_for(&self, values: &[(&str, &str)]) -> usize {
         self.style_for_metric(0, values)
     }
 
     /// Like [`Styles::style_for`], for the metric with index `metric` among several in one panel.
-    pub fn style_for_metric(&self, metric: usize, values: &[(&str, &str)]) -> usize {
+    pub(super) fn style_for_metric(&self, metric: usize, values: &[(&str, &str)]) -> usize {
         self.dimensions.iter().fold(metric, |style, (name, size)| {
             let entry = values.iter().find(|(dimension, _)| dimension == name);
             let position = entry.and_then(|(_, value)| self.by_label.get(&style_key(name, value)));
@@ -88,7 +89,7 @@ impl Styles {
     }
 
     /// Returns a style index for each metric that shares a panel, based on its label.
-    pub fn metric_indices(&self, labels: &[String]) -> Vec<usize> {
+    pub(super) fn metric_indices(&self, labels: &[String]) -> Vec<usize> {
         let operations = OPERATIONS.map(pluralize_op);
         let known = if labels.iter().all(|label| operations.contains(label)) { &operations[..] } else { &self.metrics };
         let all_labels = distinct(known.iter().chain(labels).map(String::as_str));

@@ -10,7 +10,7 @@ use crate::plot::{Drawing, Style};
 use crate::results::reader::Results;
 use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 use crate::scenario::input_error::InputError;
-use crate::view::tail::{
+use crate::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
     tied_band_name, window_suffix,
 };
@@ -21,12 +21,7 @@ pub(super) const NAME: &str = "tail-breakdown";
 const METHOD_NOTE: &str = "Mean time on the critical path of successful requests.";
 
 /// Draws the breakdown in one window. Fails if it has no operations.
-pub(crate) fn figure(
-    results: &Results,
-    tail: &TailSummary,
-    request: &Request,
-    window: &str,
-) -> Result<Drawing, InputError> {
+pub fn figure(results: &Results, tail: &TailSummary, request: &Request, window: &str) -> Result<Drawing, InputError> {
     let mut figure = StackedBarChart {
         name: if window == "all" { NAME.into() } else { format!("{NAME}-in-{}", sanitize_file_name(window)) },
         title: format!("Where the slowest requests spend their time{}", window_suffix(window)),

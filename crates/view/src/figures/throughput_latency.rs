@@ -55,7 +55,7 @@ fn load_axis(settings: &Settings) -> Option<NumericAxis> {
     numeric.max_by_key(|axis| settings.values(&axis.name).len())
 }
 
-pub fn figure(settings: &Settings) -> Option<Figure> {
+pub(super) fn figure(settings: &Settings) -> Option<Figure> {
     let load = load_axis(settings)?;
     let other_axes: Vec<String> = settings.axes.iter().filter(|axis| **axis != load.name).cloned().collect();
     let mut names = vec![String::new(); settings.list.len()];

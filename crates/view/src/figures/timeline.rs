@@ -42,7 +42,7 @@ fn panel_specs(run: &RunFiles) -> Vec<PanelSpec> {
 }
 
 /// Plots latency, success rate, staleness, hints and divergence per time bucket.
-pub fn figure(run: &RunFiles) -> Option<Figure> {
+pub(super) fn figure(run: &RunFiles) -> Option<Figure> {
     let mut end = Some(run.values.virtual_ms).filter(|end| end.is_finite()).map(|ms| ms / 1e3);
     let mut rows: Vec<Row> = run.timeline.rows().collect();
     let mut panels = Vec::new();

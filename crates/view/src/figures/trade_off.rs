@@ -7,16 +7,16 @@ use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_name
 use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind::StaleReads;
-use crate::check::evaluate::median;
+use crate::cell::{ZERO_LABELS, zero_label_index};
 use crate::measure::Metric;
 use crate::measure::humanize::{exact_with_unit, round_significant};
+use crate::numbers::format_failure_range;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{NumberFormat, Point, Scale};
 use crate::plot::legend::LegendSymbol;
 use crate::results::outcomes::QUORUM_OPS;
 use crate::results::summary::expectation_kind::ExpectationSubject;
-use crate::view::cell::{ZERO_LABELS, zero_label_index};
-use crate::view::numbers::format_failure_range;
+use dynamo_sim_core::check::evaluate::median;
 
 /// An R or W value is flagged if the failure rate during a fault exceeds this in all its settings.
 const HIGH_FAILURE_RATE: f64 = 0.05;
@@ -30,7 +30,7 @@ const GROUPS_MAX: usize = 6;
 const DESIGNS_MAX: usize = 12;
 
 /// Builds the read and write curves, with one figure per combination of the other axes.
-pub fn figures(settings: &Settings) -> Vec<Facets> {
+pub(super) fn figures(settings: &Settings) -> Vec<Facets> {
     let mut groups = levels::groups(settings);
     if groups.is_empty() {
         return Vec::from_iter(design_figure(settings, &[Parameter::R, Parameter::W], "trade-off"));
@@ -57,7 +57,7 @@ pub fn figures(settings: &Settings) -> Vec<Facets> {
 }
 
 /// Builds only the read (R) or write (W) curves, in one figure for all combinations of the other axes.
-pub fn single_side_figure(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
+pub(super) fn single_side_figure(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
     let groups = levels::groups(settings);
     if groups.is_empty() {
         return design_figure(settings, &[side], name);
@@ -97,7 +97,7 @@ fn has_stale_reads(group: &Group) -> bool {
 }
 
 /// Builds the curves for before, during and after a fault, as rows on shared axes.
-pub fn fault_figures(settings: &Settings, name: &str) -> Vec<Facets> {
+pub(super) fn fault_figures(settings: &Settings, name: &str) -> Vec<Facets> {
     phases::phase_figures(settings, name).into_iter().filter_map(|file| phase_figure(settings, file)).collect()
 }
 

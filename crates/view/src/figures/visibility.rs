@@ -7,6 +7,7 @@ use super::harms::unseen_zero_note;
 use super::levels::{self, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind::StaleReads;
+use crate::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, zero_label_index};
 use crate::kernel::math::ln;
 use crate::measure::share::percent;
 use crate::plot::Drawing;
@@ -14,7 +15,6 @@ use crate::plot::facets::{self, Dot, Facet, Facets, LabelPlacement, Line, LineKi
 use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::reader::{Row, RunFiles};
-use crate::view::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, zero_label_index};
 
 const NAME: &str = "visibility";
 const TITLE: &str = "How soon a write becomes visible (t-visibility)";
@@ -29,7 +29,7 @@ const DECAY_FACTOR: f64 = 100.0;
 const EXTENSION_THRESHOLD: f64 = 0.1;
 const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
-pub const SPARSE_DATA_HINT: &str = "a curve needs at least five points (times since a write) with ten or more stale \
+pub(super) const SPARSE_DATA_HINT: &str = "a curve needs at least five points (times since a write) with ten or more stale \
      reads each; to get a point at every time, use clients with the mix `write_then_read` and \"keys\": \"new\", and \
      disable read repair, hints, retries and disk latency";
 
@@ -63,7 +63,7 @@ fn describe_band<'a>(mut rows: impl Iterator<Item = Row<'a>>, symbol_name: &str)
     }
 }
 
-pub fn run_figure(run: &RunFiles) -> Option<Figure> {
+pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
     let points = Some(points(run.staleness.rows())).filter(|points| points.len() > 1)?;
     Some(chart(
         run_subtitle(run, &describe_band(run.staleness.rows(), "Band")),
@@ -72,7 +72,7 @@ pub fn run_figure(run: &RunFiles) -> Option<Figure> {
 }
 
 /// Plots a sweep's fresh reads like [`run_figure`], with one line per setting that has stale reads.
-pub fn sweep_chart(settings: &Settings) -> Option<Figure> {
+pub(super) fn sweep_chart(settings: &Settings) -> Option<Figure> {
     let mut lines = Vec::new();
     for setting in &settings.list {
         let points = points(setting.staleness.iter().copied());
@@ -143,7 +143,7 @@ fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
 }
 
 /// Plots stale reads on a logarithmic axis, so that very small rates are distinguishable.
-pub fn sweep_figure(settings: &Settings) -> Option<Facets> {
+pub(super) fn sweep_figure(settings: &Settings) -> Option<Facets> {
     let mut lines_by_setting = curves(settings, STALE_READS_MIN);
     let is_sparse = lines_by_setting.values().all(|dots| dots.len() < POINTS_MIN);
     if is_sparse {

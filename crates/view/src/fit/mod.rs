@@ -10,8 +10,8 @@ pub use figure::figure;
 #[cfg(feature = "cli")]
 pub use text::text;
 
-use crate::campaign::fit::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast, Warning};
 use crate::measure::number::decimal;
+use crate::search::fit::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast, Warning};
 
 fn round_to_six_decimals(value: f64) -> f64 {
     (value * 1e6).round() / 1e6
@@ -59,7 +59,7 @@ fn series_json(series: &ComparedSeries) -> Json {
 }
 
 fn quantile_json(quantile: &ComparedQuantile) -> Json {
-    let ComparedQuantile { fraction, measured_ms, bucket_ms, simulated_ms } = quantile;
+    let ComparedQuantile { fraction, measured_ms, bucket_ms, simulated_ms, .. } = quantile;
     json!({
         "quantile": fraction,
         "measured_ms": round_to_six_decimals(*measured_ms),
@@ -75,7 +75,7 @@ fn mean_json(mean: ComparedMean) -> Json {
     json!({ "measured_ms": measured_ms, "simulated_ms": simulated_ms, "error": error })
 }
 
-fn forecast_json(&Forecast { level, operation, fraction, best_ms, range_ms }: &Forecast) -> Json {
+fn forecast_json(&Forecast { level, operation, fraction, best_ms, range_ms, .. }: &Forecast) -> Json {
     json!({ "level": level, "op": operation, "quantile": fraction, "best_ms": best_ms, "range_ms": rounded_interval(range_ms) })
 }
 

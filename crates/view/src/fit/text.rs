@@ -1,8 +1,8 @@
 //! Formats the result of a fit for the terminal.
 
-use crate::campaign::fit::{FORECAST_QUANTILES, FitResult, percentile_label};
 use crate::measure::humanize::compact_number;
-use crate::view::terminal::{BOLD, RESET, new_table, render_table, write_notices, write_paragraph};
+use crate::search::fit::{FORECAST_QUANTILES, FitResult, percentile_label};
+use crate::terminal::{BOLD, RESET, new_table, render_table, write_notices, write_paragraph};
 
 /// Formats the comparison, the fitted delays, the forecasts, the warnings and the notes.
 pub fn text(name: &str, fitted: &FitResult, width: usize) -> String {

@@ -27,7 +27,7 @@ pub(super) struct Page<'a> {
 
 impl Page<'_> {
     /// Renders the complete document.
-    pub fn render(self) -> String {
+    pub(crate) fn render(self) -> String {
         let parts = [
             ("title", escaped(self.title)),
             ("style", [STYLE, self.style].concat()),

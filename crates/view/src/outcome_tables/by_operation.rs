@@ -3,14 +3,14 @@
 use super::legend::sample_factor;
 use super::measure::{Measure, RowSource, class_label, format_ms, mark_as_estimate, operation_classes};
 use super::{Sheet, SheetColumn, SheetRow};
+use crate::cell::NO_DATA;
 use crate::measure::Metric;
 use crate::measure::humanize::{precise_percent, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass};
+use crate::percentile::{WITH_FAILURES, stat_label};
 use crate::results::outcomes::{ALL_CLIENTS, Outcome};
 use crate::results::overview::{OperationRow, STATS};
 use crate::results::summary::{SingleRunSummary, Value};
-use crate::view::cell::NO_DATA;
-use crate::view::percentile::{WITH_FAILURES, stat_label};
 
 #[derive(Default)]
 struct Row {

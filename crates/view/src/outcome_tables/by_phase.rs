@@ -8,7 +8,7 @@ use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, for_setting, win
 use crate::results::setup::Setup;
 use crate::results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
 
-pub(in crate::view) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> Sheet {
+pub(crate) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> Sheet {
     let mut sheet = phase_rows(&run.outcomes, None, run.setup.as_ref(), legend::sample_factor(run) > 1, level);
     let has_table = !sheet.columns.is_empty();
     if has_table {
@@ -31,7 +31,7 @@ pub(in crate::view) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> 
     sheet
 }
 
-pub(in crate::view) fn setting_sheet(sweep: &SweepSummary, index: usize, level: DetailLevel) -> Sheet {
+pub(crate) fn setting_sheet(sweep: &SweepSummary, index: usize, level: DetailLevel) -> Sheet {
     let Some(setting) = sweep.settings.get(index) else { return Sheet::default() };
     let table = for_setting(&sweep.outcomes, index);
     let mut sheet = phase_rows(table, Some(setting), sweep.setup.as_ref(), sweep.is_sampled, level);

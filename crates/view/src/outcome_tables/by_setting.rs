@@ -8,7 +8,7 @@ use super::{DetailLevel, Sheet, SheetColumn, findings, legend, run_harms, shorte
 use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, find, windows};
 use crate::results::summary::SweepSummary;
 
-pub(in crate::view) fn sweep_sheet(sweep: &SweepSummary, level: DetailLevel) -> Sheet {
+pub(crate) fn sweep_sheet(sweep: &SweepSummary, level: DetailLevel) -> Sheet {
     let has_load = !sweep.is_script() && sweep.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN);
     let table = if has_load { &sweep.outcomes[..] } else { &[] };
     let (blocks, clients) = layout(sweep, table, level);
@@ -55,7 +55,7 @@ pub(in crate::view) fn sweep_sheet(sweep: &SweepSummary, level: DetailLevel) -> 
 }
 
 /// Returns the outcomes behind the rows of the default table, before it is shortened.
-pub(in crate::view) fn row_outcomes(sweep: &SweepSummary) -> Vec<&Outcome> {
+pub(crate) fn row_outcomes(sweep: &SweepSummary) -> Vec<&Outcome> {
     let (blocks, clients) = layout(sweep, &sweep.outcomes, DetailLevel::Standard);
     let keys = row_keys(sweep, &blocks, &clients);
     keys.iter().filter_map(|key| find(&sweep.outcomes, key.setting?, key.window, key.clients)).collect()

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use super::DetailLevel;
 use super::measure::Measure;
-use crate::check::query::REGION_PREFIX;
+use crate::cell::are_close;
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::Stat;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, for_setting};
 use crate::results::overview::significantly_exceeds;
-use crate::view::cell::are_close;
+use dynamo_sim_core::check::query::REGION_PREFIX;
 
 /// With more groups than this, only harmed or slow groups get rows.
 const MAX_GROUP_ROWS: usize = 6;
@@ -26,7 +26,7 @@ pub(super) struct ClientRows<'a> {
 }
 
 impl<'a> ClientRows<'a> {
-    pub fn new(table: &'a [Outcome], windows: &[Window], level: DetailLevel) -> ClientRows<'a> {
+    pub(super) fn new(table: &'a [Outcome], windows: &[Window], level: DetailLevel) -> ClientRows<'a> {
         let mut groups = Vec::new();
         let mut regions = Vec::new();
         let mut seen = BTreeSet::new();
@@ -59,13 +59,13 @@ impl<'a> ClientRows<'a> {
     }
 
     /// Drops the rows of the groups from each window in which they agree in every setting.
-    pub fn merge_agreeing_groups(&mut self, table: &[Outcome]) {
+    pub(super) fn merge_agreeing_groups(&mut self, table: &[Outcome]) {
         let differ = |window| group_by_setting(table).any(|outcomes| !groups_agree(outcomes, window));
         self.group_windows.retain(|window| differ(*window));
     }
 
     /// Returns the names of the clients that have a row in `window`, starting with `ALL_CLIENTS`.
-    pub fn names(&self, window: Window) -> Vec<&'a str> {
+    pub(super) fn names(&self, window: Window) -> Vec<&'a str> {
         let mut names = vec![ALL_CLIENTS];
         if self.group_windows.contains(&window) {
             names.extend(&self.groups);
@@ -77,7 +77,7 @@ impl<'a> ClientRows<'a> {
     }
 
     /// Returns a note on the groups that have no row.
-    pub fn unlisted_note(&self) -> Option<String> {
+    pub(super) fn unlisted_note(&self) -> Option<String> {
         (self.unlisted_groups > 0).then(|| pluralize(self.unlisted_groups, "other group") + " saw no harm")
     }
 }

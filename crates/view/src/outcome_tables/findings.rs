@@ -3,20 +3,20 @@
 use super::run_harms::{self, headline_harm, is_lower_bound};
 use super::worst_step;
 use crate::campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
+use crate::harm_text::{
+    AffectedRuns, count_per_run_phrase, describe_loss_causes, format_per_run, loss_cause_phrase, per_run_sentence,
+};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, precise_percent};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::results::outcomes::{Outcome, for_setting};
 use crate::results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
-use crate::view::harm_text::{
-    AffectedRuns, count_per_run_phrase, describe_loss_causes, format_per_run, loss_cause_phrase, per_run_sentence,
-};
 
 /// The harms that have columns in a table of outcomes.
 const TABLE_HARMS: [CheckHarmKind; 2] = [CheckHarmKind::StaleReads, CheckHarmKind::FailedOperations];
 
 #[derive(Clone, Default)]
-pub(in crate::view) struct Findings {
+pub(crate) struct Findings {
     pub harms: Vec<String>,
     /// A sentence such as `No failures or lost writes.`
     pub unseen: Option<String>,
@@ -68,6 +68,7 @@ pub(super) fn for_run(run: &SingleRunSummary, has_table: bool) -> Findings {
         HarmKind::LostWrites => run.metric(&Metric::LostWrites).is_some(),
         HarmKind::StaleReads => run.metric(&Metric::StaleFraction).is_some(),
         HarmKind::FailedOperations => operations > 0.0,
+        _ => unreachable!("every variant is listed"),
     };
     let mut evidence = HarmEvidence::new(&run.outcomes, is_measured, |kind| run.harm_count(kind).is_some());
     // The run's metrics exclude operations that began in the warm-up, but the failure count of a fault includes them.
@@ -145,7 +146,7 @@ pub(super) fn for_sweep_table(sweep: &SweepSummary, has_outcomes: bool) -> Findi
 /// Returns the findings to print below R×W grids. Grids have no room for the rarer harms or for the time until replicas
 /// are in sync, so these get sentences.
 #[cfg(feature = "cli")]
-pub(in crate::view) fn for_grids(sweep: &SweepSummary, has_all_settings: bool) -> Findings {
+pub(crate) fn for_grids(sweep: &SweepSummary, has_all_settings: bool) -> Findings {
     let mut findings = for_sweep_table(sweep, has_all_settings);
     findings.harms.splice(..0, CheckHarmKind::non_headline().filter_map(|kind| run_harms::harm_sentence(sweep, kind)));
     findings.harms.extend(unsynced_sentence(sweep));
@@ -154,10 +155,10 @@ pub(in crate::view) fn for_grids(sweep: &SweepSummary, has_all_settings: bool) -
 
 /// Says in how many settings the replicas were still out of sync when the runs ended, if there are any.
 #[cfg(feature = "cli")]
-pub(in crate::view) fn unsynced_sentence(sweep: &SweepSummary) -> Option<String> {
+pub(crate) fn unsynced_sentence(sweep: &SweepSummary) -> Option<String> {
     let column = sweep.mechanisms.iter().find(|column| column.is_recovery_time())?;
     let unfinished = column.cells.iter().filter(|cell| cell.never || cell.runs_unfinished.is_some()).count();
-    if unfinished == 0 || crate::view::replicas::load_ends_in_fault(&sweep.outcomes, sweep.setup.as_ref()) {
+    if unfinished == 0 || crate::replicas::load_ends_in_fault(&sweep.outcomes, sweep.setup.as_ref()) {
         return None;
     }
     let settings = pluralize(column.cells.len(), "setting");
@@ -259,6 +260,7 @@ impl<'a> HarmEvidence<'a> {
             // The window of a fault in the warm-up includes operations that the totals exclude.
             HarmKind::StaleReads => self.table.iter().any(|outcome| outcome.stale > 0),
             HarmKind::FailedOperations => self.table.iter().any(|outcome| outcome.failed > 0),
+            _ => unreachable!("every variant is listed"),
         }
     }
 

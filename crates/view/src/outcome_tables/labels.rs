@@ -3,11 +3,11 @@
 use super::{Sheet, SheetRow};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::check::Verdict;
 use crate::measure::humanize::pluralize;
 use crate::results::outcomes::{ALL_CLIENTS, Window};
 use crate::results::setup::Setup;
 use crate::results::summary::{AxisSummary, SettingSummary, SweepSummary};
+use dynamo_sim_core::check::Verdict;
 
 /// The window, the setting and the clients that a row of a sweep's table covers.
 #[derive(Clone, Copy)]
@@ -28,13 +28,13 @@ enum LabelColumn<'a> {
 }
 
 #[derive(Clone, Copy)]
-pub(in crate::view) enum Quorum {
+pub(crate) enum Quorum {
     N,
     R,
     W,
 }
 
-pub(in crate::view) fn window_label(window: Window, setup: Option<&Setup>) -> &str {
+pub(crate) fn window_label(window: Window, setup: Option<&Setup>) -> &str {
     match (window, setup) {
         (Window::Whole, _) => "whole run",
         (Window::During, Some(setup)) if !setup.during.is_empty() => &setup.during,
@@ -52,7 +52,7 @@ fn violating_runs_in_passing_setting(sweep: &SweepSummary, setting: usize) -> Op
 }
 
 /// Returns the symbol for a setting's verdict, if the sweep has a recommendation or did not pass.
-pub(in crate::view) fn setting_verdict_symbol(sweep: &SweepSummary, setting: usize) -> Option<&'static str> {
+pub(crate) fn setting_verdict_symbol(sweep: &SweepSummary, setting: usize) -> Option<&'static str> {
     if let Some(answer) = &sweep.answer {
         let setting_fit = answer.settings.iter().find(|setting_fit| setting_fit.setting == setting)?;
         return Some(match displayed_fit(sweep, setting_fit) {
@@ -74,7 +74,7 @@ pub(in crate::view) fn setting_verdict_symbol(sweep: &SweepSummary, setting: usi
 }
 
 /// Returns the verdict to display for a setting. With too few seeds to decide a bound, the verdict of its runs is used.
-pub(in crate::view) fn displayed_fit(sweep: &SweepSummary, setting_fit: &SettingFit) -> Fit {
+pub(crate) fn displayed_fit(sweep: &SweepSummary, setting_fit: &SettingFit) -> Fit {
     if setting_fit.fit != Fit::Undecided || setting_fit.seeds >= MIN_SEEDS {
         return setting_fit.fit;
     }
@@ -104,7 +104,7 @@ pub(super) fn verdict_window(keys: &[RowKey<'_>]) -> Window {
 }
 
 /// Creates a sheet with a row for each of `settings` and no columns.
-pub(in crate::view) fn settings_sheet(sweep: &SweepSummary, settings: &[usize], has_numbers: bool) -> Sheet {
+pub(crate) fn settings_sheet(sweep: &SweepSummary, settings: &[usize], has_numbers: bool) -> Sheet {
     let key = |setting: &usize| RowKey { window: Window::Whole, setting: Some(*setting), clients: ALL_CLIENTS };
     labelled_sheet(sweep, &Vec::from_iter(settings.iter().map(key)), has_numbers)
 }
@@ -214,7 +214,7 @@ impl Quorum {
     }
 
     /// Returns the value in `setting`: a number, or a consistency level as written.
-    pub fn value(self, setting: &SettingSummary) -> String {
+    pub(crate) fn value(self, setting: &SettingSummary) -> String {
         match (self, &setting.levels) {
             (Quorum::N, _) => setting.n.to_string(),
             (Quorum::R, Some(levels)) => levels.r.clone(),

@@ -3,16 +3,16 @@
 use super::measure::Measure;
 use super::{DetailLevel, SheetColumn, peer_timeouts};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
+use crate::cell::NO_DATA;
+use crate::figures::quorums_overlap;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::metrics::Stat;
+use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 use crate::results::lookup::MissingReason;
 use crate::results::outcomes::sample_size::PercentileBasis;
 use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, sample_size};
 use crate::results::setup::Setup;
 use crate::results::summary::{SingleRunSummary, SweepSummary};
-use crate::view::cell::NO_DATA;
-use crate::view::figures::quorums_overlap;
-use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 
 /// Returns notes on how to read `columns`, which contain `measures` of the `shown` outcomes.
 pub(super) fn cell_notes(
@@ -40,7 +40,7 @@ pub(super) fn cell_notes(
 
 /// Returns a note if a phase has too few samples for P99 and the results also lack its maximum latency, as those before
 /// format 14 may. The maximum may be the only number that shows a short fault.
-pub(in crate::view) fn missing_maximum_note(table: &[Outcome], shown: &[&Outcome]) -> Option<String> {
+pub(crate) fn missing_maximum_note(table: &[Outcome], shown: &[&Outcome]) -> Option<String> {
     for outcome in shown {
         for class in CLASSES {
             if sample_size::needs_maximum(table, outcome, class)
@@ -66,7 +66,7 @@ pub(super) fn missing_latencies_note(sweep: &SweepSummary) -> Option<String> {
 }
 
 /// Returns a note if failed puts may include updates that never sent their put, because their get had failed.
-pub(in crate::view) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<String> {
+pub(crate) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<String> {
     for outcome in outcomes.iter().filter(|outcome| outcome.has_updates) {
         if let (Some(gets), Some(puts)) = (outcome.operation(GETS), outcome.operation(PUTS))
             && puts.failure_rate() >= 0.01
@@ -79,7 +79,7 @@ pub(in crate::view) fn failing_updates_note(outcomes: &[&Outcome]) -> Option<Str
 }
 
 /// Explains the `during` phase if its name is not enough, or explains why it is missing.
-pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) -> Option<String> {
+pub(crate) fn during_note(windows: &[Window], setup: Option<&Setup>) -> Option<String> {
     if windows.contains(&Window::During) {
         setup?
             .has_several_faults
@@ -90,14 +90,14 @@ pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) ->
 }
 
 /// Says that a load spike has no rows of its own, as a fault does.
-pub(in crate::view) fn varying_load_note(sweep: &SweepSummary) -> Option<String> {
+pub(crate) fn varying_load_note(sweep: &SweepSummary) -> Option<String> {
     let has_phases = sweep.outcomes.iter().any(|outcome| outcome.window != Window::Whole);
     (!has_phases && sweep.setup.as_ref()?.has_varying_load())
         .then(|| "values cover the whole run, not only its peak load".into())
 }
 
 /// Explains stale reads despite overlapping read and write quorums, which surprise users who vary R or W.
-pub(in crate::view) fn quorum_overlap_note(sweep: &SweepSummary) -> Option<String> {
+pub(crate) fn quorum_overlap_note(sweep: &SweepSummary) -> Option<String> {
     if sweep.settings.windows(2).all(|pair| (pair[0].r, pair[0].w) == (pair[1].r, pair[1].w)) {
         return None;
     }

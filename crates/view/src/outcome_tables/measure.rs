@@ -2,19 +2,19 @@
 
 use super::SheetColumn;
 use crate::campaign::harms::HarmKind;
-use crate::check::expectation::Query;
+use crate::cell::{NO_DATA, RUNS_FAILED, cell_text, remarks_suffix};
+use crate::harm_text::{AffectedRuns, format_per_run};
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, precise_percent, round_significant, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::percentile::stat_label;
 use crate::plot::APPROXIMATE_MARK;
 use crate::results::lookup::{Cell, Statistic};
 use crate::results::outcomes::{CLASSES, OperationOutcome, Outcome, PERCENTILES, Window, p90, sample_size};
 use crate::results::summary::SettingSummary;
-use crate::view::cell::{NO_DATA, RUNS_FAILED, cell_text, remarks_suffix};
-use crate::view::harm_text::{AffectedRuns, format_per_run};
-use crate::view::percentile::stat_label;
+use dynamo_sim_core::check::expectation::Query;
 
-pub(in crate::view) const THROUGHPUT_HEADING: &str = "ops/s";
+pub(crate) const THROUGHPUT_HEADING: &str = "ops/s";
 
 /// If all failure rates of a single run are below this, failures are shown as counts.
 const MIN_DISPLAYED_RATE: f64 = 0.001;
@@ -30,7 +30,7 @@ pub(super) enum RowSource<'a> {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub(in crate::view) enum Measure {
+pub(crate) enum Measure {
     Count,
     FailedOperations,
     Failed(OpClass),
@@ -40,7 +40,7 @@ pub(in crate::view) enum Measure {
 }
 
 impl<'a> RowSource<'a> {
-    pub fn outcome(&self) -> Option<&'a Outcome> {
+    pub(super) fn outcome(&self) -> Option<&'a Outcome> {
         match *self {
             RowSource::Run(outcome) | RowSource::Setting(outcome, _) => Some(outcome),
             RowSource::NoOperations | RowSource::Failed => None,
@@ -53,7 +53,7 @@ impl<'a> RowSource<'a> {
 }
 
 /// Returns the measures of a table that shows these outcomes: harms, the throughput of a closed loop, and latencies.
-pub(in crate::view) fn all_measures(table: &[Outcome], shown: &[&Outcome]) -> Vec<Measure> {
+pub(crate) fn all_measures(table: &[Outcome], shown: &[&Outcome]) -> Vec<Measure> {
     let mut measures = harm_measures(shown);
     if shown.iter().any(|outcome| outcome.throughput_per_s.is_some()) {
         measures.push(Measure::Throughput);
@@ -65,7 +65,7 @@ pub(in crate::view) fn all_measures(table: &[Outcome], shown: &[&Outcome]) -> Ve
 }
 
 /// Inserts P90 after each P50 among `measures` if only it tells some of the `compared` outcomes apart.
-pub(in crate::view) fn add_p90(measures: &mut Vec<Measure>, compared: &[&Outcome]) {
+pub(crate) fn add_p90(measures: &mut Vec<Measure>, compared: &[&Outcome]) {
     for class in CLASSES {
         if let Some(median) = measures.iter().position(|measure| *measure == Measure::Latency(class, Stat::P50))
             && p90::reveals_difference(compared, class)
@@ -107,7 +107,7 @@ fn latency_measures(table: &[Outcome], shown: &[&Outcome], class: OpClass) -> Ve
     stats.into_iter().map(|stat| Measure::Latency(class, stat)).collect()
 }
 
-pub(in crate::view) fn class_label(class: OpClass) -> String {
+pub(crate) fn class_label(class: OpClass) -> String {
     class.as_str().replace('_', "-")
 }
 
@@ -135,7 +135,7 @@ fn shows_failure_counts(rows: &[RowSource<'_>]) -> bool {
 }
 
 impl Measure {
-    pub fn cell(self, outcome: &Outcome) -> Cell {
+    pub(crate) fn cell(self, outcome: &Outcome) -> Cell {
         match self {
             Measure::Count => Cell::new((outcome.count as f64, None), Statistic::Pooled),
             Measure::FailedOperations => outcome.harm(HarmKind::FailedOperations),
@@ -147,12 +147,12 @@ impl Measure {
     }
 
     /// Returns the cell for a sweep setting, which knows whether its configuration rules out stale reads.
-    pub fn setting_cell(self, outcome: &Outcome, setting: &SettingSummary) -> Cell {
+    pub(crate) fn setting_cell(self, outcome: &Outcome, setting: &SettingSummary) -> Cell {
         let cell = self.cell(outcome);
         if self == Measure::Stale { setting.annotate_harm_zero(HarmKind::StaleReads, cell) } else { cell }
     }
 
-    pub fn affected_runs(self, outcome: &Outcome, runs: usize) -> Option<AffectedRuns> {
+    pub(crate) fn affected_runs(self, outcome: &Outcome, runs: usize) -> Option<AffectedRuns> {
         let harmed = match self {
             Measure::FailedOperations => outcome.runs_with_failures,
             Measure::Failed(class) => outcome.operation(class)?.runs_with_failures,
@@ -230,7 +230,7 @@ impl Measure {
     }
 
     /// Returns the queries with which a user can request this measure of `outcomes`.
-    pub fn queries(self, outcomes: &[&Outcome]) -> Vec<Query> {
+    pub(crate) fn queries(self, outcomes: &[&Outcome]) -> Vec<Query> {
         let mut queries = Vec::new();
         let mut scopes = Vec::new();
         for outcome in outcomes {

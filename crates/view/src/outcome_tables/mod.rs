@@ -20,8 +20,8 @@ pub(super) mod tail;
 mod whole_run;
 mod worst_step;
 
-use crate::check::expectation::Query;
-use crate::view::harm_text::AffectedRuns;
+use crate::harm_text::AffectedRuns;
+use dynamo_sim_core::check::expectation::Query;
 use findings::Findings;
 
 /// How much detail a sheet contains.
@@ -77,18 +77,18 @@ pub(super) struct SheetColumn {
 
 impl Sheet {
     /// Returns the legend, including the entries that depend on the current columns.
-    pub fn full_legend(&self) -> Vec<String> {
+    pub(crate) fn full_legend(&self) -> Vec<String> {
         let mut legend = self.legend.clone();
         legend.extend(self.all_columns().find_map(|column| column.affected_runs).map(AffectedRuns::legend));
         legend
     }
 
-    pub fn all_columns(&self) -> impl Iterator<Item = &SheetColumn> {
+    pub(crate) fn all_columns(&self) -> impl Iterator<Item = &SheetColumn> {
         self.columns.iter().chain(&self.common)
     }
 
     /// Formats the columns that agree, as in `all 4 settings: get P50 1–1.04, P99 2.2; put P50 3`.
-    pub fn common_line(&self) -> Option<String> {
+    pub(crate) fn common_line(&self) -> Option<String> {
         let mut phrases = Vec::new();
         for columns in self.common.chunk_by(|left, right| left.subject == right.subject && !left.subject.is_empty()) {
             let cells = columns.iter().map(|column| format!("{} {}", column.name.join(" ").trim(), column.cells[0]));

@@ -3,15 +3,11 @@
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
-use crate::view::scope_labels::describe_window;
+use crate::scope_labels::describe_window;
 
 /// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a displayed
 /// percentile. `shown` lists the displayed outcomes, and `is_shown` says which percentiles they display.
-pub(in crate::view) fn note(
-    table: &[Outcome],
-    shown: &[&Outcome],
-    is_shown: impl Fn(OpClass, Stat) -> bool,
-) -> Option<String> {
+pub(crate) fn note(table: &[Outcome], shown: &[&Outcome], is_shown: impl Fn(OpClass, Stat) -> bool) -> Option<String> {
     // The table may have rows for client groups instead of an outcome.
     let is_listed =
         |outcome: &&Outcome| shown.iter().any(|row| (row.setting, row.window) == (outcome.setting, outcome.window));

@@ -5,13 +5,13 @@ use super::labels::RowKey;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
-use crate::check::expectation::{Query, QueryFilter};
+use crate::cell::{NO_DATA, cell_text};
+use crate::harm_text::{AffectedRuns, format_per_run};
 use crate::measure::humanize::{capitalize, pluralize, precise_percent};
 use crate::results::lookup::{Cell, Statistic};
 use crate::results::outcomes::{ALL_CLIENTS, Window};
 use crate::results::summary::{SettingSummary, SweepSummary};
-use crate::view::cell::{NO_DATA, cell_text};
-use crate::view::harm_text::{AffectedRuns, format_per_run};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The maximum number of settings listed in one sentence.
 const MAX_LISTED_SETTINGS: usize = 3;
@@ -79,7 +79,7 @@ impl<'a> HarmTotal<'a> {
 }
 
 /// Returns the harms that are counted only per run, and that occurred. Losses come first.
-pub(in crate::view) fn seen(sweep: &SweepSummary) -> Vec<CheckHarmKind> {
+pub(crate) fn seen(sweep: &SweepSummary) -> Vec<CheckHarmKind> {
     let kinds = [CheckHarmKind::LostWrites].into_iter().chain(CheckHarmKind::non_headline());
     let mut kinds: Vec<_> = kinds.filter(|kind| has_occurred_in_sweep(sweep, *kind)).collect();
     kinds.sort_by_key(|kind| !matches!(kind, CheckHarmKind::LostWrites | CheckHarmKind::ShadowedWrites));

@@ -3,17 +3,17 @@
 use super::DetailLevel;
 use super::measure::{self, Measure};
 use crate::campaign::harms::HarmKind;
-use crate::check::Verdict;
 use crate::measure::humanize::pluralize;
 use crate::results::outcomes::{Outcome, Window};
 use crate::results::summary::SweepSummary;
+use dynamo_sim_core::check::Verdict;
 
-pub(in crate::view) const MAX_SHOWN_SETTINGS: usize = 20;
+pub(crate) const MAX_SHOWN_SETTINGS: usize = 20;
 const MAX_SHOWN_VIOLATIONS: usize = 3;
 
 /// Returns the settings to show. For a long sweep, these are the best candidates, some with violations, the worst by
 /// each measure, and an evenly spaced sample.
-pub(in crate::view) fn shown_settings(sweep: &SweepSummary, level: DetailLevel) -> Vec<usize> {
+pub(crate) fn shown_settings(sweep: &SweepSummary, level: DetailLevel) -> Vec<usize> {
     let count = sweep.settings.len();
     if count <= MAX_SHOWN_SETTINGS || level == DetailLevel::Full {
         return (0..count).collect();
@@ -46,7 +46,7 @@ pub(in crate::view) fn shown_settings(sweep: &SweepSummary, level: DetailLevel) 
 }
 
 /// Returns a note on the settings that are not `shown`, if there are any.
-pub(in crate::view) fn unlisted_note(sweep: &SweepSummary, shown: &[usize]) -> Option<String> {
+pub(crate) fn unlisted_note(sweep: &SweepSummary, shown: &[usize]) -> Option<String> {
     let unlisted = sweep.settings.len() - shown.len();
     (unlisted > 0).then(|| format!("--details shows {}", pluralize(unlisted, "more setting")))
 }

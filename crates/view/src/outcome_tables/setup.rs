@@ -9,31 +9,13 @@ use crate::scenario::sweep::original_axis_name;
 /// The maximum length of the step descriptions, about two lines. Further steps are only counted.
 const MAX_STEPS_LENGTH: usize = 170;
 
-impl SingleRunSummary {
-    /// Returns the description to display, which is empty if overrides may contradict it.
-    pub(in crate::view) fn shown_about(&self) -> &str {
-        shown_about(&self.about, self.setup.as_ref())
-    }
-}
-
-impl SweepSummary {
-    /// Returns the description to display, which is empty if overrides may contradict it.
-    pub(in crate::view) fn shown_about(&self) -> &str {
-        shown_about(&self.about, self.setup.as_ref())
-    }
-}
-
-fn shown_about<'a>(about: &'a str, setup: Option<&Setup>) -> &'a str {
-    if setup.is_some_and(|setup| setup.is_about_outdated) { "" } else { about }
-}
-
 /// Returns a line with the cluster, the load and the seed, followed by lines for the overrides and the faults.
-pub(in crate::view) fn run_lines(run: &SingleRunSummary) -> Vec<String> {
+pub(crate) fn run_lines(run: &SingleRunSummary) -> Vec<String> {
     let size = with_axis_values(&run.setting, format!("seed {}", run.seed));
     setup_lines(run.setup.as_ref(), size, !run.script.is_empty())
 }
 
-pub(in crate::view) fn sweep_lines(sweep: &SweepSummary) -> Vec<String> {
+pub(crate) fn sweep_lines(sweep: &SweepSummary) -> Vec<String> {
     let max_runs = sweep.settings.iter().map(|setting| setting.runs).max().unwrap_or(0);
     let mut seeds = pluralize(max_runs, "seed");
     if sweep.settings.iter().any(|setting| setting.runs < max_runs) {

@@ -2,8 +2,8 @@
 
 use super::labels::{RowKey, all_settings_label, labelled_sheet, setting_verdict_symbol, verdict_window};
 use super::{Sheet, SheetColumn};
+use crate::cell::are_close;
 use crate::results::summary::SweepSummary;
-use crate::view::cell::are_close;
 
 /// A row of the shortened table.
 struct MergedRow<'a> {

@@ -11,7 +11,7 @@ use crate::results::summary::latency_breakdown::{
     ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary,
 };
 use crate::results::summary::{SingleRunSummary, SweepSummary};
-use crate::view::tail::{
+use crate::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
     tied_band_name, window_suffix,
 };
@@ -24,17 +24,17 @@ const MIN_COMPONENT_FRACTION: f64 = 0.1;
 
 /// A table with the sentences above and below it. Any of them may be empty.
 #[derive(Default)]
-pub(in crate::view) struct TailTable {
+pub(crate) struct TailTable {
     pub above: Vec<String>,
     pub sheet: Sheet,
     pub below: Vec<String>,
 }
 
-pub(in crate::view) fn run_tables(run: &SingleRunSummary) -> Vec<TailTable> {
+pub(crate) fn run_tables(run: &SingleRunSummary) -> Vec<TailTable> {
     run.tail.as_ref().map(|tail| tables(tail, None)).unwrap_or_default()
 }
 
-pub(in crate::view) fn sweep_tables(sweep: &SweepSummary) -> Vec<TailTable> {
+pub(crate) fn sweep_tables(sweep: &SweepSummary) -> Vec<TailTable> {
     sweep.tail.as_ref().map(|tail| tables(tail, Some(sweep))).unwrap_or_default()
 }
 

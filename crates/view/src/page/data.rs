@@ -4,18 +4,18 @@ use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
+use crate::cases::{CaseSelection, CaseSheet};
+use crate::caveats::Caveats;
 use crate::encoding::Encoded;
 use crate::measure::humanize::capitalize;
+use crate::outcome_tables::tail::TailTable;
+use crate::outcome_tables::{self, DetailLevel, Sheet};
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SweepSummary;
 use crate::scenario::sweep::original_axis_name;
 use crate::scenario::syntax::hashing::without_addresses;
-use crate::view::cases::{CaseSelection, CaseSheet};
-use crate::view::caveats::Caveats;
-use crate::view::outcome_tables::tail::TailTable;
-use crate::view::outcome_tables::{self, DetailLevel, Sheet};
-use crate::view::{ONE_WORKER_NOTICE, assumed_delays_notice, replicas};
+use crate::{ONE_WORKER_NOTICE, assumed_delays_notice, replicas};
 
 /// Builds the JSON data of a page.
 ///
@@ -38,7 +38,7 @@ fn run_data(run: &RunFiles) -> Json {
         "ran": outcome_tables::setup::run_lines(&run.values),
         "seen": sheet_json(outcome_tables::by_phase::run_sheet(&run.values, DetailLevel::Standard)),
         "replicas": replicas::describe(&run.values).map(|(_, text)| capitalize(&text)),
-        "topics": crate::view::topics::lines(&run.values, DetailLevel::Standard),
+        "topics": crate::topics::lines(&run.values, DetailLevel::Standard),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER_NOTICE),
         "assumed_delays": assumed_delays_notice(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
@@ -67,7 +67,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "name": sweep.values.scenario,
         "title": "sweep",
         "about": sweep.values.shown_about(),
-        "headline": if shown.answer.is_none() { crate::view::cases::headline(&shown) } else { None },
+        "headline": if shown.answer.is_none() { crate::cases::headline(&shown) } else { None },
         "ran": outcome_tables::setup::sweep_lines(&shown),
         "seen": outcome_sheet(&shown, sweep.origin.is_choice()).map(sheet_json),
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER_NOTICE),

@@ -28,7 +28,7 @@ const PHONE_WIDTH: f64 = 420.0;
 
 /// Renders the HTML report of a run or a sweep, with an optional link to the playback page. If there are `leading`
 /// figures, the others are collapsed.
-pub(crate) fn render_report(
+pub fn render_report(
     results: &Results,
     leading: &[Drawing],
     figures: &[Drawing],
@@ -93,6 +93,6 @@ mod tests {
 
     #[test]
     fn page_is_self_contained() {
-        crate::view::html::assert_self_contained(&SCRIPTS, STYLE, BODY);
+        crate::html::assert_self_contained(&SCRIPTS, STYLE, BODY);
     }
 }

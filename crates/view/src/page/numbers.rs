@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value as Json, json};
 
 use crate::campaign::harms::HarmKind;
-use crate::check::expectation::Query;
+use crate::cell::{cell_remarks, cell_text};
+use crate::figures::common::{OPERATIONS, distinct};
+use crate::figures::window_query;
 use crate::measure::humanize::with_unit;
 use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
+use crate::percentile::{Percentile, WITH_FAILURES};
 use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic, ZeroMeaning};
 use crate::results::reader::{Results, RunFiles, SweepFiles};
 use crate::results::settings_table::Column;
 use crate::results::tables::POOLED_PREFIX;
-use crate::view::cell::{cell_remarks, cell_text};
-use crate::view::figures::common::{OPERATIONS, distinct};
-use crate::view::figures::window_query;
-use crate::view::percentile::{Percentile, WITH_FAILURES};
+use dynamo_sim_core::check::expectation::Query;
 
 const PERCENTILE_DIGITS: [&str; 3] = ["50", "99", "999"];
 

@@ -43,7 +43,7 @@ pub(super) struct RunEncoder<'a> {
 }
 
 impl<'a> RunEncoder<'a> {
-    pub fn new(config: &'a RunConfig, recording: &'a Recording) -> RunEncoder<'a> {
+    pub(super) fn new(config: &'a RunConfig, recording: &'a Recording) -> RunEncoder<'a> {
         let mut keys: BTreeMap<KeyId, i64> = BTreeMap::new();
         let used_keys = recording
             .operations
@@ -83,27 +83,27 @@ impl<'a> RunEncoder<'a> {
 
     /// Converts a time to ticks. The two ends of an interval are truncated separately, which preserves the order of all
     /// instants.
-    pub fn ticks(&self, time: SimTime) -> i64 {
+    pub(super) fn ticks(&self, time: SimTime) -> i64 {
         (time.0 / self.tick_ns) as i64
     }
 
     /// Returns the duration in ticks plus 1, or 0 if there is no end.
-    pub fn duration_plus_one(&self, from: SimTime, to: Option<SimTime>) -> i64 {
+    pub(super) fn duration_plus_one(&self, from: SimTime, to: Option<SimTime>) -> i64 {
         to.map_or(0, |to| self.ticks(to) - self.ticks(from) + 1)
     }
 
     /// Returns the lane of a node plus 1, or 0 for no node.
-    pub fn lane_plus_one(&self, node: Option<NodeId>) -> i64 {
+    pub(super) fn lane_plus_one(&self, node: Option<NodeId>) -> i64 {
         node.map_or(0, |node| self.lanes.node_lane(node) + 1)
     }
 
     /// Returns the number of a key on the page.
-    pub fn key_number(&self, key: KeyId) -> Option<i64> {
+    pub(super) fn key_number(&self, key: KeyId) -> Option<i64> {
         self.keys.get(&key).copied()
     }
 
     /// Encodes the whole run, with only the selected messages.
-    pub fn encode(&self, selection: &MessageSelection) -> Json {
+    pub(super) fn encode(&self, selection: &MessageSelection) -> Json {
         let versioning = &self.config.node.versioning;
         let scheme = match versioning.scheme {
             Scheme::VectorClock { .. } => "vector",

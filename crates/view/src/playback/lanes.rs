@@ -35,7 +35,7 @@ pub(super) struct Lanes<'a> {
 }
 
 impl<'a> Lanes<'a> {
-    pub fn new(config: &'a RunConfig, operations: &[Operation]) -> Lanes<'a> {
+    pub(super) fn new(config: &'a RunConfig, operations: &[Operation]) -> Lanes<'a> {
         let sessions: u32 = config.groups.iter().map(|group| group.sessions).sum();
         let has_session_lanes = sessions <= MAX_SESSION_LANES && !config.groups.iter().any(needs_shared_lane);
         let mut lanes = Lanes {
@@ -107,7 +107,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Returns the lane of a node. A coordinator that is embedded in clients is on the lane of those clients.
-    pub fn node_lane(&self, node: NodeId) -> i64 {
+    pub(super) fn node_lane(&self, node: NodeId) -> i64 {
         let Some(embedded_index) = node.index().checked_sub(self.config.node_names.len()) else {
             return self.node_lanes[node.index()];
         };
@@ -122,7 +122,7 @@ impl<'a> Lanes<'a> {
         lane.unwrap_or(0) as i64
     }
 
-    pub fn session_lane(&self, session: SessionId) -> i64 {
+    pub(super) fn session_lane(&self, session: SessionId) -> i64 {
         let groups = &self.config.groups;
         let group = groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
         let session_count = groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
@@ -131,7 +131,7 @@ impl<'a> Lanes<'a> {
         self.lane_by_owner.get(&owner).copied().unwrap_or(0)
     }
 
-    pub fn endpoint_lane(&self, endpoint: Endpoint) -> i64 {
+    pub(super) fn endpoint_lane(&self, endpoint: Endpoint) -> i64 {
         match (endpoint.as_node(), endpoint.as_client()) {
             (Some(node), _) => self.node_lane(node),
             (None, Some(session)) => self.session_lane(session),
@@ -140,7 +140,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Returns the lanes on each side of a network partition.
-    pub fn partition_lanes(&self, cut: &PartitionSpec) -> Vec<Vec<i64>> {
+    pub(super) fn partition_lanes(&self, cut: &PartitionSpec) -> Vec<Vec<i64>> {
         let lane = |owner: &LaneOwner| self.lane_by_owner.get(owner).copied();
         self.sides(cut).iter().map(|side| side.iter().filter_map(lane).collect()).collect()
     }
@@ -171,7 +171,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Encodes the description of each lane for the page.
-    pub fn encode(&self) -> Json {
+    pub(super) fn encode(&self) -> Json {
         let names = TraceFormatter { config: self.config };
         let regions = &self.config.region_names;
         let describe = |owner: &LaneOwner| match *owner {

@@ -25,7 +25,7 @@ use crate::ring::{Directory, Layout, Ring};
 /// The maximum depth of a recorded Merkle tree. A deeper one does not fit on a page.
 const MAX_TREE_DEPTH: u32 = 4;
 
-pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
+pub fn record_mechanisms(config: &RunConfig) -> Json {
     let mut recorder = MechanismRecorder {
         config,
         layout: config.layout(),

@@ -19,7 +19,7 @@ pub(super) struct MessageLimits {
 impl MessageLimits {
     /// Returns the limits for a 24 MB page. A message takes about 8 bytes, plus 4 for its share of operations and
     /// versions.
-    pub fn for_recording(recording: &Recording) -> MessageLimits {
+    pub(super) fn for_recording(recording: &Recording) -> MessageLimits {
         let available_bytes = 24_000_000_usize.saturating_sub(4 * recording.messages.len());
         MessageLimits { background_threshold: 1_000_000, max_messages: available_bytes / 8 }
     }
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn background_messages_are_dropped_first_and_anomalies_are_kept() {
-        let text = include_str!("../../../scenarios/ce-3-sloppy-stale-after-ack.json");
+        let text = include_str!("../../../../scenarios/ce-3-sloppy-stale-after-ack.json");
         let loaded = load(&Memory::new("ce-3.json", text), &[]).expect("the scenario is right");
         let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run");
         let (recording, _) = record(&built.config);

@@ -26,11 +26,11 @@ use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
 use dynamo_sim_data::column_encoding::deflate_base64;
 use encoder::RunEncoder;
-pub(crate) use mechanisms::record_mechanisms;
+pub use mechanisms::record_mechanisms;
 use message_selection::MessageLimits;
 pub use runs::page;
-pub(crate) use runs::{SeedRuns, is_idle, record_run, simulate_seed};
-pub(crate) use visibility::VisibilityProbe;
+pub use runs::{SeedRuns, is_idle, record_run, simulate_seed};
+pub use visibility::VisibilityProbe;
 
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = concat!(include_str!("colours.css"), include_str!("playback.css"));
@@ -56,7 +56,7 @@ const SCRIPTS: [&str; 16] = [
 
 /// The time range and the key with which a page opens.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct InitialView<'a> {
+pub struct InitialView<'a> {
     /// The time range to show. Messages sent outside it are left out.
     pub time_range: Option<(SimTime, SimTime)>,
     /// The name of the key to show first. If absent, the page chooses a key.
@@ -104,13 +104,13 @@ pub(crate) fn encode_run(
 
 /// Packs one seed's runs, one per setting. Runs of neighbouring settings are similar, so they are compressed together.
 /// A single run is left as it is.
-pub(crate) fn pack_runs(runs: Vec<Json>) -> Json {
+pub fn pack_runs(runs: Vec<Json>) -> Json {
     if runs.len() == 1 { json!(runs) } else { json!(deflate_base64(json!(runs).to_string().as_bytes())) }
 }
 
 /// The contents of a playback page.
 #[derive(Debug)]
-pub(crate) struct PlaybackPage<'a> {
+pub struct PlaybackPage<'a> {
     pub name: &'a str,
     pub about: &'a str,
     pub seeds: &'a [u64],
@@ -150,6 +150,6 @@ mod tests {
 
     #[test]
     fn page_is_self_contained() {
-        crate::view::html::assert_self_contained(&SCRIPTS, STYLE, BODY);
+        crate::html::assert_self_contained(&SCRIPTS, STYLE, BODY);
     }
 }

@@ -9,12 +9,12 @@ use super::{InitialView, PlaybackPage, encode_run, pack_runs};
 use crate::campaign::Campaign;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::check::Property;
 use crate::cluster::config::{Action, RunConfig};
 use crate::results::command::choices;
 use crate::scenario::input_error::InputError;
 use crate::trace::diagram::violations::collect_violations;
 use crate::trace::recording::Recorder;
+use dynamo_sim_core::check::Property;
 
 /// The maximum number of messages in one seed's runs, on a page with several settings.
 const MAX_MESSAGES: usize = 100_000;
@@ -22,14 +22,14 @@ const MAX_MESSAGES: usize = 100_000;
 const MAX_NODES: usize = 1_000;
 
 /// Returns whether a run has no operations and no faults.
-pub(crate) fn is_idle(config: &RunConfig) -> bool {
+pub fn is_idle(config: &RunConfig) -> bool {
     config.groups.is_empty()
         && config.duration.is_none()
         && config.steps.iter().all(|step| matches!(step.action, Action::Inspect(_)))
 }
 
 /// A run encoded for the page.
-pub(crate) struct RecordedRun {
+pub struct RecordedRun {
     pub data: Json,
     pub digest: u128,
     message_count: usize,
@@ -38,7 +38,7 @@ pub(crate) struct RecordedRun {
 }
 
 /// The runs of one seed in all settings of a page.
-pub(crate) struct SeedRuns {
+pub struct SeedRuns {
     pub data: Json,
     anomaly_counts: Vec<usize>,
 }
@@ -53,7 +53,7 @@ impl SeedRuns {
 }
 
 /// Records a run, and checks the properties that the scenario asserts.
-pub(crate) fn record_run(
+pub fn record_run(
     config: &RunConfig,
     properties: BTreeSet<Property>,
     opening: &InitialView<'_>,
@@ -88,7 +88,7 @@ pub(crate) fn record_run(
 }
 
 /// Simulates and records one seed in each setting.
-pub(crate) fn simulate_seed(
+pub fn simulate_seed(
     campaign: &Campaign,
     settings: &[usize],
     seed: u64,
@@ -121,7 +121,7 @@ pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String
     let runs = simulate_seed(campaign, settings, seed, &InitialView::default())?;
     let page = PlaybackPage {
         name: &loaded.name,
-        about: loaded.display_about(),
+        about: crate::results::overrides::display_about(loaded),
         seeds: &[seed],
         settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
         initial_setting: runs.initial_setting(0),

@@ -22,7 +22,7 @@ impl<'a> RunEncoder<'a> {
         self.version_order.clone().into_iter().map(|index| &versions[index])
     }
 
-    pub fn encode_versions(&self) -> Json {
+    pub(super) fn encode_versions(&self) -> Json {
         let rows = self.created_versions().map(|created| {
             let dot = created.version.dot();
             [

@@ -21,7 +21,7 @@ const TRIALS: usize = 100_000;
 
 /// The script steps of a write and of the reads that follow it.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct VisibilityProbe {
+pub struct VisibilityProbe {
     write: u32,
     /// The step of each read, with the time from the write's response to that read.
     reads: Vec<(u32, Span)>,
@@ -29,7 +29,7 @@ pub(crate) struct VisibilityProbe {
 
 /// The outcomes of the runs of one setting.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct VisibilityCounts {
+pub struct VisibilityCounts {
     /// The number of runs whose write succeeded.
     successful_writes: u32,
     /// For each read, the number of runs in which it succeeded, and in which it was stale.

@@ -27,7 +27,7 @@ const MAX_PENDING_FLOATS: usize = 16;
 ///
 /// With a caption, each is wrapped in a `table` float and scaled down to the text width. `width` is the text width in
 /// pixels, if known.
-pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> String {
+pub fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> String {
     let caption = escape(&Vec::from_iter(caption_paragraphs(table)).join(" ")).replace(" \\%", "\\,\\%");
     let max_width =
         width.map_or(TEXT_WIDTH_PT, |pixels| pixels * 0.75) * if has_caption { MAX_SHRINK_FACTOR } else { 1.0 };

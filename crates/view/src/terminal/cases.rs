@@ -3,9 +3,9 @@
 use std::fmt::Write;
 
 use super::{DIM, RED, RESET, Verbosity, display_width, padding, write_paragraph};
+use crate::cases::{CaseSelection, CaseSheet};
 use crate::measure::humanize::pluralize;
 use crate::results::summary::SweepSummary;
-use crate::view::cases::{CaseSelection, CaseSheet};
 
 const ROWS_MAX: usize = 40;
 

@@ -4,10 +4,10 @@ use std::fmt::Write;
 
 use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, display_width, write_notices, write_paragraph};
 use crate::campaign::Status;
+use crate::compare::{ChangeVerdict, Changes};
+use crate::comparison::{change_cells, comparison_heading, comparison_verdict, partition_rows, replay_commands};
 use crate::measure::humanize::pluralize;
-use crate::results::compare::{ChangeVerdict, Changes};
 use crate::scenario::text::escape_control_chars;
-use crate::view::comparison::{change_cells, comparison_heading, comparison_verdict, partition_rows, replay_commands};
 
 const ROWS_MAX: usize = 8;
 const NOTES_MAX: usize = 3;
@@ -21,6 +21,7 @@ pub fn render_comparison(changes: &Changes, verbosity: Verbosity, width: usize) 
         Status::Violated | Status::Failed => (RED, "✗"),
         Status::Inconclusive => (YELLOW, "?"),
         Status::Passed => (GREEN, "✓"),
+        _ => unreachable!("every variant is listed"),
     };
     write_paragraph(
         &mut out,

@@ -2,16 +2,16 @@
 
 use super::{RED, RESET, Verbosity, YELLOW, write_paragraph};
 use crate::campaign::harms::CheckHarmKind;
-use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::humanize::{capitalize, compact_number, duration_ms, percent, pluralize, with_commas};
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
+use crate::outcome_tables::DetailLevel;
+use crate::replicas;
 use crate::results::overview::{BusiestNode, RunOverview};
 use crate::results::summary::replicas::SyncState;
 use crate::results::summary::{FaultOutcome, SingleRunSummary, Value};
-use crate::view::outcome_tables::DetailLevel;
-use crate::view::replicas;
-use crate::view::topics::{self, format_nonzero_counts};
+use crate::topics::{self, format_nonzero_counts};
+use dynamo_sim_core::check::expectation::Query;
 
 const NOT_RECOVERED: &str = "the affected nodes had not recovered when the run ended";
 

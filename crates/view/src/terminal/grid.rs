@@ -7,24 +7,24 @@ use std::collections::BTreeSet;
 use super::harms::{guarantee_caveat, is_ruled_out};
 use super::{Verbosity, display_width, new_table, render_table};
 use crate::campaign::harms::HarmKind;
-use crate::check::query::REGION_PREFIX;
+use crate::cell::legend::NEVER;
+use crate::cell::{NO_DATA, cell_text};
 use crate::encoding::Named;
+use crate::harm_text::AffectedRuns;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{OpClass, Stat};
+use crate::numbers::{format_failure_range, format_range};
+use crate::outcome_tables::labels::{Quorum, setting_verdict_symbol, window_label};
+use crate::outcome_tables::measure::{Measure, THROUGHPUT_HEADING};
+use crate::outcome_tables::selection::MAX_SHOWN_SETTINGS;
+use crate::outcome_tables::{legend, peer_timeouts};
+use crate::percentile::{p999_hint, stat_label};
 use crate::results::lookup::Cell;
 use crate::results::outcomes::sample_size::PercentileBasis;
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, recovery, sample_size, windows};
 use crate::results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
 use crate::scenario::sweep::original_axis_name;
-use crate::view::cell::legend::NEVER;
-use crate::view::cell::{NO_DATA, cell_text};
-use crate::view::harm_text::AffectedRuns;
-use crate::view::numbers::{format_failure_range, format_range};
-use crate::view::outcome_tables::labels::{Quorum, setting_verdict_symbol, window_label};
-use crate::view::outcome_tables::measure::{Measure, THROUGHPUT_HEADING};
-use crate::view::outcome_tables::selection::MAX_SHOWN_SETTINGS;
-use crate::view::outcome_tables::{legend, peer_timeouts};
-use crate::view::percentile::{p999_hint, stat_label};
+use dynamo_sim_core::check::query::REGION_PREFIX;
 
 /// The maximum number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
@@ -58,7 +58,7 @@ impl<'a> Grids<'a> {
     /// Builds the grids, or returns `None` if a table should be used instead. Grids are used if R and W each take every
     /// value from 1 to N, or if a table would be long. They must fit in `width` columns, and cannot show client groups,
     /// deletes or multi-gets.
-    pub fn from_sweep(sweep: &'a SweepSummary, width: usize) -> Option<Grids<'a>> {
+    pub(super) fn from_sweep(sweep: &'a SweepSummary, width: usize) -> Option<Grids<'a>> {
         let r = quorum_axis(sweep, Quorum::R)?;
         let w = quorum_axis(sweep, Quorum::W)?;
         let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
@@ -111,12 +111,12 @@ impl<'a> Grids<'a> {
     }
 
     /// Returns whether every setting has a cell.
-    pub fn is_complete(&self) -> bool {
+    pub(super) fn is_complete(&self) -> bool {
         self.panels.iter().map(Vec::len).sum::<usize>() == self.sweep.settings.len()
     }
 
     /// Returns whether an axis varies something other than N, R and W.
-    pub fn has_other_axes(&self) -> bool {
+    pub(super) fn has_other_axes(&self) -> bool {
         let n = quorum_axis(self.sweep, Quorum::N);
         self.other_axes().any(|axis| n.is_none_or(|n| n.name != axis))
     }
@@ -130,7 +130,7 @@ impl<'a> Grids<'a> {
     }
 
     /// Returns whether a combination was skipped because its R or W exceeds N.
-    pub fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
+    pub(super) fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
         let count = |axis: &AxisSummary| skipped.values.get(&axis.name)?.parse::<u32>().ok();
         let neighbor = self
             .sweep
@@ -141,12 +141,12 @@ impl<'a> Grids<'a> {
     }
 
     /// Renders all grids, without styles.
-    pub fn render(&self) -> String {
+    pub(super) fn render(&self) -> String {
         self.panels.iter().map(|panel| self.render_panel(panel)).collect::<Vec<_>>().join("\n")
     }
 
     /// Returns the legend's phrases.
-    pub fn legend(&self, verbosity: Verbosity) -> Vec<String> {
+    pub(super) fn legend(&self, verbosity: Verbosity) -> Vec<String> {
         let sweep = self.sweep;
         let outcomes: Vec<_> = sweep.outcomes.iter().filter(|outcome| outcome.covers_all_clients()).collect();
         let mut phrases = Vec::new();
@@ -410,6 +410,7 @@ impl<'a> Grids<'a> {
                 let some_runs = AffectedRuns::new(lost.runs_with, setting.runs);
                 return Some(GridHarm { rate: setting.harm_cell(lost), some_runs });
             }
+            _ => unreachable!("every variant is listed"),
         };
         let outcome = self.outcome(number, window)?;
         Some(GridHarm {

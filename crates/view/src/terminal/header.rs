@@ -5,12 +5,12 @@ use super::{BOLD, NO_BREAK_SPACE, RESET, display_width, verdict_symbol, write_pa
 use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::Omission;
 use crate::campaign::verdicts::decision::Decision;
-use crate::check::Verdict;
 use crate::measure::humanize::{pluralize, with_commas};
+use crate::omissions;
+use crate::outcome_tables::setup;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SingleRunSummary, SweepSummary};
-use crate::view::omissions;
-use crate::view::outcome_tables::setup;
+use dynamo_sim_core::check::Verdict;
 
 /// A verdict, and the text that follows the scenario name.
 type Headline = Option<(Verdict, String)>;
@@ -143,6 +143,7 @@ fn status_headline(status: Status, verdicts: &[Verdict], untested: usize) -> Hea
         Status::Failed => {
             return Some((Verdict::Broken, "a run ended with an internal error or a policy error".into()));
         }
+        _ => unreachable!("every variant is listed"),
     };
     let text = match verdicts.iter().filter(|verdict| **verdict == worst).count() {
         0 => status.to_string(),

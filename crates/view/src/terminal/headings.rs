@@ -2,14 +2,14 @@
 
 use super::{NO_BREAK_SPACE, wrap_text};
 use crate::campaign::harms::HarmKind;
-use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Kind, Unit};
+use crate::percentile::{Percentile, WITH_FAILURES};
 use crate::results::outcomes::windows;
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SweepSummary;
-use crate::view::percentile::{Percentile, WITH_FAILURES};
-use crate::view::scope_labels::{describe_filters, describe_scope};
+use crate::scope_labels::{describe_filters, describe_scope};
+use dynamo_sim_core::check::expectation::Query;
 
 /// A heading is wrapped at about this many columns.
 const WRAP_WIDTH: usize = 19;
@@ -36,7 +36,7 @@ fn statistic_name(column: &Column) -> &'static str {
 
 impl<'a> Headings<'a> {
     /// Selects the default statistic. `has_outcomes` means that the table has additional, pooled columns.
-    pub fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
+    pub(super) fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
         let count = |name: &&str| columns.iter().filter(|column| statistic_name(column) == *name).count();
         let most_common = columns.iter().rev().map(|column| statistic_name(column)).max_by_key(count);
         let default_statistic = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most_common };
@@ -45,7 +45,7 @@ impl<'a> Headings<'a> {
     }
 
     /// Returns a heading's lines: label and unit, window or clients, and the statistic unless the note names it.
-    pub fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
+    pub(super) fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
         let query = column.query();
         let mut qualifier = match (
             self.default_statistic.filter(|default_statistic| *default_statistic != statistic_name(column)),
@@ -96,7 +96,7 @@ impl<'a> Headings<'a> {
         lines.iter().map(|line| line.replace('"', "")).collect()
     }
 
-    pub fn notes(&self, columns: &[&Column]) -> Vec<String> {
+    pub(super) fn notes(&self, columns: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
         let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
             pluralize(runs, "seed")

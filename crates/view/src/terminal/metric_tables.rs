@@ -2,23 +2,23 @@
 
 use super::headings::Headings;
 use super::{sheet, write_paragraph};
-use crate::check::expectation::Query;
+use crate::cell::{NO_DATA, RUNS_FAILED, cell_text, legend, remarks_suffix};
 use crate::measure::Metric;
 use crate::measure::humanize::{
     compact_number, distinct_from_limit, duration_ms, pluralize, precise_percent, round_significant, with_unit,
 };
 use crate::measure::metrics::{Topic, Unit};
+use crate::metric_columns::{self, has_custom_table};
+use crate::outcome_tables::by_setting::sweep_sheet;
+use crate::outcome_tables::findings::unsynced_sentence;
+use crate::outcome_tables::labels::settings_sheet;
+use crate::outcome_tables::selection::{shown_settings, unlisted_note};
+use crate::outcome_tables::{DetailLevel, Sheet, SheetColumn};
+use crate::percentile::Percentile;
 use crate::results::lookup::{Cell, MissingReason};
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SweepSummary;
-use crate::view::cell::{NO_DATA, RUNS_FAILED, cell_text, legend, remarks_suffix};
-use crate::view::metric_columns::{self, has_custom_table};
-use crate::view::outcome_tables::by_setting::sweep_sheet;
-use crate::view::outcome_tables::findings::unsynced_sentence;
-use crate::view::outcome_tables::labels::settings_sheet;
-use crate::view::outcome_tables::selection::{shown_settings, unlisted_note};
-use crate::view::outcome_tables::{DetailLevel, Sheet, SheetColumn};
-use crate::view::percentile::Percentile;
+use dynamo_sim_core::check::expectation::Query;
 
 const ENDLESS_FAULT_NOTE: &str =
     "one fault never ends and the time to sync ignores it, so replicas may still be out of sync";
@@ -263,7 +263,7 @@ fn format_cell_with_unit(column: &Column, cell: &Cell, is_duration: bool) -> Str
 }
 
 pub(super) fn write_settle_notes(out: &mut String, stored_columns: &[&Column], width: usize) {
-    let notes = stored_columns.iter().filter_map(|column| crate::view::scope_labels::settle_note(column));
+    let notes = stored_columns.iter().filter_map(|column| crate::scope_labels::settle_note(column));
     for note in notes {
         write_paragraph(out, "  ", 2, &note, width, super::DIM);
     }
@@ -271,7 +271,7 @@ pub(super) fn write_settle_notes(out: &mut String, stored_columns: &[&Column], w
 
 /// Lists the topic metrics that have no column because they are zero.
 pub(super) fn write_zero_note(out: &mut String, columns: &[Column], width: usize) {
-    let zeros = crate::view::scope_labels::hidden_zero_labels(columns);
+    let zeros = crate::scope_labels::hidden_zero_labels(columns);
     if !zeros.is_empty() {
         write_paragraph(out, "  ", 2, &format!("metrics that are zero: {}", zeros.join(", ")), width, super::DIM);
     }

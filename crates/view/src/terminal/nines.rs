@@ -9,13 +9,13 @@ use super::{
 use crate::campaign::nines::{
     Bias, CrossCheck, EpisodeOptions, RiskOutcome, SettingRisks, distinct_messages, independence_note,
 };
-use crate::check::ExpectationResult;
 use crate::measure::humanize::{compact_number, duration_ms, with_commas};
 use crate::measure::metrics::RiskKind::{
     self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
 };
+use crate::numbers::format_bytes;
 use crate::scenario::text::escape_control_chars;
-use crate::view::numbers::format_bytes;
+use dynamo_sim_core::check::ExpectationResult;
 
 const NO_VALUE: &str = "–";
 

@@ -3,9 +3,9 @@
 use super::grid::Grids;
 use super::{RESET, Verbosity, YELLOW, write_notices, write_paragraph};
 use crate::campaign::runs::notices::kind::NoticeKind;
+use crate::caveats::Caveats;
+use crate::omissions::describe_omissions;
 use crate::results::summary::SweepSummary;
-use crate::view::caveats::Caveats;
-use crate::view::omissions::describe_omissions;
 
 /// Writes all warnings, most severe first, and then the notes. The short output has only the notes on how the scenario
 /// was interpreted.

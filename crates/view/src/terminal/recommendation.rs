@@ -11,9 +11,9 @@ use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::measure::Metric;
 use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent};
 use crate::measure::metrics::Unit;
+use crate::numbers::displayed_high;
+use crate::outcome_tables::labels::displayed_fit;
 use crate::results::summary::SweepSummary;
-use crate::view::numbers::displayed_high;
-use crate::view::outcome_tables::labels::displayed_fit;
 
 /// Returns the colour and symbol for a verdict.
 pub(super) fn fit_symbol(fit: Fit) -> (&'static str, &'static str) {
@@ -121,7 +121,8 @@ pub(super) fn write_alternatives(
 /// Returns a copy of `setting` with the verdict that the sweep's own table shows. With too few seeds to decide a bound,
 /// that is the verdict of the individual runs.
 fn with_table_verdict(sweep: &SweepSummary, setting: &SettingFit) -> SettingFit {
-    let mut adjusted = SettingFit { fit: displayed_fit(sweep, setting), ..setting.clone() };
+    let mut adjusted = setting.clone();
+    adjusted.fit = displayed_fit(sweep, setting);
     if adjusted.fit == Fit::Fails && setting.fit == Fit::Undecided {
         let bounds = sweep.answer.iter().flat_map(|answer| &answer.bounds).zip(&setting.bounds);
         if let Some((bound, fit)) = bounds.max_by_key(|(_, fit)| fit.violated_runs)

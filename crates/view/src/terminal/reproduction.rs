@@ -5,16 +5,16 @@ use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::fmt::Write;
 
 use super::{BOLD, RESET, YELLOW, verdict_symbol, write_paragraph};
-use crate::check::Verdict;
+use crate::compare::file_diff::{FileDiff, ValueMismatch};
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
-use crate::results::compare::file_diff::{FileDiff, ValueMismatch};
 use crate::scenario::text::escape_control_chars;
+use dynamo_sim_core::check::Verdict;
 
 /// The maximum number of runs or values listed in the short output.
 const LISTED_MAX: usize = 5;
 
 /// The outcome of replaying all runs of one result.
-pub(crate) struct Reproduction {
+pub struct Reproduction {
     pub runs: usize,
     /// The setting and seed of each run whose digest has changed.
     pub mismatched_runs: Vec<(u32, u64)>,
@@ -28,7 +28,7 @@ pub(crate) struct Reproduction {
 }
 
 /// The replays of all results in a directory.
-pub(crate) struct Replays {
+pub struct Replays {
     /// The directories of the finished results.
     names: Vec<String>,
     /// In the order of `names`. Shorter if the replay was interrupted.
@@ -69,6 +69,7 @@ impl Replays {
                 Status::Passed => Verdict::Held,
                 Status::Inconclusive => Verdict::NotJudged,
                 Status::Violated | Status::Failed => Verdict::Broken,
+                _ => unreachable!("every variant is listed"),
             });
             let parts = counts.into_iter().zip(["not reproduced", "unfinished", "not replayed", "reproduced"]);
             let parts = parts.filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}"));

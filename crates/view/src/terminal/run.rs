@@ -6,13 +6,13 @@ use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, header, metric_tables, notes,
     script, sheet, step_label, verdict_symbol, write_paragraph,
 };
-use crate::check::Verdict;
+use crate::caveats::Caveats;
 use crate::measure::humanize::{duration_ms, pluralize, truncated_list};
+use crate::outcome_tables::{self, DetailLevel};
 use crate::results::summary::SingleRunSummary;
 use crate::results::summary::expectation_kind::ExpectationKind;
-use crate::view::caveats::Caveats;
-use crate::view::outcome_tables::{self, DetailLevel};
-use crate::view::topics;
+use crate::topics;
+use dynamo_sim_core::check::Verdict;
 
 /// The maximum number of steps listed per outcome.
 const LISTED_MAX: usize = 10;
@@ -67,7 +67,7 @@ pub fn render_run(run: &SingleRunSummary, verbosity: Verbosity, width: usize) ->
 }
 
 /// Renders a run's client outcomes and mechanism activity for a report, without styles.
-pub(in crate::view) fn render_run_outcomes(run: &SingleRunSummary, width: usize) -> String {
+pub(crate) fn render_run_outcomes(run: &SingleRunSummary, width: usize) -> String {
     let mut out = String::new();
     sheet::write(&mut out, &outcome_tables::by_phase::run_sheet(run, DetailLevel::Standard), width);
     if let Some(sentence) = facts::describe_recovery(run) {

@@ -4,8 +4,8 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use super::{DIM, RESET, display_width, padding, write_paragraph};
-use crate::view::outcome_tables::findings::Findings;
-use crate::view::outcome_tables::{Sheet, SheetColumn};
+use crate::outcome_tables::findings::Findings;
+use crate::outcome_tables::{Sheet, SheetColumn};
 
 /// The number of spaces before a column, and before the first column of a subject.
 const GAPS: [usize; 2] = [2, 3];
@@ -35,7 +35,7 @@ pub(super) fn write_notes(out: &mut String, legend: &[String], findings: &Findin
 }
 
 /// Renders the table without styles; empty if it has no columns.
-pub(in crate::view) fn render(sheet: &Sheet, width: usize) -> String {
+pub(super) fn render(sheet: &Sheet, width: usize) -> String {
     let mut labels = vec![sheet.labels.clone()];
     labels.extend(sheet.rows.iter().map(|row| row.labels.clone()));
     let mut out = String::new();

@@ -9,11 +9,11 @@ use super::{
 };
 use crate::campaign::Status;
 use crate::campaign::advice::frontier::Frontier;
-use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
+use crate::metric_columns::has_custom_table;
+use crate::outcome_tables::{self, DetailLevel};
 use crate::results::summary::{SweepSummary, ViolatedStep};
-use crate::view::metric_columns::has_custom_table;
-use crate::view::outcome_tables::{self, DetailLevel};
+use dynamo_sim_core::check::expectation::Query;
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
 pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
@@ -67,7 +67,7 @@ pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity,
 }
 
 /// Renders a sweep's client outcomes for a report, without styles.
-pub(in crate::view) fn render_sweep_outcomes(sweep: &SweepSummary, is_choice: bool, width: usize) -> String {
+pub(crate) fn render_sweep_outcomes(sweep: &SweepSummary, is_choice: bool, width: usize) -> String {
     let sweep = &*sweep.for_display();
     let mut out = String::new();
     let grids = Grids::from_sweep(sweep, width).filter(|grids| !is_choice && grids.is_complete());
@@ -77,10 +77,10 @@ pub(in crate::view) fn render_sweep_outcomes(sweep: &SweepSummary, is_choice: bo
 
 /// Writes the verdict and the setup. A recommendation or the worst case either replaces the verdict or follows it.
 pub(super) fn write_header(out: &mut String, sweep: &SweepSummary, is_choice: bool, width: usize) {
-    let worst = if sweep.answer.is_none() { crate::view::cases::headline(sweep) } else { None };
+    let worst = if sweep.answer.is_none() { crate::cases::headline(sweep) } else { None };
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
-    let reservation = is_choice.then(|| crate::view::omissions::passed_verdict_suffix(&sweep.left_out));
+    let reservation = is_choice.then(|| crate::omissions::passed_verdict_suffix(&sweep.left_out));
     if let Some(recommendation) = &sweep.answer {
         recommendation::write_statement(&mut lead, recommendation, reservation.as_deref(), width);
     }

@@ -1,7 +1,7 @@
 //! Renders the latency breakdown.
 
 use super::{sheet, write_paragraph};
-use crate::view::outcome_tables::tail::TailTable;
+use crate::outcome_tables::tail::TailTable;
 
 pub(super) fn write(out: &mut String, tables: &[TailTable], width: usize) {
     for table in tables {

@@ -1,14 +1,14 @@
 //! Renders `report --text --show TOPIC`: the header, the topic, and any violations.
 
 use super::{Verbosity, collapse_blank_lines, expectations, facts, header, metric_tables, notes, run, sweep, tail};
-use crate::check::Verdict;
+use crate::caveats::Caveats;
+use crate::outcome_tables;
 use crate::results::settings_table::Column;
 use crate::results::summary::{SingleRunSummary, SweepSummary};
-use crate::view::caveats::Caveats;
-use crate::view::outcome_tables;
+use dynamo_sim_core::check::Verdict;
 
 /// The topics to print.
-pub(crate) struct TopicView {
+pub struct TopicView {
     pub columns: Vec<Column>,
     pub has_tail: bool,
 }

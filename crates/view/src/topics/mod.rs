@@ -12,10 +12,10 @@ mod ring;
 use crate::measure::Metric;
 use crate::measure::humanize::with_commas;
 use crate::measure::metrics::{MetricOp, Topic};
+use crate::outcome_tables::DetailLevel;
 use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::{SingleRunSummary, Value};
 use crate::scenario::spec::Store;
-use crate::view::outcome_tables::DetailLevel;
 
 /// The room for the text of a line in the short output: 100 columns, less the topic's name.
 const LINE_WIDTH: usize = 90;

@@ -10,8 +10,8 @@ mod soundness;
 
 use std::process::Command;
 
-use dynamo_sim::scenario::generate::swarm;
 use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
+use dynamo_sim_scenario::generate::swarm;
 use serde_json::{Value as Json, json};
 
 use super::exit_status::{check_fixture, status_and_output};
@@ -159,7 +159,7 @@ fn assert_guarantees_hold(configurations: u64, budget: &str) {
         let store =
             [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
         let set: Vec<_> = store.map(|store| ("store".to_string(), store.to_string())).into_iter().collect();
-        let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
+        let (loaded, _) = swarm::load(&crate::common::profile_source(), &set, Some(seed)).unwrap();
         let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
         file["expect"] = json!(["all"]);
         // Two operation types and usually one client keep the search small enough to reach executions with a fault.

@@ -68,10 +68,8 @@ record! {
     }
 }
 
-keyed!(BoundKind, COMPARISONS.map(|(kind, _)| kind), BoundKind::word);
-
 /// The comparisons that a bound supports, with their symbols.
-pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
+pub const COMPARISONS: [(BoundKind, &str); 5] = [
     (BoundKind::Below, "<"),
     (BoundKind::AtMost, "≤"),
     (BoundKind::Above, ">"),
@@ -82,7 +80,8 @@ pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
 impl Bound {
     /// Returns the comparison symbol, such as `<`. `is_mirrored` reverses it, for example to show a success rate `>
     /// 99%` as a failure rate `< 1%`.
-    pub(crate) fn symbol(&self, is_mirrored: bool) -> Option<&'static str> {
+    #[doc(hidden)]
+    pub fn symbol(&self, is_mirrored: bool) -> Option<&'static str> {
         comparison_symbol(match (is_mirrored, self.comparison?) {
             (true, BoundKind::Below) => BoundKind::Above,
             (true, BoundKind::Above) => BoundKind::Below,

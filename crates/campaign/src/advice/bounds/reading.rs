@@ -3,21 +3,21 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::requirement::{Requirement, Target};
-use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::refutation::is_refuted;
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::estimate::EventCount;
-use crate::campaign::statistics::reduction::RunContribution;
-use crate::campaign::verdicts::adjusted_values::adjusted_value;
-use crate::campaign::verdicts::bound_rule;
-use crate::campaign::verdicts::sampled::SampleBasis;
-use crate::campaign::verdicts::unsettled::may_still_converge;
+use crate::aggregate::{Distributions, Row};
 use crate::check::PropertyResult;
 use crate::check::expectation::{BoundKind, Query};
+use crate::harms::HarmKind;
+use crate::harms::refutation::is_refuted;
 use crate::measure::metrics::{Kind, MetricOp};
 use crate::measure::{Metric, MetricValue};
+use crate::runs::facts::RunFacts;
+use crate::runs::result::RunSummary;
+use crate::statistics::estimate::EventCount;
+use crate::statistics::reduction::RunContribution;
+use crate::verdicts::adjusted_values::adjusted_value;
+use crate::verdicts::bound_rule;
+use crate::verdicts::sampled::SampleBasis;
+use crate::verdicts::unsettled::may_still_converge;
 
 /// One run's measurement of the quantity that a bound limits.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -85,7 +85,7 @@ impl Reading {
 }
 
 /// Returns whether a guarantee meets the bound and no run contradicts it, in which case any number of seeds suffices.
-pub(in crate::campaign::advice) fn is_guaranteed_zero(readings: &[Reading]) -> bool {
+pub(in crate::advice) fn is_guaranteed_zero(readings: &[Reading]) -> bool {
     readings.contains(&Reading::GuaranteedZero)
         && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
 }
@@ -169,7 +169,7 @@ impl Requirement {
     }
 
     /// Extracts a run's measurement for this bound.
-    pub(in crate::campaign::advice) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions) -> Reading {
+    pub(in crate::advice) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions) -> Reading {
         match &self.target {
             _ if self.settings.as_ref().is_some_and(|settings| settings.binary_search(&run.setting).is_err()) => {
                 Reading::Exempt
@@ -243,13 +243,13 @@ impl Requirement {
 
     /// Returns whether combining the runs into one value needs more than each run's `Reading`, namely the denominator
     /// of a fraction or mean, or the samples of a distribution. Only a run's whole row has those.
-    pub(in crate::campaign::advice) fn needs_whole_row(&self) -> bool {
+    pub(in crate::advice) fn needs_whole_row(&self) -> bool {
         let is_pooled = |query: &Query| matches!(query.metric.kind(), Kind::Share | Kind::Distribution);
         self.percentile().is_none() && self.query().is_some_and(is_pooled)
     }
 
     /// Returns the denominator or samples needed to combine this run with the others, or `None` if `reading` is enough.
-    pub(in crate::campaign::advice) fn pooling_input(
+    pub(in crate::advice) fn pooling_input(
         &self,
         reading: Reading,
         seed: u64,

@@ -2,20 +2,20 @@
 
 use super::reading::Reading;
 use super::{Bound, comparison_symbol};
-use crate::campaign::harms::zero_guarantees;
-use crate::campaign::nines::Risks;
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::latencies::Percentile;
-use crate::campaign::verdicts::bound_rule;
-use crate::campaign::verdicts::bound_rule::ClientSubset;
-use crate::campaign::verdicts::sampled::{SampledQuery, SamplingCaveat, caveats_affect_verdict};
-use crate::campaign::verdicts::untested::{OpportunityRule, Untested};
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
+use crate::harms::zero_guarantees;
 use crate::measure::metrics::Unit;
 use crate::measure::{Metric, humanize};
+use crate::nines::Risks;
+use crate::runs::facts::RunFacts;
+use crate::runs::result::RunSummary;
 use crate::scenario::Loaded;
+use crate::statistics::latencies::Percentile;
+use crate::verdicts::bound_rule;
+use crate::verdicts::bound_rule::ClientSubset;
+use crate::verdicts::sampled::{SampledQuery, SamplingCaveat, caveats_affect_verdict};
+use crate::verdicts::untested::{OpportunityRule, Untested};
 
 /// A bound, together with the data needed to evaluate it.
 #[derive(Clone, PartialEq, Debug)]
@@ -39,7 +39,7 @@ pub struct Requirement {
     /// `--require`, where the samples of all runs count together.
     pub(super) needs_samples_per_run: bool,
     /// This bound, narrowed to each region and each group of clients.
-    pub(in crate::campaign::advice) subsets: Vec<(ClientSubset, Requirement)>,
+    pub(in crate::advice) subsets: Vec<(ClientSubset, Requirement)>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -185,7 +185,7 @@ impl Requirement {
     }
 
     /// Returns the verdict on a run that could not have violated the bound, or `None` if it could.
-    pub(in crate::campaign::advice) fn untested(&self, run: &RunSummary) -> Option<Untested> {
+    pub(in crate::advice) fn untested(&self, run: &RunSummary) -> Option<Untested> {
         let rule = self.opportunity_rules.get(run.setting as usize)?.as_ref()?;
         rule.untested(run.fact(&rule.fact)?)
     }

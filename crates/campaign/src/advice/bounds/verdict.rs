@@ -12,18 +12,18 @@
 use super::reading::{Reading, is_guaranteed_zero};
 use super::requirement::{Requirement, Target};
 use super::{BoundFit, Fit};
-use crate::campaign::advice::latency::PooledLatency;
-use crate::campaign::harms::total::missed_problem_note;
-use crate::campaign::nines::{NEAR_LIMIT_MESSAGE, safety_factor};
-use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use crate::campaign::statistics::estimate::{
-    Estimate, EventCount, MIN_SEEDS, mean, median, pooled_fraction, slow_fraction_upper_limit,
-};
-use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use crate::campaign::verdicts::sampled::SamplingCaveat;
+use crate::advice::latency::PooledLatency;
 use crate::check::expectation::{BoundKind, Query, SeedAggregation};
+use crate::harms::total::missed_problem_note;
 use crate::measure::metrics::{GaugeStat, Kind, Unit};
 use crate::measure::{Metric, MetricValue, humanize};
+use crate::nines::{NEAR_LIMIT_MESSAGE, safety_factor};
+use crate::statistics::cell::{Cell, MissingReason, Statistic};
+use crate::statistics::estimate::{
+    Estimate, EventCount, MIN_SEEDS, mean, median, pooled_fraction, slow_fraction_upper_limit,
+};
+use crate::statistics::reduction::{ReduceOptions, RunContribution, reduce};
+use crate::verdicts::sampled::SamplingCaveat;
 
 /// The estimate that is compared with a bound's limit.
 #[derive(Clone, Copy, Default)]
@@ -57,7 +57,7 @@ impl Requirement {
     }
 
     /// Like [`Requirement::analyze`], with the runs' weights and samples in the order of `readings`.
-    pub(in crate::campaign::advice) fn analyze_pooled(
+    pub(in crate::advice) fn analyze_pooled(
         &self,
         readings: &[Reading],
         parts: &[Option<&RunContribution>],
@@ -190,11 +190,7 @@ impl Requirement {
 
     /// Replaces the value and interval of a percentile with those that tables show, in milliseconds. The verdict itself
     /// was reached from the fraction of operations slower than the limit.
-    pub(in crate::campaign::advice) fn convert_to_latency(
-        &self,
-        analysis: &mut InterimAnalysis,
-        latencies: &[PooledLatency],
-    ) {
+    pub(in crate::advice) fn convert_to_latency(&self, analysis: &mut InterimAnalysis, latencies: &[PooledLatency]) {
         let Some(percentile) = self.percentile() else { return };
         let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
         // A sampled run has no latencies, so the measured fraction is the failure rate.
@@ -226,7 +222,7 @@ impl Requirement {
     }
 
     /// Returns whether a single run beyond the limit violates the bound.
-    pub(in crate::campaign::advice) fn applies_to_each_run(&self) -> bool {
+    pub(in crate::advice) fn applies_to_each_run(&self) -> bool {
         self.forbids_any_event()
             || self.over.is_none()
                 && !self.is_nines_bound()
@@ -478,11 +474,11 @@ pub struct InterimAnalysis {
     /// Whether the interval has values on both sides of the limit.
     pub straddles_limit: bool,
     /// Whether it is undecidable only because the pooled runs have too few samples, which more seeds would add.
-    pub(in crate::campaign::advice) lacks_pooled_samples: bool,
+    pub(in crate::advice) lacks_pooled_samples: bool,
     /// The index in `Requirement::subsets` of the evaluated region or client group; `None` for all clients.
-    pub(in crate::campaign::advice) subset: Option<usize>,
+    pub(in crate::advice) subset: Option<usize>,
     /// For a percentile, its minimum and maximum over the individual runs, in milliseconds.
-    pub(in crate::campaign::advice) percentile_range: Option<(f64, f64)>,
+    pub(in crate::advice) percentile_range: Option<(f64, f64)>,
 }
 
 fn has_no_event(reading: &Reading) -> bool {
@@ -492,7 +488,7 @@ fn has_no_event(reading: &Reading) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::statistics::estimate::TAIL_95;
+    use crate::statistics::estimate::TAIL_95;
 
     fn new_requirement(path: &str, kind: BoundKind, limit: f64) -> Requirement {
         let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
 use super::kind::NoticeKind;
-use crate::campaign::runs::names::{describe_step, step_name};
 use crate::cluster::config::{Action, Fault, RunConfig, StepTrigger, WindowSpan};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RunOutcome};
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::protocol::config::StampClock;
+use crate::runs::names::{describe_step, step_name};
 use crate::scenario::Setting;
 use crate::version::Scheme;
 
@@ -44,7 +44,7 @@ pub(crate) fn late_faults_notice(config: &RunConfig, end: &RunOutcome) -> Option
     Some(Notice::new(NoticeKind::Untested, text))
 }
 
-pub(crate) fn notice(config: &RunConfig, end: &RunOutcome) -> Option<Notice> {
+pub fn notice(config: &RunConfig, end: &RunOutcome) -> Option<Notice> {
     let ineffective = || end.faults.iter().filter(|fault| fault.hits == 0 && !started_after_load(config, end, fault));
     let are_few =
         2 * ineffective().count() < end.faults.len() && !ineffective().any(|fault| is_named(config, fault.step));
@@ -111,7 +111,7 @@ fn explain_ineffective_skew(config: &RunConfig, fault: &FaultResult) -> Option<&
 
 /// Returns whether every fault that had no effect in one setting did have an effect in all runs of another setting. The
 /// first setting is then a deliberate control. `ineffective` has the names of such faults for each setting.
-pub(crate) fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSet<String>]) -> bool {
+pub fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSet<String>]) -> bool {
     for (setting, steps) in settings.iter().zip(ineffective) {
         for name in steps {
             let Some(kind) = action_kind(setting, name) else { return false };

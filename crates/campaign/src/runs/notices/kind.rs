@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-pub(crate) use crate::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+pub use crate::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
 use crate::encoding::{Encoded, Json, Named, SchemaMismatch};
 
 /// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
 /// list.
-pub(crate) fn dedup_key(notice: &Notice) -> String {
+pub fn dedup_key(notice: &Notice) -> String {
     if let Some(resource) = busy_resource(notice) {
         let is_overall = notice.kind == NoticeKind::Saturated;
         return format!("{resource}:{is_overall}");
@@ -20,7 +20,7 @@ pub(crate) fn dedup_key(notice: &Notice) -> String {
 }
 
 /// Returns the resource that a notice reports as saturated or nearly saturated.
-pub(crate) fn busy_resource(notice: &Notice) -> Option<&str> {
+pub fn busy_resource(notice: &Notice) -> Option<&str> {
     match notice.subject.as_ref()? {
         NoticeSubject::BusyResource(resource) | NoticeSubject::SaturatedResource { resource, .. } => Some(resource),
         _ => None,
@@ -28,7 +28,7 @@ pub(crate) fn busy_resource(notice: &Notice) -> Option<&str> {
 }
 
 /// Returns the windows named by a saturation notice, or `None` for other notices.
-pub(crate) fn saturated_windows(notice: &Notice) -> Option<&[String]> {
+pub fn saturated_windows(notice: &Notice) -> Option<&[String]> {
     match notice.subject.as_ref()? {
         NoticeSubject::SaturatedResource { windows, .. } => Some(windows),
         _ => None,
@@ -94,7 +94,6 @@ const KEYS: [(NoticeKind, &str); 17] = [
 /// The kinds and subjects of notices, keyed by message. Result files list notices as plain strings, and store this
 /// table beside those lists.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct NoticeKinds {
     kinds: BTreeMap<String, NoticeKind>,
     subjects: BTreeMap<String, NoticeSubject>,

@@ -1,6 +1,6 @@
 //! Notices about overload, predicted before a run or measured after it, and about misleading measurements.
 
-use crate::campaign::runs::names::is_unnamed;
+use crate::runs::names::is_unnamed;
 
 use super::kind::{Notice, NoticeKind, NoticeSubject};
 use super::phases::{Phase, predict_phases};
@@ -45,7 +45,7 @@ pub(crate) fn utilization_subject(resource: &str, utilization: f64, windows: Vec
 }
 
 /// Formats windows for a message, such as `in windows backup, power`. The window `during` represents unnamed faults.
-pub(crate) fn format_windows(windows: &[String]) -> String {
+pub fn format_windows(windows: &[String]) -> String {
     let named: Vec<_> = windows.iter().map(String::as_str).filter(|name| *name != DURING).collect();
     let mut phrases = Vec::new();
     if named.len() < windows.len() {
@@ -463,7 +463,7 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Work
 mod tests {
     use super::*;
 
-    use crate::campaign::runs::simulate::simulate;
+    use crate::runs::simulate::simulate;
     use crate::scenario::build::run_config;
     use crate::scenario::load;
     use crate::scenario::source::Memory;

@@ -2,10 +2,10 @@
 
 pub(super) mod checker_memory;
 mod defaults;
-pub(crate) mod ineffective_faults;
-pub(crate) mod kind;
-pub(crate) mod load;
+pub mod ineffective_faults;
+pub mod kind;
+pub mod load;
 pub(super) mod partition_noise;
 mod phases;
-pub(crate) mod recovery;
+pub mod recovery;
 pub(super) mod throttles;

@@ -1,12 +1,12 @@
 //! Checks whether a run was long enough for the cluster to recover from its faults.
 
-use crate::campaign::runs::names::{is_unnamed, step_name};
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::FaultResult;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::checker_metrics::MIN_SETTLE;
 use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 use crate::protocol::config::Flush;
+use crate::runs::names::{is_unnamed, step_name};
 
 /// Returns the name of a fault or membership change from which the cluster had not recovered when the load ended: it
 /// was still active, its hints or transfers were pending, or clients had barely started to read the stale copies that
@@ -79,14 +79,14 @@ fn step_with_unread_stale_copies(measured: &RunMetrics, load_ends: SimTime) -> O
 }
 
 /// Formats the notice for a fault that outlasted the load.
-pub(crate) fn notice(fault: &str) -> String {
+pub fn notice(fault: &str) -> String {
     let fault = if is_unnamed(fault) { "a fault".into() } else { format!("`{fault}`") };
     format!("the load ends before the cluster has recovered from {fault}")
 }
 
 /// Returns whether the run ended with copies still missing after a fault, while a mechanism that may restore them was
 /// still active.
-pub(crate) fn ended_during_recovery(config: &RunConfig, measured: &RunMetrics, fault: &FaultResult) -> bool {
+pub fn ended_during_recovery(config: &RunConfig, measured: &RunMetrics, fault: &FaultResult) -> bool {
     let end = measured.end();
     let storage = &config.node.storage;
     let Some(fault_end) = fault.to else {

@@ -71,7 +71,7 @@ pub(super) struct ExchangeAudit {
 }
 
 impl ExchangeAudit {
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, detector: &mut DetectorAudit) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, detector: &mut DetectorAudit) {
         let Some(config) = step.protocol().anti_entropy else { return };
         let open_before = std::mem::replace(&mut self.open_count, step.node.exchanges_open());
         if self.open_count < open_before {
@@ -201,12 +201,12 @@ pub(super) struct ExchangeOutcomeAudit {
 
 impl ExchangeOutcomeAudit {
     /// Stops tracking the node's exchanges, which may now be incomplete.
-    pub fn mark_disturbed(&mut self, node: NodeId) {
+    pub(super) fn mark_disturbed(&mut self, node: NodeId) {
         self.undisturbed.retain(|exchange| !exchange.nodes.contains(&node));
     }
 
     /// Must be called after `tables` have processed the step.
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, tables: &[ShadowTable]) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, tables: &[ShadowTable]) {
         for msg in step.received.iter().chain(&step.sent).filter(|msg| belongs_to_exchange(msg)) {
             self.undisturbed.retain(|exchange| exchange.op == msg.op || !exchange.nodes.contains(&step.node_id));
         }

@@ -24,13 +24,13 @@ pub(super) struct BackgroundAdmissionAudit {
 }
 
 impl BackgroundAdmissionAudit {
-    pub fn on_read(&mut self, step: &AuditedStep<'_>, latency: Option<Span>) {
+    pub(super) fn on_read(&mut self, step: &AuditedStep<'_>, latency: Option<Span>) {
         if matches!(step.protocol().storage.background, Background::Admission { .. }) && !step.is_storage_instant {
             self.reads.push_back((step.now, latency));
         }
     }
 
-    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>) {
         let Background::Admission { target, percentile, over, slices } = step.protocol().storage.background else {
             return;
         };

@@ -72,7 +72,7 @@ impl Operation {
 }
 
 impl ClientAudit {
-    pub fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, group: GroupId) {
+    pub(super) fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, group: GroupId) {
         if kind != OpKind::Update && !op.is_scripted() {
             self.in_flight.insert(
                 op,
@@ -81,7 +81,7 @@ impl ClientAudit {
         }
     }
 
-    pub fn on_ring_fetched(
+    pub(super) fn on_ring_fetched(
         &mut self,
         config: &RunConfig,
         violations: &RefCell<Violations>,
@@ -103,13 +103,13 @@ impl ClientAudit {
     }
 
     /// Records an attempt that a client passes to its embedded coordinator.
-    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>) {
         if let Some(msg) = step.received.filter(|msg| step.is_client_coordinator() && msg.peer.as_client().is_some()) {
             self.on_attempt(&AuditContext { actor: msg.peer, ..**step }, (msg.op, msg.attempt));
         }
     }
 
-    pub fn on_sent(&mut self, ctx: &AuditContext<'_>, header: Header, message: &Message, fault_log: &FaultLog) {
+    pub(super) fn on_sent(&mut self, ctx: &AuditContext<'_>, header: Header, message: &Message, fault_log: &FaultLog) {
         if !matches!(message, Message::Get { .. } | Message::Put { .. }) {
             return;
         }
@@ -152,7 +152,13 @@ impl ClientAudit {
         operation.attempt = Some(Attempt { number, sent_at: ctx.now, reply: None });
     }
 
-    pub fn on_arrived(&mut self, ctx: &AuditContext<'_>, header: Header, message: &Message, reception: Reception) {
+    pub(super) fn on_arrived(
+        &mut self,
+        ctx: &AuditContext<'_>,
+        header: Header,
+        message: &Message,
+        reception: Reception,
+    ) {
         if reception != Reception::Taken || header.leg != Leg::ClientResponse {
             return;
         }
@@ -179,7 +185,12 @@ impl ClientAudit {
         });
     }
 
-    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &FinishedOperation<'_>, fault_log: &FaultLog) {
+    pub(super) fn on_op_finished(
+        &mut self,
+        ctx: &AuditContext<'_>,
+        finished: &FinishedOperation<'_>,
+        fault_log: &FaultLog,
+    ) {
         let Some(operation) = self.in_flight.remove(&finished.op) else { return };
         let group = &ctx.config.groups[operation.group.index()];
         let outcome = finished.outcome;
@@ -223,7 +234,7 @@ impl ClientAudit {
         }
     }
 
-    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+    pub(super) fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         for (op, operation) in &self.in_flight {
             let group = &ctx.config.groups[operation.group.index()];
             let max_refusal_delay = Span(REFUSAL_DELAY.0 * (u64::from(group.retries) + 1));

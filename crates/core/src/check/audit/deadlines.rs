@@ -13,7 +13,7 @@ use crate::node::message::Message;
 pub(super) struct DeadlineAudit(Map<(OpId, u16), SimTime>);
 
 impl DeadlineAudit {
-    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>) {
         let Some(limit) = step.admission().timeout else { return };
         if let Some(msg) = step.received {
             match msg.message {

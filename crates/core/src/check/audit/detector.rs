@@ -75,7 +75,7 @@ fn received_rumours<'a>(step: &AuditedStep<'a>) -> &'a [crate::node::members::de
 
 impl DetectorAudit {
     /// Records a timeout. `is_certain` is false if it may belong to another peer.
-    pub fn record_timeout(&mut self, peer: NodeId, is_certain: bool) {
+    pub(super) fn record_timeout(&mut self, peer: NodeId, is_certain: bool) {
         let (certain, possible) = &mut self.peers.entry(peer).or_default().timeouts;
         *certain += u32::from(is_certain);
         *possible += 1;
@@ -83,12 +83,12 @@ impl DetectorAudit {
     }
 
     /// Returns when `peer` became a suspect, as of the previous step.
-    pub fn suspected_at(&self, peer: NodeId) -> Option<SimTime> {
+    pub(super) fn suspected_at(&self, peer: NodeId) -> Option<SimTime> {
         self.peers.get(&peer)?.suspected_at
     }
 
     /// Records the liveness evidence in the step's input.
-    pub fn on_input(&mut self, step: &AuditedStep<'_>, fault_log: &FaultLog) {
+    pub(super) fn on_input(&mut self, step: &AuditedStep<'_>, fault_log: &FaultLog) {
         match (step.input, step.received) {
             (&Input::Peer { peer, reachable }, _) => {
                 require!(
@@ -252,7 +252,7 @@ impl DetectorAudit {
     }
 
     /// Checks that the step changed exactly the suspicions that the evidence requires.
-    pub fn after_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn after_step(&mut self, step: &AuditedStep<'_>) {
         let limit = match step.protocol().detector {
             Detector::Local { failures, .. } | Detector::Gossiped { failures, .. } => Some(failures),
             Detector::Ping { failures, .. } if step.background_timer == Some(BackgroundTimer::PingTimeout) => {

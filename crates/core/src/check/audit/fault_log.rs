@@ -52,7 +52,7 @@ fn loses_packets(config: &RunConfig, step: u32) -> bool {
 }
 
 impl FaultLog {
-    pub fn new(config: &RunConfig) -> FaultLog {
+    pub(super) fn new(config: &RunConfig) -> FaultLog {
         FaultLog {
             faults: Vec::new(),
             active: Vec::new(),
@@ -64,7 +64,7 @@ impl FaultLog {
         }
     }
 
-    pub fn on_fault(&mut self, now: SimTime, step: u32, is_start: bool) {
+    pub(super) fn on_fault(&mut self, now: SimTime, step: u32, is_start: bool) {
         self.changed_at = Some(now);
         if is_start {
             self.active.push(self.faults.len());
@@ -74,12 +74,12 @@ impl FaultLog {
         }
     }
 
-    pub fn set_crashed(&mut self, node: NodeId, has_crashed: bool) {
+    pub(super) fn set_crashed(&mut self, node: NodeId, has_crashed: bool) {
         self.crashed[node.index()] = has_crashed;
     }
 
     /// Returns the most recently started fault's scenario step. Wipes take effect as they start.
-    pub fn latest_fault_step(&self) -> Option<u32> {
+    pub(super) fn latest_fault_step(&self) -> Option<u32> {
         self.faults.last().map(|fault| fault.step)
     }
 
@@ -88,14 +88,14 @@ impl FaultLog {
     }
 
     /// Returns whether any fault has been active since `since`, or membership has ever changed.
-    pub fn is_disturbed_since(&self, since: SimTime) -> bool {
+    pub(super) fn is_disturbed_since(&self, since: SimTime) -> bool {
         !self.active.is_empty()
             || self.changed_at.is_some_and(|changed_at| changed_at >= since)
             || self.membership_progress_at > SimTime::ZERO
     }
 
     /// Returns whether `peer` is neither crashed nor partitioned from `node`.
-    pub fn is_reachable(&self, ctx: &AuditContext<'_>, node: NodeId, peer: NodeId) -> bool {
+    pub(super) fn is_reachable(&self, ctx: &AuditContext<'_>, node: NodeId, peer: NodeId) -> bool {
         let endpoint = Endpoint::node(node);
         let other = Endpoint::node(peer);
         let separates = |step| {
@@ -104,7 +104,7 @@ impl FaultLog {
         !self.crashed[peer.index()] && !self.active.iter().any(|&fault| separates(self.faults[fault].step))
     }
 
-    pub fn on_sent(&self, ctx: &AuditContext<'_>, header: Header, message: &Message, fate: MessageFate) {
+    pub(super) fn on_sent(&self, ctx: &AuditContext<'_>, header: Header, message: &Message, fate: MessageFate) {
         if let Some(node) = header.from.as_node()
             && message.is_sent_by_host()
         {
@@ -131,7 +131,7 @@ impl FaultLog {
         );
     }
 
-    pub fn on_arrived(&self, ctx: &AuditContext<'_>, header: Header, sent_at: SimTime, reception: Reception) {
+    pub(super) fn on_arrived(&self, ctx: &AuditContext<'_>, header: Header, sent_at: SimTime, reception: Reception) {
         let has_cause = match reception {
             Reception::Taken | Reception::ReceiverPaused => return,
             // A connection that retransmits drops its pending messages when abandoned.
@@ -157,7 +157,7 @@ impl FaultLog {
 
     /// Checks that a pending membership change progresses, unless the network is lossy or has limited bandwidth, or a
     /// fault other than a crash of dispensable nodes is active.
-    pub fn check_membership_progress(&self, ctx: &AuditContext<'_>, ending: &FinalState<'_>) {
+    pub(super) fn check_membership_progress(&self, ctx: &AuditContext<'_>, ending: &FinalState<'_>) {
         let config = ctx.protocol();
         let (Some(placement), Some(period)) = (ending.placement, config.membership.gossip_every) else { return };
         // A policy may need any number of rounds to spread a change.

@@ -92,7 +92,7 @@ fn put_reply_outcome(step: &AuditedStep<'_>) -> Option<Outcome> {
 }
 
 impl ForwardingAudit {
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, detector: &mut DetectorAudit) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, detector: &mut DetectorAudit) {
         match step.input {
             Input::Message { from, message: Message::Put { key, profile, put, .. }, .. } => {
                 let coordinates =
@@ -163,7 +163,7 @@ impl ForwardingAudit {
         }
     }
 
-    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+    pub(super) fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         for due in self.0.values().filter_map(|forward| forward.due) {
             require!(
                 ctx,

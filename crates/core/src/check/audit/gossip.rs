@@ -33,7 +33,7 @@ pub(super) struct GossipPushAudit(VecDeque<usize>);
 
 impl GossipPushAudit {
     /// Checks the number of changes a push declares, which the traffic metrics rely on.
-    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>) {
         if step.background_timer != Some(BackgroundTimer::Gossip) || step.protocol().membership.mode != GossipMode::Push
         {
             return;

@@ -47,7 +47,7 @@ impl ShadowHints {
     }
 
     /// Returns whether the step refused a hint. The events reporting this are audited separately.
-    pub fn has_refused_hint(&self, step: &AuditedStep<'_>, owner: Option<NodeId>) -> bool {
+    pub(super) fn has_refused_hint(&self, step: &AuditedStep<'_>, owner: Option<NodeId>) -> bool {
         let refuses = |node_event: &&NodeEvent| {
             matches!(node_event, NodeEvent::HintPastWindow { .. } | NodeEvent::HintDropped { expired: false, .. })
         };
@@ -137,7 +137,7 @@ impl ShadowHints {
     }
 
     /// Checks that hints survive a crash that keeps the disk, and a partial wipe.
-    pub fn on_data_lost(
+    pub(super) fn on_data_lost(
         &mut self,
         ctx: &AuditContext<'_>,
         node: NodeInspector<'_>,
@@ -188,7 +188,7 @@ pub(super) struct HandoffAudit {
 
 impl HandoffAudit {
     #[inline(always)]
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, hints: &mut ShadowHints, detector: &mut DetectorAudit) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, hints: &mut ShadowHints, detector: &mut DetectorAudit) {
         let Some(config) = &step.protocol().hints else { return };
         let received = step.received.map(|msg| msg.message);
         let is_quiet = hints.count == 0 && step.node_events.is_empty() && self.batches.is_empty();

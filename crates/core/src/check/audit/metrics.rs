@@ -178,7 +178,7 @@ pub(super) struct MetricsAudit {
 }
 
 impl MetricsAudit {
-    pub fn new(config: &RunConfig) -> MetricsAudit {
+    pub(super) fn new(config: &RunConfig) -> MetricsAudit {
         let windows = config.windows.len().max(1) as u64;
         let groups = (config.groups.len() + config.scripted.len()) as u64;
         let client = if groups > 0 { Some(GroupId((config.seed / windows % groups) as u16)) } else { None };
@@ -193,13 +193,13 @@ impl MetricsAudit {
         }
     }
 
-    pub fn on_window_change(&mut self, now: SimTime, window: u32, opens: bool) {
+    pub(super) fn on_window_change(&mut self, now: SimTime, window: u32, opens: bool) {
         let (opened_at, past_intervals) = &mut self.windows[window as usize];
         past_intervals.extend(opened_at.map(|opened_at| opened_at.0..now.0));
         *opened_at = opens.then_some(now);
     }
 
-    pub fn on_op_started(
+    pub(super) fn on_op_started(
         &mut self,
         ctx: &AuditContext<'_>,
         (op, kind, is_part): (OpId, OpKind, bool),
@@ -223,7 +223,7 @@ impl MetricsAudit {
         self.in_flight.insert((op, kind == OpKind::Update), operation);
     }
 
-    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &FinishedOperation<'_>, is_stale: bool) {
+    pub(super) fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &FinishedOperation<'_>, is_stale: bool) {
         let is_whole_update = finished.kind == OpKind::Update;
         // A whole update is registered under its get's ID.
         let op = if is_whole_update { OpId(finished.op.0 & !1) } else { finished.op };
@@ -266,7 +266,7 @@ impl MetricsAudit {
         }
     }
 
-    pub fn on_run_end(&mut self, now: SimTime, ending: &FinalState<'_>) {
+    pub(super) fn on_run_end(&mut self, now: SimTime, ending: &FinalState<'_>) {
         for window in 0..self.windows.len() as u32 {
             self.on_window_change(now, window, false);
         }
@@ -312,7 +312,7 @@ impl MetricsAudit {
         (if active_ns > 0 { active_ns } else { total_ns }) as f64 / 1e9
     }
 
-    pub fn check_against(&self, config: &RunConfig, measured: &RunMetrics, violations: &mut Violations) {
+    pub(super) fn check_against(&self, config: &RunConfig, measured: &RunMetrics, violations: &mut Violations) {
         for scope_stats in self.by_scope.iter().filter(|scope_stats| measured.was_open(scope_stats.scope.window)) {
             let scope = &scope_stats.scope;
             let seconds = |end| self.active_seconds(scope, measured.end(), end);

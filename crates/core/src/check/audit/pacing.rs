@@ -222,16 +222,16 @@ pub(super) struct PacingAudit {
 
 impl PacingAudit {
     /// Returns `None` if no group paces requests or may restart updates.
-    pub fn from_config(config: &RunConfig) -> Option<PacingAudit> {
+    pub(super) fn from_config(config: &RunConfig) -> Option<PacingAudit> {
         let restarts = config.groups.iter().any(|group| group.driver.retry.on.contains(&Outcome::Refused));
         (restarts || config.groups.iter().any(|group| group.driver.paces_requests())).then(PacingAudit::default)
     }
 
-    pub fn applies_to(ctx: &AuditContext<'_>, group: GroupId) -> bool {
+    pub(super) fn applies_to(ctx: &AuditContext<'_>, group: GroupId) -> bool {
         ctx.config.groups.get(group.index()).is_some_and(|group| group.driver.paces_requests())
     }
 
-    pub fn observe(&mut self, ctx: &AuditContext<'_>, observation: &Observation<'_>) {
+    pub(super) fn observe(&mut self, ctx: &AuditContext<'_>, observation: &Observation<'_>) {
         let context_for = |op: OpId| AuditContext { actor: Endpoint::client(op.session()), ..*ctx };
         self.restarts.observe(ctx, observation);
         match *observation {

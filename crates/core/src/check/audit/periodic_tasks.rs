@@ -56,7 +56,7 @@ pub(super) struct PeriodicTaskAudit {
 
 impl PeriodicTaskAudit {
     #[inline]
-    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>) {
         if self.earliest_deadline.is_some_and(|due| step.is_overdue(due)) {
             self.check_deadlines(step);
         }
@@ -83,7 +83,7 @@ impl PeriodicTaskAudit {
         }
     }
 
-    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+    pub(super) fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         for (next, (background_timer, name)) in self.next_runs.iter().zip(TASKS) {
             // A sampled run skips these rounds while the cluster is quiescent.
             let may_be_skipped = ctx.config.sample > 1

@@ -35,7 +35,7 @@ pub(super) struct ReapingAudit {
 impl ReapingAudit {
     /// Must be called before `table` processes the step.
     #[inline(always)]
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable) {
         if let Deletes::Tombstone { keep: Some(keep), from: TombstoneTtlStart::AllHaveIt } = step.protocol().deletes {
             self.audit_step(step, table, keep);
         }

@@ -31,7 +31,7 @@ struct HintWait {
 pub(super) struct RecoveryAudit(Option<HintWait>);
 
 impl RecoveryAudit {
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, crashes: u32) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, crashes: u32) {
         let is_start = matches!(step.input, Input::Start);
         if let Some(hints) = step
             .protocol()
@@ -99,7 +99,7 @@ impl RecoveryAudit {
         self.check_deadlines(step);
     }
 
-    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+    pub(super) fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         let Some(wait) = &self.0 else { return };
         require!(ctx, TimeoutsAreKept, !ctx.is_overdue(wait.deadline), "waited for its hints longer than configured");
         require!(

@@ -90,19 +90,19 @@ fn disk_failure_modes(step: &AuditedStep<'_>, is_write: bool) -> (bool, bool) {
 
 impl ReplicaAudit {
     /// Returns whether storage has no outstanding work.
-    pub fn is_idle(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.slots.is_empty() && !self.is_writer_due
     }
 
     /// Returns the versions of `key` queued for this node's own table.
-    pub fn queued_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub(super) fn queued_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.pending.iter().filter_map(move |request| match &request.message {
             Message::Write { key: other, owner: None, version, .. } if *other == key => Some(version),
             _ => None,
         })
     }
 
-    pub fn on_step(
+    pub(super) fn on_step(
         &mut self,
         step: &AuditedStep<'_>,
         rings: &RingHistory,

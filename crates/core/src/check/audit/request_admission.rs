@@ -21,13 +21,13 @@ pub(super) struct RequestAdmissionAudit {
 impl RequestAdmissionAudit {
     /// Dequeues the next request and its arrival time on `NextRequest`. The caller audits that request as the step's
     /// input.
-    pub fn dequeue_if_woken(&mut self, input: &Input) -> Option<(SimTime, Input)> {
+    pub(super) fn dequeue_if_woken(&mut self, input: &Input) -> Option<(SimTime, Input)> {
         if matches!(input, Input::Wake(BackgroundTimer::NextRequest)) { self.waiting.pop_front() } else { None }
     }
 
     /// Returns whether the input is a request that must not start now. `in_flight` counts the admitted requests that
     /// had no reply before the step.
-    pub fn defer_or_reject(&mut self, step: &AuditedStep<'_>, has_waited: bool, in_flight: usize) -> bool {
+    pub(super) fn defer_or_reject(&mut self, step: &AuditedStep<'_>, has_waited: bool, in_flight: usize) -> bool {
         let admission = step.admission();
         let request = step.received.filter(|msg| matches!(msg.message, Message::Get { .. } | Message::Put { .. }));
         let Some(request) = request else { return false };
@@ -84,7 +84,7 @@ impl RequestAdmissionAudit {
         true
     }
 
-    pub fn after_step(&mut self, step: &AuditedStep<'_>, in_flight: usize) {
+    pub(super) fn after_step(&mut self, step: &AuditedStep<'_>, in_flight: usize) {
         let Some(limit) = step.admission().limit.map(|limit| limit as usize) else { return };
         self.check_deadlines(step);
         require!(
@@ -96,7 +96,7 @@ impl RequestAdmissionAudit {
         self.free_since = if in_flight < limit && !self.waiting.is_empty() { Some(step.now) } else { None };
     }
 
-    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+    pub(super) fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         let is_overdue = self.free_since.is_some_and(|since| ctx.is_overdue(since));
         require!(ctx, LimitsAreKept, !is_overdue, "left a request waiting for admission although a slot was free");
     }

@@ -101,7 +101,7 @@ fn response_request_id(message: &Message) -> Option<RequestId> {
 }
 
 impl RequestAudit {
-    pub fn on_step(
+    pub(super) fn on_step(
         &mut self,
         step: &AuditedStep<'_>,
         (shared, stale_reads): (&mut SharedRequestState, &mut StaleReadAudit),
@@ -157,7 +157,7 @@ impl RequestAudit {
         }
     }
 
-    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+    pub(super) fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         for request in self.in_flight.sorted_keys().iter().filter_map(|id| self.in_flight.get(id)) {
             request.check_deadlines(ctx);
         }

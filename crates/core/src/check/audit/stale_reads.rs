@@ -80,13 +80,13 @@ fn has_lossy_clock(version: &Version) -> bool {
 
 impl StaleReadAudit {
     /// Returns whether this is the first placement of the run.
-    pub fn record_initial_placement(&mut self, placement: &Rc<Placement>) -> bool {
+    pub(super) fn record_initial_placement(&mut self, placement: &Rc<Placement>) -> bool {
         let is_first = self.initial_placement.is_none();
         self.initial_placement.get_or_insert_with(|| Rc::clone(placement));
         is_first
     }
 
-    pub fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, key: KeyId) {
+    pub(super) fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, key: KeyId) {
         if kind == OpKind::Update {
             return;
         }
@@ -113,14 +113,14 @@ impl StaleReadAudit {
     }
 
     /// Records the quorum behind a coordinator's `ok` reply.
-    pub fn on_quorum(&mut self, op: OpId, quorum: ObservedQuorum) {
+    pub(super) fn on_quorum(&mut self, op: OpId, quorum: ObservedQuorum) {
         if let Some(operation) = self.in_flight.get_mut(&op) {
             operation.quorums.push(quorum.clone());
         }
     }
 
     /// Audits a finished operation. Returns whether it was a stale read.
-    pub fn on_op_finished(
+    pub(super) fn on_op_finished(
         &mut self,
         ctx: &AuditContext<'_>,
         finished: &FinishedOperation<'_>,

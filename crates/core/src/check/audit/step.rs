@@ -33,20 +33,20 @@ pub(super) struct Pause {
 impl Pause {
     const ONGOING: SimTime = SimTime(u64::MAX);
 
-    pub fn begin(&mut self, now: SimTime) {
+    pub(super) fn begin(&mut self, now: SimTime) {
         if self.to < now {
             self.from = now;
         }
         self.to = Pause::ONGOING;
     }
 
-    pub fn end(&mut self, now: SimTime) {
+    pub(super) fn end(&mut self, now: SimTime) {
         if self.to == Pause::ONGOING {
             self.to = now;
         }
     }
 
-    pub fn ended_at(self) -> SimTime {
+    pub(super) fn ended_at(self) -> SimTime {
         self.to
     }
 }
@@ -67,7 +67,7 @@ pub(super) struct AuditContext<'a> {
 
 impl<'a> AuditContext<'a> {
     #[cold]
-    pub fn report_violation(&self, property: Property, text: &dyn Fn() -> String) {
+    pub(super) fn report_violation(&self, property: Property, text: &dyn Fn() -> String) {
         let actor_name = match (self.actor.as_node(), self.actor.as_client()) {
             (Some(node), _) => self.names().node(node),
             (None, session) => self.names().session(session.expect("an endpoint is a node or a client")),
@@ -80,44 +80,44 @@ impl<'a> AuditContext<'a> {
 
     /// Reports a cluster-wide violation.
     #[cold]
-    pub fn report_cluster_violation(&self, property: Property, text: String) {
+    pub(super) fn report_cluster_violation(&self, property: Property, text: String) {
         self.violations.borrow_mut().add(property, || text);
     }
 
-    pub fn names(&self) -> NameResolver<'a> {
+    pub(super) fn names(&self) -> NameResolver<'a> {
         NameResolver::new(self.config).recording_into(self.violations)
     }
 
-    pub fn protocol(&self) -> &'a Config {
+    pub(super) fn protocol(&self) -> &'a Config {
         self.protocol
     }
 
-    pub fn scheme(&self) -> Scheme {
+    pub(super) fn scheme(&self) -> Scheme {
         self.config.node.versioning.scheme
     }
 
     /// Returns whether `due` has passed and no pause explains the delay.
-    pub fn is_overdue(&self, due: SimTime) -> bool {
+    pub(super) fn is_overdue(&self, due: SimTime) -> bool {
         self.now > due && !(self.pause.from <= due && self.now <= self.pause.to)
     }
 
     /// Returns whether `due` has been reached but is not overdue.
-    pub fn is_on_time(&self, due: SimTime) -> bool {
+    pub(super) fn is_on_time(&self, due: SimTime) -> bool {
         self.now >= due && !self.is_overdue(due)
     }
 
     /// Returns whether the process is paused or is resuming at this instant.
-    pub fn is_catching_up(&self) -> bool {
+    pub(super) fn is_catching_up(&self) -> bool {
         self.pause.from < self.pause.to && self.now <= self.pause.to
     }
 
     /// Returns whether any version in `by` equals or supersedes `version`.
-    pub fn is_covered(&self, version: &Version, by: &[Version]) -> bool {
+    pub(super) fn is_covered(&self, version: &Version, by: &[Version]) -> bool {
         by.iter().any(|newer| covers(newer, version, self.scheme()))
     }
 
     /// Returns whether `covers` is transitive, which it is not for truncated or merged clocks, or reused dots.
-    pub fn is_version_order_transitive(&self) -> bool {
+    pub(super) fn is_version_order_transitive(&self) -> bool {
         match self.scheme() {
             Scheme::VectorClock { max_entries: Some(_), .. }
             | Scheme::VectorClock { next: NextCounter::Merged, .. } => false,
@@ -127,7 +127,7 @@ impl<'a> AuditContext<'a> {
     }
 
     /// Returns a tombstone's expiry in its holder's local time, if the TTL starts at the delete.
-    pub fn tombstone_expiry(&self, version: &Version) -> Option<SimTime> {
+    pub(super) fn tombstone_expiry(&self, version: &Version) -> Option<SimTime> {
         match self.protocol().deletes {
             _ if !version.is_tombstone() => None,
             Deletes::Remove => Some(SimTime::ZERO),
@@ -139,12 +139,12 @@ impl<'a> AuditContext<'a> {
     }
 
     /// Returns the time on the node's skewed clock.
-    pub fn local_time(&self, node: NodeInspector<'_>) -> SimTime {
+    pub(super) fn local_time(&self, node: NodeInspector<'_>) -> SimTime {
         SimTime(self.now.0.saturating_add_signed(node.hardware().skew))
     }
 
     /// Returns whether `version` is a tombstone that has expired at `node`.
-    pub fn has_expired(&self, version: &Version, node: NodeInspector<'_>) -> bool {
+    pub(super) fn has_expired(&self, version: &Version, node: NodeInspector<'_>) -> bool {
         self.tombstone_expiry(version).is_some_and(|end| self.local_time(node) >= end)
     }
 }
@@ -160,7 +160,7 @@ pub(super) struct PeerMessage<'a> {
 
 impl PeerMessage<'_> {
     /// Returns the peer of a node-to-node message.
-    pub fn peer_node(&self) -> NodeId {
+    pub(super) fn peer_node(&self) -> NodeId {
         self.peer.as_node().expect("peer should be a node, not a client")
     }
 }
@@ -198,7 +198,7 @@ impl<'a> Deref for AuditedStep<'a> {
 
 impl<'a> AuditedStep<'a> {
     /// The peers that a policy has chosen in this step, if one was asked.
-    pub fn chosen_peers(&self) -> Option<&'a [NodeId]> {
+    pub(super) fn chosen_peers(&self) -> Option<&'a [NodeId]> {
         self.node_events.iter().find_map(|node_event| match node_event {
             NodeEvent::PeersChosen { peers } => Some(peers.as_slice()),
             _ => None,
@@ -207,7 +207,7 @@ impl<'a> AuditedStep<'a> {
 
     /// Creates a step with empty `sent` and `node_events`, which [`AuditedStep::collect_outputs`] fills in place.
     #[inline(always)]
-    pub fn new(ctx: AuditContext<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {
+    pub(super) fn new(ctx: AuditContext<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {
         let &NodeStep {
             node,
             input,
@@ -248,7 +248,7 @@ impl<'a> AuditedStep<'a> {
 
     /// Creates a step whose input is a request dequeued from the admission queue.
     #[cold]
-    pub fn for_dequeued_request(
+    pub(super) fn for_dequeued_request(
         ctx: AuditContext<'a>,
         step: &NodeStep<'a>,
         input: &'a Input,
@@ -259,7 +259,7 @@ impl<'a> AuditedStep<'a> {
         audited
     }
 
-    pub fn collect_outputs(&mut self, local_messages: &'a [LocalMessage]) {
+    pub(super) fn collect_outputs(&mut self, local_messages: &'a [LocalMessage]) {
         let mut next_output = 0;
         for message in local_messages {
             self.add_outputs(&self.outputs[next_output..message.output_index]);
@@ -289,7 +289,7 @@ impl<'a> AuditedStep<'a> {
 
     /// Returns whether the step only exchanges liveness messages or unchanged views, as most steps of an idle cluster
     /// do.
-    pub fn is_idle(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.node_events.is_empty()
             && self.received.map_or(
                 matches!(self.background_timer, Some(BackgroundTimer::Gossip | BackgroundTimer::Heartbeat)),
@@ -299,14 +299,14 @@ impl<'a> AuditedStep<'a> {
     }
 
     /// Returns whether the step handles only a get or put.
-    pub fn is_foreground(&self) -> bool {
+    pub(super) fn is_foreground(&self) -> bool {
         self.received.is_some_and(|msg| !msg.op.is_background())
             && self.sent.iter().all(|msg| !msg.op.is_background())
             && !self.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
     }
 
     /// Returns whether the step may belong to a get or put.
-    pub fn is_request_related(&self) -> bool {
+    pub(super) fn is_request_related(&self) -> bool {
         match self.input {
             Input::Message { op, .. } => !op.is_background(),
             Input::Timer(_)
@@ -322,7 +322,7 @@ impl<'a> AuditedStep<'a> {
     }
 
     /// Returns whether the input comes from a replaced node and must be dropped.
-    pub fn is_from_banned_node(&self) -> bool {
+    pub(super) fn is_from_banned_node(&self) -> bool {
         let is_banned = |peer| {
             matches!(self.member_status(peer), MemberStatus::Replaced(_)) && !self.placement.ring.is_member(peer)
         };
@@ -333,63 +333,63 @@ impl<'a> AuditedStep<'a> {
             && self.received.and_then(|msg| msg.peer.as_node()).is_some_and(is_banned)
     }
 
-    pub fn is_client_coordinator(&self) -> bool {
+    pub(super) fn is_client_coordinator(&self) -> bool {
         self.node_id.index() >= self.config.node_names.len()
     }
 
     /// Returns this coordinator's admission limits.
-    pub fn admission(&self) -> RequestAdmission {
+    pub(super) fn admission(&self) -> RequestAdmission {
         if self.is_client_coordinator() { RequestAdmission::default() } else { self.protocol().coordination.admission }
     }
 
-    pub fn trusts(&self, peer: NodeId) -> bool {
+    pub(super) fn trusts(&self, peer: NodeId) -> bool {
         peer == self.node_id || self.node.trusts(peer)
     }
 
     /// Returns the status of `node` in this node's view.
-    pub fn member_status(&self, node: NodeId) -> MemberStatus {
+    pub(super) fn member_status(&self, node: NodeId) -> MemberStatus {
         self.changes.member_status(self.node.view(), node)
     }
 
     /// Returns whether `node` has left this node's ring.
-    pub fn has_left(&self, node: NodeId) -> bool {
+    pub(super) fn has_left(&self, node: NodeId) -> bool {
         !self.placement.ring.is_member(node) && self.changes.is_removed(self.node.view(), node)
     }
 
-    pub fn segment(&self, key: KeyId) -> SegmentId {
+    pub(super) fn segment(&self, key: KeyId) -> SegmentId {
         self.cluster.keys.segment(key)
     }
 
     /// Returns the key's owners in this node's ring.
-    pub fn owners(&self, key: KeyId) -> &'a [NodeId] {
+    pub(super) fn owners(&self, key: KeyId) -> &'a [NodeId] {
         let ring = &self.placement.ring;
         ring.replicas_of(self.segment(key), ring.replicas())
     }
 
     /// Returns whether `node` owns the key in this node's ring, or is a pending replica of it.
-    pub fn is_replica(&self, node: NodeId, key: KeyId) -> bool {
+    pub(super) fn is_replica(&self, node: NodeId, key: KeyId) -> bool {
         self.owners(key).contains(&node)
             || self.placement.gaining.get(&self.segment(key)).is_some_and(|gaining| gaining.contains(&node))
     }
 
     /// Returns the store's rule for a hint whose key the command takes away from its target.
-    pub fn hint_rule(&self, command: Command) -> PendingHints {
+    pub(super) fn hint_rule(&self, command: Command) -> PendingHints {
         self.protocol().membership_rules(command).hints.rule
     }
 
     /// Returns whether a store's rules govern hints, which they do once a membership command has been announced.
-    pub fn has_supervised_change(&self) -> bool {
+    pub(super) fn has_supervised_change(&self) -> bool {
         let is_command = |&change: &u32| !self.changes.get(change).kind.nodes().is_empty();
         self.changes.is_supervised && self.changes.topology_changes().iter().any(is_command)
     }
 
     /// Returns whether the step sent `to` a message matching `predicate`.
-    pub fn has_sent(&self, to: NodeId, predicate: impl Fn(&Message) -> bool) -> bool {
+    pub(super) fn has_sent(&self, to: NodeId, predicate: impl Fn(&Message) -> bool) -> bool {
         self.sent.iter().any(|msg| msg.peer == Endpoint::node(to) && predicate(msg.message))
     }
 
     /// Returns whether the table covers `version` or need not keep it.
-    pub fn has_stored(&self, key: KeyId, version: &Version) -> bool {
+    pub(super) fn has_stored(&self, key: KeyId, version: &Version) -> bool {
         // This step may also have superseded, reaped or handed over the version. `stored_versions` audits those cases.
         let accounts_for_version = |node_event: &&NodeEvent| match node_event {
             NodeEvent::Applied { key: other, version: stored, .. } => {

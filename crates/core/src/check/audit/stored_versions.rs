@@ -85,7 +85,7 @@ fn has_buffered_write(step: &AuditedStep<'_>) -> bool {
 
 impl ShadowTable {
     /// Records the node's initial data.
-    pub fn init(&mut self, node: NodeInspector<'_>) {
+    pub(super) fn init(&mut self, node: NodeInspector<'_>) {
         self.initial = node.table().initial().cloned();
     }
 
@@ -104,7 +104,7 @@ impl ShadowTable {
         changed.into_iter().for_each(|key| _ = self.entry(key));
     }
 
-    pub fn get(&self, key: KeyId) -> Option<Cow<'_, ShadowEntry>> {
+    pub(super) fn get(&self, key: KeyId) -> Option<Cow<'_, ShadowEntry>> {
         self.entries
             .get(&key)
             .map(Cow::Borrowed)
@@ -112,18 +112,18 @@ impl ShadowTable {
     }
 
     /// Returns the key's versions as of the last audited step.
-    pub fn versions(&self, key: KeyId) -> &[Version] {
+    pub(super) fn versions(&self, key: KeyId) -> &[Version] {
         let initial_versions =
             || self.initial.as_ref().and_then(|values| values.get(key)).map_or(&[][..], std::slice::from_ref);
         self.entries.get(&key).map_or_else(initial_versions, |entry| &entry.current)
     }
 
     /// Records that the node no longer holds a hint for `key`.
-    pub fn on_hint_removed(&mut self, now: SimTime, key: KeyId) {
+    pub(super) fn on_hint_removed(&mut self, now: SimTime, key: KeyId) {
         self.entry(key).lost_at = Some(now);
     }
 
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, is_idle: bool, transfers: &TransferAudit) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, is_idle: bool, transfers: &TransferAudit) {
         if step.node.hardware().skew != self.skew.0 {
             self.skew = (step.node.hardware().skew, step.now);
         }
@@ -270,7 +270,7 @@ impl ShadowTable {
     }
 
     /// Checks the data left by a crash or by the wipe in scenario step `wipe`. Returns whether any version was lost.
-    pub fn on_data_lost(
+    pub(super) fn on_data_lost(
         &mut self,
         ctx: &AuditContext<'_>,
         node: NodeInspector<'_>,
@@ -326,7 +326,7 @@ impl ShadowTable {
         has_lost
     }
 
-    pub fn on_run_end(&mut self, ctx: &AuditContext<'_>, node: NodeInspector<'_>, is_up: bool) {
+    pub(super) fn on_run_end(&mut self, ctx: &AuditContext<'_>, node: NodeInspector<'_>, is_up: bool) {
         self.track_changed_keys(node);
         for &key in &self.keys {
             self.check_unchanged(ctx, node, key);

@@ -19,12 +19,12 @@ pub(super) struct ThrottleAudit {
 
 impl ThrottleAudit {
     /// Returns whether a batch may have to wait for earlier ones.
-    pub fn is_busy(&self, now: SimTime) -> bool {
+    pub(super) fn is_busy(&self, now: SimTime) -> bool {
         self.max_batch_time > Span::ZERO && now <= self.busy_until + ROUNDING_TOLERANCE
     }
 
     /// Checks that the throttle has released all earlier batches, except `concurrent` batches read in parallel.
-    pub fn check_send_allowed(&self, ctx: &AuditContext<'_>, concurrent: u64, description: &str) {
+    pub(super) fn check_send_allowed(&self, ctx: &AuditContext<'_>, concurrent: u64, description: &str) {
         let allowed = ctx.now + ROUNDING_TOLERANCE + Span(self.max_batch_time.0.saturating_mul(concurrent));
         let early_by = || span(self.free_at.since(ctx.now));
         require!(
@@ -36,12 +36,12 @@ impl ThrottleAudit {
         );
     }
 
-    pub fn charge(&mut self, now: SimTime, bytes: u64, rate: f64) {
+    pub(super) fn charge(&mut self, now: SimTime, bytes: u64, rate: f64) {
         self.charge_at_either(now, bytes, [rate; 2]);
     }
 
     /// Charges a batch to which either of two rates may have applied.
-    pub fn charge_at_either(&mut self, now: SimTime, bytes: u64, rates: [f64; 2]) {
+    pub(super) fn charge_at_either(&mut self, now: SimTime, bytes: u64, rates: [f64; 2]) {
         let [first, second] = rates.map(|rate| Span((bytes as f64 * 1e9 / rate) as u64));
         self.free_at = self.free_at.max(now) + first.min(second);
         self.busy_until = self.busy_until.max(now) + first.max(second);

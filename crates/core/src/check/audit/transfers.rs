@@ -40,7 +40,7 @@ pub(super) struct RingHistory {
 }
 
 impl RingHistory {
-    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>) {
         if self.placement.as_ref().is_some_and(|known| known.view == step.placement.view) {
             return;
         }
@@ -64,7 +64,7 @@ impl RingHistory {
     }
 
     /// Returns whether `node` owned `segment` in an earlier ring since the last change of N.
-    pub fn previously_owned(&self, node: NodeId, segment: SegmentId) -> bool {
+    pub(super) fn previously_owned(&self, node: NodeId, segment: SegmentId) -> bool {
         self.former[self.rings_before_n_change..].iter().any(|ring| ring.holds(node, segment))
     }
 }
@@ -144,7 +144,7 @@ fn as_transfer<'a>(msg: &PeerMessage<'a>) -> Option<&'a TransferMessage> {
 
 impl TransferAudit {
     /// Returns whether a batch's receiver, or all the key's owners, confirmed `versions`.
-    pub fn has_handed_over(&self, step: &AuditedStep<'_>, key: KeyId, versions: &[Version]) -> bool {
+    pub(super) fn has_handed_over(&self, step: &AuditedStep<'_>, key: KeyId, versions: &[Version]) -> bool {
         let is_confirmed_by = |node| {
             self.confirmed
                 .get(&key)
@@ -154,7 +154,7 @@ impl TransferAudit {
     }
 
     /// Must be called before `table` processes the step.
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable, fault_log: &mut FaultLog) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable, fault_log: &mut FaultLog) {
         self.started_at.get_or_insert(step.now);
         if let Some(&Message::InProgress { batch }) = step.received.map(|msg| msg.message) {
             let sent = self.streams.values_mut().filter_map(|stream| stream.last.as_mut());
@@ -390,7 +390,7 @@ impl TransferAudit {
     }
 
     /// Checks that a former owner still offers the keys it has not handed over.
-    pub fn on_run_end(
+    pub(super) fn on_run_end(
         &self,
         ctx: &AuditContext<'_>,
         (node, nodes): (NodeInspector<'_>, Inspector<'_>),

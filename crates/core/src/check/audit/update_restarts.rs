@@ -30,11 +30,11 @@ pub(super) struct UpdateRestartAudit {
 
 impl UpdateRestartAudit {
     /// Returns how many times the update restarted before `op`.
-    pub fn restart_count(&self, op: OpId) -> u32 {
+    pub(super) fn restart_count(&self, op: OpId) -> u32 {
         self.rounds.get(&round_get_id(op)).map_or(0, |(count, _)| *count)
     }
 
-    pub fn observe(&mut self, ctx: &AuditContext<'_>, observation: &Observation<'_>) {
+    pub(super) fn observe(&mut self, ctx: &AuditContext<'_>, observation: &Observation<'_>) {
         let context_for = |op: OpId| AuditContext { actor: Endpoint::client(op.session()), ..*ctx };
         match *observation {
             Observation::UpdateRestarts { put, get, group, after, .. } => {

@@ -21,7 +21,7 @@ pub(super) struct VersionAudit {
 }
 
 impl VersionAudit {
-    pub fn on_data_lost(&mut self, has_lost: bool, crash: Option<DiskFate>) {
+    pub(super) fn on_data_lost(&mut self, has_lost: bool, crash: Option<DiskFate>) {
         self.has_lost_data |= has_lost;
         if matches!(crash, None | Some(DiskFate::Lost)) {
             self.last_stamp = None;
@@ -29,7 +29,7 @@ impl VersionAudit {
     }
 
     /// Must be called before `table` and `replica` process the step.
-    pub fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable, replica: &ReplicaAudit) {
+    pub(super) fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable, replica: &ReplicaAudit) {
         let Some(Message::Put { key, put, .. }) = step.received.map(|msg| msg.message) else { return };
         let Some(NodeEvent::Coordinated { version, .. }) =
             step.node_events.iter().find(|node_event| matches!(node_event, NodeEvent::Coordinated { .. }))

@@ -40,7 +40,13 @@ pub(super) struct SentBatches {
 
 impl SentBatches {
     /// Records a batch, which supersedes the previous one unless `config` sends pages.
-    pub fn record_hints_sent(&mut self, config: &Config, node: NodeId, owner: NodeId, hints: &[(KeyId, Version)]) {
+    pub(super) fn record_hints_sent(
+        &mut self,
+        config: &Config,
+        node: NodeId,
+        owner: NodeId,
+        hints: &[(KeyId, Version)],
+    ) {
         let sent = self.hints.entry((node, owner)).or_default();
         if !matches!(config.hints_in_flight, HintsInFlight::Page { .. }) {
             sent.clear();
@@ -60,7 +66,7 @@ impl SentBatches {
         true
     }
 
-    pub fn record_handover(&mut self, node: NodeId, keys: &[(KeyId, u64)]) {
+    pub(super) fn record_handover(&mut self, node: NodeId, keys: &[(KeyId, u64)]) {
         for &(key, hash) in keys {
             let hashes = self.handed_over.entry((node, key)).or_default();
             if hashes.contains(&hash) {

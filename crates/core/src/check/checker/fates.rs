@@ -26,7 +26,7 @@ pub(super) enum Fate<'v> {
 }
 
 impl Fate<'_> {
-    pub fn cause(self, version: &Version, scheme: Scheme) -> LossCause {
+    pub(super) fn cause(self, version: &Version, scheme: Scheme) -> LossCause {
         match self {
             Fate::Superseded(newer) => classify_hiding(newer, version, scheme),
             Fate::Destroyed(_, None | Some(DiskFate::Lost)) => LossCause::DiskLoss,
@@ -120,49 +120,49 @@ pub(super) struct Fates {
 }
 
 impl Fates {
-    pub fn new(scheme: Scheme) -> Fates {
+    pub(super) fn new(scheme: Scheme) -> Fates {
         let (incidents, early_incidents) = Default::default();
         Fates { scheme, now: SimTime::ZERO, is_listing: false, incidents, early_incidents }
     }
 
     /// Starts to list incidents, which takes memory in proportion to the run.
-    pub fn start_listing(&mut self) {
+    pub(super) fn start_listing(&mut self) {
         self.is_listing = true;
     }
 
-    pub fn is_listing(&self) -> bool {
+    pub(super) fn is_listing(&self) -> bool {
         self.is_listing
     }
 
     /// Sets the time of the next fates.
     #[inline(always)]
-    pub fn at(&mut self, now: SimTime) -> &mut Fates {
+    pub(super) fn at(&mut self, now: SimTime) -> &mut Fates {
         self.now = now;
         self
     }
 
-    pub fn incident(&self, version: &Version, fate: Fate<'_>) -> Incident {
+    pub(super) fn incident(&self, version: &Version, fate: Fate<'_>) -> Incident {
         let winner = if let Fate::Superseded(winner) = fate { Some(operation_of(winner.write())) } else { None };
         let cause = fate.cause(version, self.scheme);
         Incident { at: self.now, cause, write: operation_of(version.write()), node: fate.node(), winner }
     }
 
     /// Adds an incident to a write's list. Unless `was_at_risk`, the write has survived earlier incidents of this kind.
-    pub fn list(&mut self, write: OpId, incident: Incident, was_at_risk: bool) {
+    pub(super) fn list(&mut self, write: OpId, incident: Incident, was_at_risk: bool) {
         let incidents = self.incidents.entry(write).or_default();
         incidents.retain(|earlier| was_at_risk || earlier.cause != incident.cause);
         incidents.push(incident);
     }
 
     /// Records that a write is lost now, so that later incidents do not explain that loss.
-    pub fn on_found_missing(&mut self, write: OpId) {
+    pub(super) fn on_found_missing(&mut self, write: OpId) {
         if let Some(incidents) = self.incidents.get(&write) {
             self.early_incidents.insert(write, incidents.clone());
         }
     }
 
     /// Describes the loss of a write, which a later write has masked if `is_masked`.
-    pub fn loss(&self, write: OpId, cause: LossCause, is_masked: bool) -> Loss {
+    pub(super) fn loss(&self, write: OpId, cause: LossCause, is_masked: bool) -> Loss {
         let incidents = if is_masked { &self.early_incidents } else { &self.incidents };
         Loss { cause, incidents: incidents.get(&write).cloned().unwrap_or_default() }
     }

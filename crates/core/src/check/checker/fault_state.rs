@@ -75,7 +75,7 @@ pub(super) struct FaultState {
 }
 
 impl FaultState {
-    pub fn new(config: &RunConfig) -> FaultState {
+    pub(super) fn new(config: &RunConfig) -> FaultState {
         let nodes = config.node_names.len();
         let scripted_sessions = config.steps.iter().filter_map(|step| match &step.action {
             Action::Operation(operation) if operation.fates != MessageOverrides::default() => Some(operation.session),
@@ -96,7 +96,7 @@ impl FaultState {
 
     /// Returns whether the run has been fault-free since one grace period before `started_at`. Always false on a lossy
     /// network.
-    pub fn was_fault_free_since(&self, started_at: SimTime) -> bool {
+    pub(super) fn was_fault_free_since(&self, started_at: SimTime) -> bool {
         self.lossless
             && self.faults.is_empty()
             && self.awaiting_hints.is_empty()
@@ -111,7 +111,7 @@ impl FaultState {
     }
 
     /// Returns whether only a fault can explain `outcome`. Load can also cause timeouts.
-    pub fn requires_fault(&self, outcome: Outcome) -> bool {
+    pub(super) fn requires_fault(&self, outcome: Outcome) -> bool {
         match outcome {
             Outcome::TooFewReplicas | Outcome::NoCoordinator | Outcome::Refused => true,
             Outcome::Timeout => self.timeouts_require_fault,
@@ -120,12 +120,12 @@ impl FaultState {
     }
 
     /// Counts a shutdown as a fault from the time that the node refuses requests, before its process stops.
-    pub fn on_refused_while_stopping(&mut self, now: SimTime) {
+    pub(super) fn on_refused_while_stopping(&mut self, now: SimTime) {
         self.last_fault = Some(now);
     }
 
     /// Removes nodes that no longer await hints. Their wait counts as ending `now`, since the exact time is unknown.
-    pub fn update_nodes_awaiting_hints(&mut self, now: SimTime, nodes: Inspector<'_>) {
+    pub(super) fn update_nodes_awaiting_hints(&mut self, now: SimTime, nodes: Inspector<'_>) {
         let count = self.awaiting_hints.len();
         self.awaiting_hints.retain(|&node| nodes.node(node).waits_for_hints());
         if self.awaiting_hints.len() < count {
@@ -134,26 +134,26 @@ impl FaultState {
     }
 
     /// Returns whether a restarted node may still be waiting for its hints.
-    pub fn has_nodes_awaiting_hints(&self) -> bool {
+    pub(super) fn has_nodes_awaiting_hints(&self) -> bool {
         !self.awaiting_hints.is_empty()
     }
 
     /// Returns whether the script controls delivery of the session's messages.
-    pub fn has_scripted_delivery(&self, session: SessionId) -> bool {
+    pub(super) fn has_scripted_delivery(&self, session: SessionId) -> bool {
         self.scripted_sessions.contains(&session)
     }
 
     /// Returns whether any fault is active.
-    pub fn has_active_faults(&self) -> bool {
+    pub(super) fn has_active_faults(&self) -> bool {
         !self.faults.is_empty()
     }
 
     /// Returns whether any fault has ever started.
-    pub fn has_had_faults(&self) -> bool {
+    pub(super) fn has_had_faults(&self) -> bool {
         self.last_fault.is_some()
     }
 
-    pub fn is_up(&self, node: NodeId) -> bool {
+    pub(super) fn is_up(&self, node: NodeId) -> bool {
         self.down_since.get(node.index()).is_none_or(Option::is_none)
     }
 

@@ -109,25 +109,25 @@ impl KeyGroundTruth {
     }
 
     #[inline(always)]
-    pub fn find(&self, version: &Version) -> Option<&WriteRecord> {
+    pub(super) fn find(&self, version: &Version) -> Option<&WriteRecord> {
         self.log.find(version)
     }
 
     #[inline(always)]
-    pub fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
+    pub(super) fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
         self.log.find_mut(version)
     }
 
     /// Prefetches the record that [`KeyGroundTruth::find`] will read.
     #[inline(always)]
-    pub fn prefetch_record(&self, version: &Version) {
+    pub(super) fn prefetch_record(&self, version: &Version) {
         prefetch_entry(&self.log.writes, version.index_hint());
     }
 
     /// Returns a handle for long-term storage that is equivalent to `version` in queries. It keeps no set or counter
     /// value alive, except under last-write-wins, where values break ties.
     #[inline(always)]
-    pub fn lightweight_handle(&mut self, version: &Version, scheme: Scheme) -> Version {
+    pub(super) fn lightweight_handle(&mut self, version: &Version, scheme: Scheme) -> Version {
         if matches!(version.value(), Value::Set(_) | Value::Counter(_))
             && scheme != Scheme::LastWriteWins
             && let Some(write) = self.find_mut(version)
@@ -138,38 +138,38 @@ impl KeyGroundTruth {
     }
 
     /// Returns whether the key has any write besides its initial value.
-    pub fn has_writes(&self) -> bool {
+    pub(super) fn has_writes(&self) -> bool {
         self.log.writes.len() > 1 || self.live_initial_value().is_none()
     }
 
     /// Returns whether any write of the key was acknowledged.
-    pub fn has_acked_write(&self) -> bool {
+    pub(super) fn has_acked_write(&self) -> bool {
         self.log.writes.iter().any(|write| write.acked_count > 0)
     }
 
     /// Returns the most recent acknowledged deletes.
-    pub fn deletes(&self) -> &[AckedDelete] {
+    pub(super) fn deletes(&self) -> &[AckedDelete] {
         self.deletes.as_ref().map_or(&[], |deletes| &deletes.last)
     }
 
-    pub fn deletes_mut(&mut self) -> &mut [AckedDelete] {
+    pub(super) fn deletes_mut(&mut self) -> &mut [AckedDelete] {
         self.deletes.as_mut().map_or(&mut [], |deletes| &mut deletes.last)
     }
 
     /// Returns whether `event` is, or was seen by, a delete that was acknowledged or whose tombstone was dropped.
-    pub fn is_deleted(&self, event: EventIndex) -> bool {
+    pub(super) fn is_deleted(&self, event: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.all.contains(event))
     }
 
     /// Like [`is_deleted`](Self::is_deleted), but excludes unacknowledged deletes as far as the deletes are remembered.
-    pub fn is_deleted_with_ack(&self, event: EventIndex) -> bool {
+    pub(super) fn is_deleted_with_ack(&self, event: EventIndex) -> bool {
         let deletes = self.deletes();
         self.is_deleted(event)
             && (deletes.len() == MAX_RECENT_DELETES || deletes.iter().any(|delete| delete.past.contains(event)))
     }
 
     /// Returns whether a delete that is too old for [`Self::deletes`] had seen `event`, and none has been undone yet.
-    pub fn is_deleted_long_ago(&self, event: EventIndex) -> bool {
+    pub(super) fn is_deleted_long_ago(&self, event: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| {
             deletes.last.len() == MAX_RECENT_DELETES
                 && !deletes.has_old_resurrection
@@ -180,34 +180,34 @@ impl KeyGroundTruth {
     }
 
     /// Records that a value was read for which [`Self::is_deleted_long_ago`] holds.
-    pub fn record_old_resurrection(&mut self) {
+    pub(super) fn record_old_resurrection(&mut self) {
         self.deletes.get_or_insert_default().has_old_resurrection = true;
     }
 
     /// Records how many set items or counter updates the put of `version` adds.
-    pub fn record_added_items(&mut self, version: &Version, items: u32) {
+    pub(super) fn record_added_items(&mut self, version: &Version, items: u32) {
         if let Some(put) = self.find(version).map(|write| write.put) {
             self.log.writes[record_index(put)].extras_mut().added_items = items;
         }
     }
 
     /// Returns whether a replica has dropped a tombstone covering `put`.
-    pub fn was_purged(&self, put: EventIndex) -> bool {
+    pub(super) fn was_purged(&self, put: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.discarded.contains(put))
     }
 
     /// Returns whether a replica has dropped a tombstone that may have replaced a version of `put`.
-    pub fn may_be_erased(&self, put: EventIndex) -> bool {
+    pub(super) fn may_be_erased(&self, put: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.erased_unseen.contains(put))
     }
 
     /// Returns whether `version` was created by `put` or had seen it.
-    pub fn includes(&self, version: &Version, put: EventIndex) -> bool {
+    pub(super) fn includes(&self, version: &Version, put: EventIndex) -> bool {
         self.find(version).is_some_and(|write| write.includes(put))
     }
 
     /// Returns whether any of `versions` had seen any of `others`.
-    pub fn any_descends_from<'a>(
+    pub(super) fn any_descends_from<'a>(
         &self,
         versions: impl Iterator<Item = &'a Version>,
         others: &[Version],
@@ -221,7 +221,7 @@ impl KeyGroundTruth {
     }
 
     /// Counts the causally ordered pairs among `versions`.
-    pub fn count_ordered_pairs(&self, versions: &[Version], memo: &SetOpCache) -> u64 {
+    pub(super) fn count_ordered_pairs(&self, versions: &[Version], memo: &SetOpCache) -> u64 {
         if !self.any_descends_from(versions.iter(), versions, memo) {
             return 0;
         }
@@ -230,7 +230,7 @@ impl KeyGroundTruth {
     }
 
     /// Returns whether any of `stored` includes the put that created `version`.
-    pub fn any_includes(&self, stored: &[Version], version: &Version) -> bool {
+    pub(super) fn any_includes(&self, stored: &[Version], version: &Version) -> bool {
         self.find(version).is_some_and(|write| stored.iter().any(|copy| self.includes(copy, write.put)))
     }
 
@@ -238,7 +238,7 @@ impl KeyGroundTruth {
     /// it happened before `version`.
     ///
     /// For reads with many siblings, `puts` holds their precomputed included puts.
-    pub fn is_visible_in_read(
+    pub(super) fn is_visible_in_read(
         &self,
         (read, puts): (&[Version], Option<&EventSet>),
         version: &Version,
@@ -270,17 +270,17 @@ impl KeyGroundTruth {
     }
 
     /// Returns the live versions, excluding the initial value.
-    pub fn live_writes(&self) -> impl Iterator<Item = &Version> {
+    pub(super) fn live_writes(&self) -> impl Iterator<Item = &Version> {
         self.live_versions.iter().filter(|version| !version.is_initial() && self.find(version).is_some())
     }
 
     /// Returns the initial value, unless a write has replaced it.
-    pub fn live_initial_value(&self) -> Option<&Version> {
+    pub(super) fn live_initial_value(&self) -> Option<&Version> {
         self.live_versions.iter().find(|version| version.is_initial())
     }
 
     /// Returns whether the initial value is missing from `present` without having been replaced or deleted.
-    pub fn is_initial_value_lost(&self, present: &EventSet, deletes_are_forgotten: bool) -> bool {
+    pub(super) fn is_initial_value_lost(&self, present: &EventSet, deletes_are_forgotten: bool) -> bool {
         let initial = self.live_initial_value().and_then(|version| self.find(version));
         initial.is_some_and(|initial| {
             !(present.contains(initial.put) || deletes_are_forgotten && self.is_deleted(initial.put))
@@ -289,7 +289,7 @@ impl KeyGroundTruth {
 
     /// Records that a replica dropped a tombstone. The delete now applies to everything it had seen, even if
     /// unacknowledged.
-    pub fn on_tombstone_dropped(&mut self, tombstone: &Version, memo: &SetOpCache) {
+    pub(super) fn on_tombstone_dropped(&mut self, tombstone: &Version, memo: &SetOpCache) {
         if let Some(write) = self.log.find(tombstone) {
             let deletes = self.deletes.get_or_insert_default();
             write.add_to(&mut deletes.all, memo);
@@ -298,23 +298,23 @@ impl KeyGroundTruth {
     }
 
     /// Returns whether `puts` contains the put that created `version`.
-    pub fn is_put_in_set(&self, puts: &EventSet, version: &Version) -> bool {
+    pub(super) fn is_put_in_set(&self, puts: &EventSet, version: &Version) -> bool {
         self.find(version).is_some_and(|write| puts.contains(write.put))
     }
 
     /// Returns the puts that created, or were seen by, any of `stored`.
-    pub fn included_puts<'a>(&self, stored: impl Iterator<Item = &'a Version>, memo: &SetOpCache) -> EventSet {
+    pub(super) fn included_puts<'a>(&self, stored: impl Iterator<Item = &'a Version>, memo: &SetOpCache) -> EventSet {
         self.covered_puts(stored, false, memo).seen
     }
 
     /// Returns the acknowledged puts missing from `present`.
-    pub fn acked_writes_not_in<'a>(&'a self, present: &EventSet) -> impl Iterator<Item = &'a WriteRecord> {
+    pub(super) fn acked_writes_not_in<'a>(&'a self, present: &EventSet) -> impl Iterator<Item = &'a WriteRecord> {
         self.log.writes.iter().filter(|write| write.acked_count > 0 && !present.contains(write.put))
     }
 
     /// Records the acknowledged writes that a new greatest version hides without having seen them. Last-write-wins
     /// only.
-    pub fn on_newest_version(&mut self, newest: &Version, scheme: Scheme, fates: &mut Fates, memo: &SetOpCache) {
+    pub(super) fn on_newest_version(&mut self, newest: &Version, scheme: Scheme, fates: &mut Fates, memo: &SetOpCache) {
         let older: SmallVec<Version, 1> = self
             .live_versions
             .iter()
@@ -328,7 +328,7 @@ impl KeyGroundTruth {
 
     /// Handles a stored version that later writes were not compared with, because it was in a hint or message, or was a
     /// purged tombstone. Its clock may cover those writes although it cannot have seen them.
-    pub fn on_late_arrival(
+    pub(super) fn on_late_arrival(
         &mut self,
         version: &Version,
         replaced: &[Version],
@@ -345,7 +345,7 @@ impl KeyGroundTruth {
     }
 
     /// Records `node` as a holder of every write that `newer` covers.
-    pub fn record_holder(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
+    pub(super) fn record_holder(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
             if write.version.as_ref().and_then(WeakVersion::get).is_some_and(|older| covers(newer, &older, scheme)) {
                 write.add_holder(node);
@@ -354,7 +354,7 @@ impl KeyGroundTruth {
     }
 
     /// Records `node` as a hint holder of every write that `hint` covers, since it may have acknowledged any of them.
-    pub fn record_hint_holder(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
+    pub(super) fn record_hint_holder(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
             let is_known = write.extras.as_ref().is_some_and(|extras| extras.hint_holders.contains(&node));
             let version = if is_known { None } else { write.version.as_ref().and_then(WeakVersion::get) };
@@ -365,7 +365,7 @@ impl KeyGroundTruth {
     }
 
     /// Records a client's write request. A blind write replaces existing data without reading it.
-    pub fn on_write_started(&mut self, op: OpId, is_blind: bool, swept: &mut SweptRecords, memo: &SetOpCache) {
+    pub(super) fn on_write_started(&mut self, op: OpId, is_blind: bool, swept: &mut SweptRecords, memo: &SetOpCache) {
         self.reserve_record(swept, memo);
         let request = self.log.begin_request(op);
         if is_blind {
@@ -377,13 +377,18 @@ impl KeyGroundTruth {
 
     /// Records a coordinator's response to a write attempt, and returns whether it is that coordinator's first for the
     /// attempt. Reads are exempt, since a duplicating link may deliver them twice.
-    pub fn record_response(&mut self, op: OpId, response: (NodeId, u16)) -> bool {
+    pub(super) fn record_response(&mut self, op: OpId, response: (NodeId, u16)) -> bool {
         self.log.find_request(op).is_none_or(|index| self.log.writes[index].record_response(response))
     }
 
     /// Records that a write ended for its client. `set_status` is called for each of its versions.
     #[inline]
-    pub fn on_write_ended(&mut self, op: OpId, now: SimTime, mut set_status: impl FnMut(&Version, &mut WriteRecord)) {
+    pub(super) fn on_write_ended(
+        &mut self,
+        op: OpId,
+        now: SimTime,
+        mut set_status: impl FnMut(&Version, &mut WriteRecord),
+    ) {
         let record_time = |write: &mut WriteRecord| write.timing.iter_mut().for_each(|timing| timing.acked_at = now);
         let mut is_acked = false;
         while let Some(index) = self.in_flight.iter().position(|(pending_op, _)| *pending_op == op) {
@@ -499,12 +504,12 @@ pub(super) struct GroundTruth {
 impl GroundTruth {
     /// Returns the key's history, or `None` if the key is untouched.
     #[inline(always)]
-    pub fn key(&self, key: KeyId) -> Option<&KeyGroundTruth> {
+    pub(super) fn key(&self, key: KeyId) -> Option<&KeyGroundTruth> {
         self.keys.get(key)
     }
 
     #[inline(always)]
-    pub fn key_mut(&mut self, key: KeyId) -> &mut KeyGroundTruth {
+    pub(super) fn key_mut(&mut self, key: KeyId) -> &mut KeyGroundTruth {
         let initial = &self.initial;
         self.keys.get_or_insert_with(key, move || {
             initial
@@ -516,21 +521,21 @@ impl GroundTruth {
     }
 
     #[inline(always)]
-    pub fn prefetch_log(&self, key: KeyId) {
+    pub(super) fn prefetch_log(&self, key: KeyId) {
         if let Some(truth) = self.key(key) {
             truth.log.prefetch();
         }
     }
 
     /// Returns whether `stored` equals or succeeds `version`, by clock or by ground truth.
-    pub fn subsumes(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
+    pub(super) fn subsumes(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
         covers(stored, version, scheme)
             || self.key(key).is_some_and(|truth| truth.any_includes(slice::from_ref(stored), version))
     }
 
     /// Like [`subsumes`](Self::subsumes), but also accepts any version that a write has seen or hidden if clocks are
     /// truncated or merged. That write may have replaced it, and then lost to `stored`, whose clock shows neither step.
-    pub fn may_have_replaced(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
+    pub(super) fn may_have_replaced(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
         if self.subsumes(key, stored, version, scheme) {
             return true;
         }
@@ -543,7 +548,7 @@ impl GroundTruth {
     }
 
     /// Records the puts that a dropped tombstone may have replaced without having seen them.
-    pub fn record_unseen_erasures(&mut self, key: KeyId, tombstone: &Version, scheme: Scheme) {
+    pub(super) fn record_unseen_erasures(&mut self, key: KeyId, tombstone: &Version, scheme: Scheme) {
         let Some(truth) = self.key(key) else { return };
         let mut puts: SmallVec<EventIndex, 4> = SmallVec::new();
         for write in truth.log.writes.iter().filter(|write| !truth.may_be_erased(write.put)) {
@@ -558,14 +563,14 @@ impl GroundTruth {
     }
 
     /// Returns the keys that the run has touched, with their histories.
-    pub fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {
+    pub(super) fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {
         self.keys.iter()
     }
 }
 
 impl KeyGroundTruth {
     /// Records a new version and checks its clock. `stored` yields each replica's versions of the key.
-    pub fn on_version_created<'a>(
+    pub(super) fn on_version_created<'a>(
         &mut self,
         coordinated: &CoordinatedWrite<'a>,
         stored: impl Iterator<Item = &'a [Version]>,
@@ -719,7 +724,13 @@ impl KeyGroundTruth {
 
     /// Marks a write as acknowledged: it replaces everything it had seen, and becomes live unless it is already
     /// replaced or hidden. Under last-write-wins, `newest` is the version with the highest timestamp.
-    pub fn on_write_acked(&mut self, version: &Version, newest: Option<&Version>, now: SimTime, memo: &SetOpCache) {
+    pub(super) fn on_write_acked(
+        &mut self,
+        version: &Version,
+        newest: Option<&Version>,
+        now: SimTime,
+        memo: &SetOpCache,
+    ) {
         let Some(index) = self.log.position(version) else { return };
         let WriteRecord { put, event, .. } = self.log.writes[index];
         self.log.writes[record_index(put)].acked_count = 1;

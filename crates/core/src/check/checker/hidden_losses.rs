@@ -27,7 +27,7 @@ pub(super) struct CompetingWrites {
 
 impl CompetingWrites {
     /// Records a stored version of a failed write.
-    pub fn record_failed_write(&mut self, key: KeyId, version: &Version) {
+    pub(super) fn record_failed_write(&mut self, key: KeyId, version: &Version) {
         if self.greatest_by_key.get(key).is_none_or(|greatest| covers(version, greatest, Scheme::LastWriteWins)) {
             self.greatest_by_key.set(key, version.clone());
         }

@@ -61,28 +61,28 @@ pub(super) struct LinearizabilityChecker {
 }
 
 impl LinearizabilityChecker {
-    pub fn new(scheme: Scheme, budget: u64) -> LinearizabilityChecker {
+    pub(super) fn new(scheme: Scheme, budget: u64) -> LinearizabilityChecker {
         LinearizabilityChecker { scheme, budget, keys: KeyMap::default(), recorded: RecordedWrites::default() }
     }
 
     /// Starts a key's history. Must precede the key's first operation.
-    pub fn add_key(&mut self, key: KeyId, initial: Option<&Version>) {
+    pub(super) fn add_key(&mut self, key: KeyId, initial: Option<&Version>) {
         self.keys.set(key, KeyHistory::new(self.scheme, initial.map(Version::write)));
     }
 
-    pub fn on_started(&mut self, key: KeyId, op: OpId, is_delete: bool) {
+    pub(super) fn on_started(&mut self, key: KeyId, op: OpId, is_delete: bool) {
         if let Some(history) = self.keys.get_mut(key) {
             history.on_started(op, is_delete);
         }
     }
 
-    pub fn on_version_created(&mut self, key: KeyId, op: OpId, version: &Version, context: &[Version]) {
+    pub(super) fn on_version_created(&mut self, key: KeyId, op: OpId, version: &Version, context: &[Version]) {
         if let Some(history) = self.keys.get_mut(key) {
             history.on_version_created(op, version, context, &mut self.recorded);
         }
     }
 
-    pub fn on_finished(&mut self, key: KeyId, op: OpId, response: Response<'_>) {
+    pub(super) fn on_finished(&mut self, key: KeyId, op: OpId, response: Response<'_>) {
         if let Some(history) = self.keys.get_mut(key) {
             history.on_finished(op, response, &mut self.recorded);
             history.check_ended_operations(self.budget);
@@ -90,7 +90,7 @@ impl LinearizabilityChecker {
     }
 
     /// Returns the verdict for each key, in the order of keys.
-    pub fn finish(mut self) -> Vec<(KeyId, KeyVerdict)> {
+    pub(super) fn finish(mut self) -> Vec<(KeyId, KeyVerdict)> {
         for history in self.keys.values_mut() {
             history.check_remaining_operations(self.budget);
         }

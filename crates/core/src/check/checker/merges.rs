@@ -49,7 +49,7 @@ pub(super) fn may_drop_items(config: &RunConfig) -> Option<bool> {
 impl MergeTracker {
     /// Records the context items that a write omits as removed.
     #[inline(never)]
-    pub fn on_written(&mut self, key: KeyId, context: &[Version], value: &Value) {
+    pub(super) fn on_written(&mut self, key: KeyId, context: &[Version], value: &Value) {
         for_each_missing_item(context, value, |item| _ = self.items.insert((key, item), ()));
         for_each_missing_step(context, value, |series, steps| {
             _ = self.steps.entry((key, series)).or_default().add(steps)

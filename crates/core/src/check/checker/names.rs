@@ -69,33 +69,33 @@ pub(in crate::check) struct NameResolver<'a> {
 }
 
 impl<'a> NameResolver<'a> {
-    pub fn new(config: &'a RunConfig) -> NameResolver<'a> {
+    pub(crate) fn new(config: &'a RunConfig) -> NameResolver<'a> {
         NameResolver { config, recorder: None }
     }
 
     /// Returns a resolver whose names are added to the next violation's site when formatted, so the auditor's checks
     /// need not list their keys and nodes separately.
-    pub fn recording_into(self, violations: &'a RefCell<Violations>) -> NameResolver<'a> {
+    pub(crate) fn recording_into(self, violations: &'a RefCell<Violations>) -> NameResolver<'a> {
         NameResolver { recorder: Some(violations), ..self }
     }
 
-    pub fn operation(self, op: OpId) -> DisplayName<'a> {
+    pub(crate) fn operation(self, op: OpId) -> DisplayName<'a> {
         DisplayName(self, Subject::Operation(op))
     }
 
-    pub fn key(self, key: KeyId) -> DisplayName<'a> {
+    pub(crate) fn key(self, key: KeyId) -> DisplayName<'a> {
         DisplayName(self, Subject::Key(key))
     }
 
-    pub fn node(self, node: NodeId) -> DisplayName<'a> {
+    pub(crate) fn node(self, node: NodeId) -> DisplayName<'a> {
         DisplayName(self, Subject::Node(node))
     }
 
-    pub fn session(self, session: SessionId) -> DisplayName<'a> {
+    pub(crate) fn session(self, session: SessionId) -> DisplayName<'a> {
         DisplayName(self, Subject::Session(session))
     }
 
-    pub fn dot(self, dot: Dot) -> DisplayName<'a> {
+    pub(crate) fn dot(self, dot: Dot) -> DisplayName<'a> {
         DisplayName(self, Subject::Dot(dot))
     }
 }

@@ -62,7 +62,7 @@ fn for_each_run(mut word: u64, position: TreePosition, mut visit: impl FnMut(Ran
 
 impl EventSet {
     /// Returns the set `0..event`.
-    pub fn all_below(event: EventIndex) -> EventSet {
+    pub(super) fn all_below(event: EventIndex) -> EventSet {
         let Some(last) = event.checked_sub(1) else { return EventSet::default() };
         let words = last / WORD_BITS;
         let earlier = if words > 0 {
@@ -73,7 +73,7 @@ impl EventSet {
         EventSet { latest: u64::MAX >> (WORD_BITS - 1 - last % WORD_BITS), earlier }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.latest == 0 && self.earlier.is_none()
     }
 
@@ -89,7 +89,7 @@ impl EventSet {
     }
 
     #[inline(always)]
-    pub fn contains(&self, event: EventIndex) -> bool {
+    pub(super) fn contains(&self, event: EventIndex) -> bool {
         let word =
             if event / WORD_BITS == self.latest_index() { self.latest } else { self.other_word(event / WORD_BITS) };
         word >> (event % WORD_BITS) & 1 == 1
@@ -102,13 +102,13 @@ impl EventSet {
     }
 
     #[inline(always)]
-    pub fn insert(&mut self, event: EventIndex) {
+    pub(super) fn insert(&mut self, event: EventIndex) {
         self.add_word(event / WORD_BITS, 1 << (event % WORD_BITS));
     }
 
     /// Inserts the odd event `second` and its predecessor.
     #[inline(always)]
-    pub fn insert_pair(&mut self, second: EventIndex) {
+    pub(super) fn insert_pair(&mut self, second: EventIndex) {
         self.add_word(second / WORD_BITS, 0b11 << ((second % WORD_BITS) & !1));
     }
 
@@ -118,7 +118,7 @@ impl EventSet {
     }
 
     #[inline(always)]
-    pub fn union_with(&mut self, other: &EventSet, memo: &SetOpCache) {
+    pub(super) fn union_with(&mut self, other: &EventSet, memo: &SetOpCache) {
         if self.earlier.as_ref().map(Rc::as_ptr) == other.earlier.as_ref().map(Rc::as_ptr) {
             self.latest |= other.latest;
         } else {
@@ -138,7 +138,7 @@ impl EventSet {
 
     /// Returns the events not in `other`.
     #[inline]
-    pub fn difference(&self, other: &EventSet, memo: &SetOpCache) -> EventSet {
+    pub(super) fn difference(&self, other: &EventSet, memo: &SetOpCache) -> EventSet {
         if self.earlier.is_none() {
             let first = if other.earlier.is_none() { other.latest } else { other.other_word(0) };
             return EventSet { latest: self.latest & !first, earlier: None };
@@ -150,7 +150,7 @@ impl EventSet {
     }
 
     /// Returns the events from `first` onwards.
-    pub fn at_or_after(&self, first: EventIndex, memo: &SetOpCache) -> EventSet {
+    pub(super) fn at_or_after(&self, first: EventIndex, memo: &SetOpCache) -> EventSet {
         if first / WORD_BITS > self.latest_index() {
             EventSet::default()
         } else {
@@ -219,7 +219,7 @@ impl EventSet {
     }
 
     /// Returns the events in arbitrary order.
-    pub fn events(&self) -> Vec<EventIndex> {
+    pub(super) fn events(&self) -> Vec<EventIndex> {
         let mut events = Vec::new();
         let mut accumulator = WeightAccumulator::default();
         accumulator.add_set(self, 0, |run, _| events.extend(run));

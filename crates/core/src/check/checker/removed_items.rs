@@ -90,13 +90,19 @@ impl RemovalGeneration {
 }
 
 impl RemovedItems {
-    pub fn new(capacity: usize) -> RemovedItems {
+    pub(super) fn new(capacity: usize) -> RemovedItems {
         RemovedItems { capacity: capacity.min(GENERATION_CAPACITY), ..RemovedItems::default() }
     }
 
     /// Compares a new version with its context. Added items are no longer removed; omitted items become removed on
     /// acknowledgement. If `op` is `None`, the write is never acknowledged. Returns the number of added items.
-    pub fn on_version_created(&mut self, key: KeyId, op: Option<OpId>, version: &Version, context: &Siblings) -> u32 {
+    pub(super) fn on_version_created(
+        &mut self,
+        key: KeyId,
+        op: Option<OpId>,
+        version: &Version,
+        context: &Siblings,
+    ) -> u32 {
         if !matches!(version.value(), Value::Set(_)) {
             return 0;
         }
@@ -135,12 +141,12 @@ impl RemovedItems {
 
     /// Records an item dropped by the merge preceding `write`. No client meant to remove the item, so its return is not
     /// a resurrection.
-    pub fn on_dropped_by_merge(&mut self, write: OpId, item: u32) {
+    pub(super) fn on_dropped_by_merge(&mut self, write: OpId, item: u32) {
         self.dropped.entry(write).or_default().insert(item);
     }
 
     /// Returns the items that a completed operation removes if acknowledged.
-    pub fn take_pending_removals(&mut self, op: OpId) -> Vec<u32> {
+    pub(super) fn take_pending_removals(&mut self, op: OpId) -> Vec<u32> {
         let mut removals = self.pending.remove(&op).unwrap_or_default();
         if !self.dropped.is_empty()
             && let Some(dropped) = self.dropped.remove(&op)
@@ -151,7 +157,7 @@ impl RemovedItems {
     }
 
     /// Records acknowledged removals.
-    pub fn on_removals_acked(&mut self, now: SimTime, key: KeyId, removals: Vec<u32>) {
+    pub(super) fn on_removals_acked(&mut self, now: SimTime, key: KeyId, removals: Vec<u32>) {
         for item in removals {
             if self.removed[0].count == self.capacity {
                 self.removed.swap(0, 1);
@@ -168,7 +174,7 @@ impl RemovedItems {
     /// Counts the items in `read` that were removed before it was sent. Each resurrection counts once. `reconciled`
     /// returns the result of reconciling all the key's replicas and hints.
     #[inline]
-    pub fn count_resurrected(
+    pub(super) fn count_resurrected(
         &mut self,
         key: KeyId,
         sent_at: SimTime,
@@ -183,7 +189,7 @@ impl RemovedItems {
     }
 
     /// Counts items returned only by stale reads that are resurrected cluster-wide at the end.
-    pub fn count_final_resurrections(&mut self, reconciled: &dyn Fn(KeyId) -> Siblings) {
+    pub(super) fn count_final_resurrections(&mut self, reconciled: &dyn Fn(KeyId) -> Siblings) {
         for generation in 0..self.removed.len() {
             for (key, item) in std::mem::take(&mut self.removed[generation].stale_reads) {
                 let is_unresolved = self.removed[generation].get(key, item).is_some_and(|removal| removal.is_counted);

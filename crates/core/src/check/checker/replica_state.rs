@@ -22,7 +22,7 @@ pub(super) struct DiskView<'a>(pub Option<Inspector<'a>>);
 impl<'a> DiskView<'a> {
     /// Returns the versions that would survive a crash of `node`.
     #[inline(always)]
-    pub fn durable_versions(self, node: NodeId, key: KeyId, stored: &'a [Version]) -> &'a [Version] {
+    pub(super) fn durable_versions(self, node: NodeId, key: KeyId, stored: &'a [Version]) -> &'a [Version] {
         self.0.and_then(|nodes| nodes.node(node).undone_by_crash(key)).unwrap_or(stored)
     }
 }
@@ -50,19 +50,19 @@ pub(super) struct KeyReplicas {
 impl KeyReplicas {
     /// Returns each holder's versions.
     #[inline(always)]
-    pub fn version_sets(&self) -> impl Iterator<Item = &[Version]> {
+    pub(super) fn version_sets(&self) -> impl Iterator<Item = &[Version]> {
         self.holders.iter().map(|holder| holder.siblings.versions())
     }
 
     /// Returns the first N nodes of the preference list, unordered.
     #[inline(always)]
-    pub fn owners(&self) -> impl Iterator<Item = &Holder> {
+    pub(super) fn owners(&self) -> impl Iterator<Item = &Holder> {
         self.holders.iter().filter(|holder| holder.is_owner)
     }
 
     /// Replaces a node's versions and returns the previous ones.
     #[inline(always)]
-    pub fn replace_versions(&mut self, node: NodeId, siblings: Siblings) -> Siblings {
+    pub(super) fn replace_versions(&mut self, node: NodeId, siblings: Siblings) -> Siblings {
         self.has_kept_coverage = false;
         match self.holders.iter_mut().find(|holder| holder.node == node) {
             Some(holder) => std::mem::replace(&mut holder.siblings, siblings),
@@ -147,26 +147,26 @@ pub(super) struct ReplicaTracker {
 }
 
 impl ReplicaTracker {
-    pub fn new(config: &RunConfig) -> ReplicaTracker {
+    pub(super) fn new(config: &RunConfig) -> ReplicaTracker {
         ReplicaTracker { has_static_membership: config.has_static_placement(), ..ReplicaTracker::default() }
     }
 
     /// Sets the values that the run starts with.
-    pub fn set_initial_values(&mut self, initial: Option<Rc<InitialValues>>) {
+    pub(super) fn set_initial_values(&mut self, initial: Option<Rc<InitialValues>>) {
         self.layout.initial = initial;
     }
 
-    pub fn initial_values(&self) -> Option<&Rc<InitialValues>> {
+    pub(super) fn initial_values(&self) -> Option<&Rc<InitialValues>> {
         self.layout.initial.as_ref()
     }
 
-    pub fn key_count(&self) -> u32 {
+    pub(super) fn key_count(&self) -> u32 {
         self.layout.segments.len() as u32
     }
 
     /// Registers keys created since the last call.
     #[inline(always)]
-    pub fn register_new_keys(&mut self, keys: &Directory) {
+    pub(super) fn register_new_keys(&mut self, keys: &Directory) {
         if self.key_count() < keys.len() {
             self.add_keys(keys);
         }
@@ -178,16 +178,16 @@ impl ReplicaTracker {
     }
 
     /// Returns the first N nodes of the preference list.
-    pub fn owners(&self, key: KeyId) -> &[NodeId] {
+    pub(super) fn owners(&self, key: KeyId) -> &[NodeId] {
         self.layout.owners(key)
     }
 
-    pub fn placement(&self) -> Option<&Rc<Placement>> {
+    pub(super) fn placement(&self) -> Option<&Rc<Placement>> {
         self.layout.placement.as_ref()
     }
 
     /// Switches to `placement`, and returns the keys whose owners changed, sorted.
-    pub fn set_placement(&mut self, placement: &Rc<Placement>, keys: &Directory) -> Vec<KeyId> {
+    pub(super) fn set_placement(&mut self, placement: &Rc<Placement>, keys: &Directory) -> Vec<KeyId> {
         let previous = self.layout.placement.replace(Rc::clone(placement));
         if previous.as_ref().is_none_or(|previous| Rc::ptr_eq(&previous.ring, &placement.ring)) {
             return Vec::new();
@@ -207,7 +207,7 @@ impl ReplicaTracker {
     }
 
     /// Returns the sorted keys owned by `node` whose replicas may differ.
-    pub fn possibly_divergent_keys_at(&self, node: NodeId, keys: &Directory) -> Vec<KeyId> {
+    pub(super) fn possibly_divergent_keys_at(&self, node: NodeId, keys: &Directory) -> Vec<KeyId> {
         let mut result = self.keys.keys_where(|_, key_replicas| key_replicas.owners().any(|owner| owner.node == node));
         let moved = self.moved.iter().filter(|&&segment| owners_in(&self.layout.placement, segment).contains(&node));
         result.extend(moved.flat_map(|&segment| keys.keys_of(segment)));
@@ -215,7 +215,7 @@ impl ReplicaTracker {
     }
 
     /// Returns the sorted keys whose versions may differ among their owners on `ring`, regardless of the tracked state.
-    pub fn possibly_divergent_keys(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
+    pub(super) fn possibly_divergent_keys(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
         let tables = nodes.iter().map(|node| (node.id(), node.table()));
         match self.initial_values() {
             Some(values) => values.possibly_divergent_keys(tables, ring, nodes.keys),
@@ -224,18 +224,18 @@ impl ReplicaTracker {
     }
 
     #[inline(always)]
-    pub fn key_mut(&mut self, key: KeyId) -> &mut KeyReplicas {
+    pub(super) fn key_mut(&mut self, key: KeyId) -> &mut KeyReplicas {
         let layout = &self.layout;
         self.keys.get_or_insert_with(key, move || layout.initial_replicas(key))
     }
 
     /// Returns the sorted keys with vulnerable writes.
-    pub fn vulnerable_keys(&self) -> Vec<KeyId> {
+    pub(super) fn vulnerable_keys(&self) -> Vec<KeyId> {
         self.keys.keys_where(|_, key_replicas| !key_replicas.vulnerable_chains.is_empty())
     }
 
     /// Returns the sorted keys whose versions on `node` differ from the tracked state.
-    pub fn changed_keys(&self, node: NodeInspector<'_>) -> Vec<KeyId> {
+    pub(super) fn changed_keys(&self, node: NodeInspector<'_>) -> Vec<KeyId> {
         let is_this_node = |holder: &Holder| holder.node == node.id();
         let mut keys = self.keys.keys_where(|_, key_replicas| key_replicas.holders.iter().any(is_this_node));
         let preloaded =
@@ -246,7 +246,7 @@ impl ReplicaTracker {
     }
 
     /// Returns each node's versions of a key, without allocating state for untouched keys.
-    pub fn holders(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
+    pub(super) fn holders(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
         let (tracked, (initial_value, nodes)) = match self.keys.get(key) {
             Some(key_replicas) => (&key_replicas.holders[..], Default::default()),
             None => (&[][..], self.layout.initial_value(key)),
@@ -258,22 +258,22 @@ impl ReplicaTracker {
     }
 
     /// Returns whether a non-owner may store the key, or any node a hint for it.
-    pub fn has_non_owner_copies(&self, key: KeyId) -> bool {
+    pub(super) fn has_non_owner_copies(&self, key: KeyId) -> bool {
         let holders = self.keys.get(key).map_or(&[][..], |key_replicas| &key_replicas.holders);
         holders.iter().any(|holder| !holder.is_owner) || self.hints.get(key).is_some()
     }
 
     /// Returns the key's versions on all replicas, excluding hints.
-    pub fn stored_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub(super) fn stored_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.holders(key).flat_map(|(_, stored)| stored)
     }
 
-    pub fn versions_at(&self, key: KeyId, node: NodeId) -> &[Version] {
+    pub(super) fn versions_at(&self, key: KeyId, node: NodeId) -> &[Version] {
         self.holders(key).find(|(holder, _)| *holder == node).map_or(&[], |(_, stored)| stored)
     }
 
     /// Refreshes a stand-in's hints for a key, and returns the previous ones.
-    pub fn set_hints(&mut self, key: KeyId, stand_in: NodeInspector<'_>) -> HintedVersions {
+    pub(super) fn set_hints(&mut self, key: KeyId, stand_in: NodeInspector<'_>) -> HintedVersions {
         std::mem::replace(self.hints_at(key, stand_in.id()), stand_in.hints().of_key(key).cloned().collect())
     }
 
@@ -287,18 +287,22 @@ impl ReplicaTracker {
     }
 
     /// Returns the key's pending hints by stand-in.
-    pub fn hints(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
+    pub(super) fn hints(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
         self.hints.get(key).map_or(&[][..], |by_stand_in| by_stand_in).iter().map(|(node, hints)| (*node, &hints[..]))
     }
 
     /// Returns the keys that `stand_in` has hints for.
-    pub fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
+    pub(super) fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
         self.hints
             .keys_where(|_, by_stand_in| by_stand_in.iter().any(|(node, hints)| *node == stand_in && !hints.is_empty()))
     }
 
     /// Returns the key's versions, including hints, on nodes matching `include_node`.
-    pub fn all_versions(&self, key: KeyId, include_node: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
+    pub(super) fn all_versions(
+        &self,
+        key: KeyId,
+        include_node: impl Fn(NodeId) -> bool,
+    ) -> impl Iterator<Item = &Version> {
         self.holders(key)
             .chain(self.hints(key))
             .filter(move |(node, _)| include_node(*node))
@@ -306,13 +310,13 @@ impl ReplicaTracker {
     }
 
     /// Returns the result of reconciling all the key's replicas and hints.
-    pub fn reconciled(&self, key: KeyId, scheme: Scheme) -> Siblings {
+    pub(super) fn reconciled(&self, key: KeyId, scheme: Scheme) -> Siblings {
         reconcile(scheme, self.all_versions(key, |_| true).map(std::slice::from_ref))
     }
 
     /// Returns the key's versions on all nodes. Reads `active_node` directly, since mid-step it may have unreported
     /// changes.
-    pub fn all_current_versions<'v>(
+    pub(super) fn all_current_versions<'v>(
         &'v self,
         key: KeyId,
         active_node: Option<NodeInspector<'v>>,
@@ -326,7 +330,7 @@ impl ReplicaTracker {
 
     /// Reloads the versions of `tracked_keys`, and all hints, from the nodes. Clears the tracked versions of other
     /// keys.
-    pub fn reload_from_nodes(&mut self, nodes: Inspector<'_>, tracked_keys: &KeyMap<impl Sized>) {
+    pub(super) fn reload_from_nodes(&mut self, nodes: Inspector<'_>, tracked_keys: &KeyMap<impl Sized>) {
         tracked_keys.iter().for_each(|(key, _)| _ = self.key_mut(key));
         for key_replicas in self.keys.values_mut() {
             for holder in &mut key_replicas.holders {

@@ -58,7 +58,7 @@ impl Divergence {
         }
     }
 
-    pub fn track_measurement_window(&mut self, now: SimTime, observation: &Observation<'_>) {
+    pub(super) fn track_measurement_window(&mut self, now: SimTime, observation: &Observation<'_>) {
         match observation {
             Observation::WindowOpens { window: 0, .. } => self.measurement_window = [(now, self.integral(now)); 2],
             Observation::WindowCloses { window: 0, .. } => self.measurement_window[1] = (now, self.integral(now)),
@@ -67,7 +67,7 @@ impl Divergence {
     }
 
     /// Returns the mean over the `all` window. An idle `settle` period would dilute a whole-run mean.
-    pub fn mean(&self) -> f64 {
+    pub(super) fn mean(&self) -> f64 {
         let [(from, before), (to, after)] = self.measurement_window;
         (after - before) as f64 / to.since(from).0.max(1) as f64
     }

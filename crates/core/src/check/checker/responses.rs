@@ -24,7 +24,7 @@ pub(super) struct ReplicaResponses {
 }
 
 impl ReplicaResponses {
-    pub fn record(&mut self, replica: NodeId, coordinator: NodeId, request_key: RequestKey) {
+    pub(super) fn record(&mut self, replica: NodeId, coordinator: NodeId, request_key: RequestKey) {
         let op = request_key.0;
         let (last, responses) =
             entry_of(&mut self.last, op.session().index()).get_or_insert_with(|| (op, SmallVec::new()));

@@ -31,7 +31,7 @@ pub(super) struct RingForkDetector {
 
 impl RingForkDetector {
     /// Records the placement that a node derives from its `view`.
-    pub fn on_placement_changed(&mut self, placement: &Placement, view: &View, joins: JoinMode) {
+    pub(super) fn on_placement_changed(&mut self, placement: &Placement, view: &View, joins: JoinMode) {
         let in_force = &placement.in_force;
         let has_extra_change =
             |left: &[u32], right: &[u32]| left.iter().any(|change| right.binary_search(change).is_err());
@@ -60,7 +60,12 @@ impl RingForkDetector {
     }
 
     /// Ends the fork if all running members share one view, and returns whether it did.
-    pub fn try_resolve(&mut self, placement: &Placement, nodes: Inspector<'_>, is_up: impl Fn(NodeId) -> bool) -> bool {
+    pub(super) fn try_resolve(
+        &mut self,
+        placement: &Placement,
+        nodes: Inspector<'_>,
+        is_up: impl Fn(NodeId) -> bool,
+    ) -> bool {
         let members = placement.ring.members().iter().filter(|member| is_up(**member));
         let mut views = members.map(|member| nodes.node(*member).view().hash());
         let is_resolved = self.is_forked && views.next().is_some_and(|first| views.all(|view| view == first));

@@ -37,7 +37,11 @@ impl KeyHistory {
     /// Records previously read versions that a new read missed. Returns one that was read by `read_started_at`, since
     /// concurrent reads do not constrain the new one.
     #[cold]
-    pub fn record_missed(&mut self, read_started_at: Turn, is_missed: &dyn Fn(&Version) -> bool) -> Option<Version> {
+    pub(super) fn record_missed(
+        &mut self,
+        read_started_at: Turn,
+        is_missed: &dyn Fn(&Version) -> bool,
+    ) -> Option<Version> {
         let mut missed = self.missed.take().unwrap_or_default();
         missed.extend(self.last_read.iter().map(|version| (version.clone(), self.read_at)));
         missed.retain(|(version, _)| is_missed(version));
@@ -50,7 +54,7 @@ impl KeyHistory {
 
     /// Returns the versions to prefetch. Skips `last_acked`, which nearly always equals `last_write`.
     #[inline(always)]
-    pub fn versions(&self) -> impl Iterator<Item = &Version> {
+    pub(super) fn versions(&self) -> impl Iterator<Item = &Version> {
         self.last_write.iter().chain(self.last_read.versions())
     }
 }
@@ -89,12 +93,12 @@ pub(super) struct HistoryCache {
 }
 
 impl HistoryCache {
-    pub fn new(capacity: usize) -> HistoryCache {
+    pub(super) fn new(capacity: usize) -> HistoryCache {
         HistoryCache { capacity: capacity.min(GENERATION_CAPACITY), ..HistoryCache::default() }
     }
 
     #[inline(always)]
-    pub fn get_or_default(&mut self, session: SessionId, key: KeyId) -> &mut KeyHistory {
+    pub(super) fn get_or_default(&mut self, session: SessionId, key: KeyId) -> &mut KeyHistory {
         let last_used = self.last_used.get(session.index()).map_or(0, |&index| index as usize);
         let current = &self.entries[0];
         let is_last_used =
@@ -105,13 +109,13 @@ impl HistoryCache {
 
     /// Prefetches the slots for `hash`.
     #[inline(always)]
-    pub fn prefetch(&self, hash: u64) {
+    pub(super) fn prefetch(&self, hash: u64) {
         prefetch_entry(&self.slots, self.wrap(hash as usize));
     }
 
     /// Returns the likely entry for `hash` without probing. Only suitable for prefetching.
     #[inline(always)]
-    pub fn likely_entry(&self, hash: u64) -> Option<&((SessionId, KeyId), KeyHistory)> {
+    pub(super) fn likely_entry(&self, hash: u64) -> Option<&((SessionId, KeyId), KeyHistory)> {
         let slots = self.slots.get(self.wrap(hash as usize))?;
         let generation = slots.iter().position(|slot| slot & !INDEX_MASK == tag(hash))?;
         self.entries[generation].get(((slots[generation] & INDEX_MASK) as usize).checked_sub(1)?)

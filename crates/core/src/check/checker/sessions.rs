@@ -51,7 +51,7 @@ pub(super) struct Sessions {
 
 impl Sessions {
     /// Creates the state of sessions that remembers at most `capacity` events of each kind per generation.
-    pub fn new(capacity: usize) -> Sessions {
+    pub(super) fn new(capacity: usize) -> Sessions {
         Sessions {
             history: HistoryCache::new(capacity),
             abandoned_per_generation: capacity,
@@ -62,12 +62,12 @@ impl Sessions {
     }
 
     /// Counts in-flight operations, including both updates and their parts.
-    pub fn in_flight_count(&self) -> i64 {
+    pub(super) fn in_flight_count(&self) -> i64 {
         self.in_flight.count() as i64 + self.updates_in_flight
     }
 
     /// Records that a failed write became visible. Returns its stats scope, unless already counted.
-    pub fn record_phantom_write(&mut self, write: &WriteRecord) -> Option<(u64, GroupId)> {
+    pub(super) fn record_phantom_write(&mut self, write: &WriteRecord) -> Option<(u64, GroupId)> {
         let scope = write.extras.as_ref()?.stats_scope?;
         let is_new = self.phantoms.iter().all(|counted| counted.get(&write.op).is_none());
         self.phantoms[0].insert(write.op, ());
@@ -75,12 +75,12 @@ impl Sessions {
     }
 
     /// Returns whether a write was abandoned and has not become visible.
-    pub fn is_unsettled(&self, op: OpId) -> bool {
+    pub(super) fn is_unsettled(&self, op: OpId) -> bool {
         self.abandoned.iter().any(|generation| generation.get(&op).is_some())
             && self.phantoms.iter().all(|counted| counted.get(&op).is_none())
     }
 
-    pub fn record_abandoned(&mut self, op: OpId, operation: InFlightOp) {
+    pub(super) fn record_abandoned(&mut self, op: OpId, operation: InFlightOp) {
         if self.abandoned[0].len() >= self.abandoned_per_generation {
             self.abandoned.swap(0, 1);
             self.abandoned[0].clear();
@@ -91,7 +91,7 @@ impl Sessions {
     }
 
     /// Records that a client was told an attempt had no effect.
-    pub fn record_refusal(&mut self, op: OpId, attempt: u16) {
+    pub(super) fn record_refusal(&mut self, op: OpId, attempt: u16) {
         if self.refused.insert((op, attempt)) {
             self.refusal_queue.push_back((op, attempt));
             if self.refusal_queue.len() > self.max_refusals

@@ -19,7 +19,7 @@ pub(super) struct ShortRings {
 
 impl ShortRings {
     /// Records the ring that a node, or the coordinator inside a client, has adopted.
-    pub fn on_ring_adopted(&mut self, now: SimTime, node: NodeId, ring: &Ring) {
+    pub(super) fn on_ring_adopted(&mut self, now: SimTime, node: NodeId, ring: &Ring) {
         if let Some(size) = self.sizes.remove(&node) {
             self.replaced_at.insert((node, size), now);
         }
@@ -31,7 +31,7 @@ impl ShortRings {
     }
 
     /// Records that `coordinator` has failed an attempt of an operation that began at `started_at`.
-    pub fn on_attempt_failed(&mut self, coordinator: NodeId, op: OpId, started_at: SimTime) {
+    pub(super) fn on_attempt_failed(&mut self, coordinator: NodeId, op: OpId, started_at: SimTime) {
         let replaced = self.replaced_at.range((coordinator, 0)..=(coordinator, usize::MAX));
         let earlier = replaced.filter(|(_, at)| **at >= started_at).map(|((_, size), _)| size);
         if let Some(&size) = earlier.chain(self.sizes.get(&coordinator)).chain(self.failed.get(&op)).min() {
@@ -41,7 +41,7 @@ impl ShortRings {
 
     /// Returns the size of the shortest short ring with which a coordinator has failed an operation that has now ended.
     #[inline(always)]
-    pub fn on_operation_ended(&mut self, op: OpId) -> Option<usize> {
+    pub(super) fn on_operation_ended(&mut self, op: OpId) -> Option<usize> {
         if self.failed.is_empty() { None } else { self.failed.remove(&op) }
     }
 }

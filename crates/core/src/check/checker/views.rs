@@ -22,7 +22,7 @@ pub(super) struct KnownViews {
 }
 
 impl KnownViews {
-    pub fn new(config: &RunConfig) -> KnownViews {
+    pub(super) fn new(config: &RunConfig) -> KnownViews {
         let nodes = config.node_names.len();
         KnownViews {
             views: vec![View::empty(); nodes],
@@ -32,7 +32,7 @@ impl KnownViews {
     }
 
     /// Forgets the peer incarnation numbers that a crashed node had seen. Its view and its own number survive.
-    pub fn on_crash(&mut self, node: NodeId) {
+    pub(super) fn on_crash(&mut self, node: NodeId) {
         self.peer_incarnations.retain(|(observer, _)| *observer != node);
     }
 }

@@ -72,7 +72,7 @@ impl WriteChain {
         self.may_be_purged = true;
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &VulnerableWrite> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &VulnerableWrite> {
         std::iter::once(&self.first).chain(&self.rest)
     }
 }

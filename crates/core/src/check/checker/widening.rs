@@ -41,18 +41,18 @@ pub(super) struct WideningTracker {
 }
 
 impl WideningTracker {
-    pub fn record_initial_value(&mut self, key: KeyId, version: &Version) {
+    pub(super) fn record_initial_value(&mut self, key: KeyId, version: &Version) {
         let key = self.keys.entry(key).or_default();
         key.has_initial_value = true;
         key.write_numbers.insert(version.write(), 0);
     }
 
-    pub fn on_started(&mut self, now: SimTime, op: OpId) {
+    pub(super) fn on_started(&mut self, now: SimTime, op: OpId) {
         self.started_at.insert(op, now);
     }
 
     /// Adds a newly coordinated write to the history.
-    pub fn on_version_created(&mut self, now: SimTime, key: KeyId, op: OpId, version: &Version) {
+    pub(super) fn on_version_created(&mut self, now: SimTime, key: KeyId, op: OpId, version: &Version) {
         let started_at = self.started_at.get(&op).copied().unwrap_or(now);
         let key = self.keys.entry(key).or_default();
         key.was_deleted |= version.is_tombstone();
@@ -70,7 +70,7 @@ impl WideningTracker {
         key.history.push(Operation::open(started_at.0, RegisterCall::Write(Some(number))));
     }
 
-    pub fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
+    pub(super) fn on_finished(&mut self, now: SimTime, finished: &FinishedOperation<'_>) {
         let is_read = finished.kind == OpKind::Get;
         let started_at = if is_read { self.started_at.remove(&finished.op) } else { None };
         if finished.outcome != Outcome::Ok {
@@ -93,7 +93,7 @@ impl WideningTracker {
 
     /// Returns the least widening of each accessed key, in nanoseconds. Skips keys with a read of a never-written
     /// value, which another property reports.
-    pub fn finish(self) -> DurationStats<9> {
+    pub(super) fn finish(self) -> DurationStats<9> {
         let mut stats = DurationStats::default();
         for key in self.keys.into_values().filter(|key| !key.history.is_empty()) {
             if let Widening::Enough(least) = least_widening(key.has_initial_value.then_some(0), &key.history) {

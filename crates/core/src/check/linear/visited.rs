@@ -26,7 +26,7 @@ pub(super) struct VisitedSet {
 
 impl VisitedSet {
     /// Creates an empty table for bit sets of `width` words.
-    pub fn new(width: usize) -> VisitedSet {
+    pub(super) fn new(width: usize) -> VisitedSet {
         VisitedSet {
             slots: vec![(0, NONE); 64],
             used: 0,
@@ -41,7 +41,7 @@ impl VisitedSet {
     ///
     /// Returns `false` if it was already visited with a subset of `open`. Open operations are optional, so having
     /// placed fewer of them allows every continuation.
-    pub fn insert(&mut self, configuration: &impl Hash, open: &[u64]) -> bool {
+    pub(super) fn insert(&mut self, configuration: &impl Hash, open: &[u64]) -> bool {
         let fingerprint = self.buffer.fingerprint(configuration);
         if self.used * 2 >= self.slots.len() {
             self.grow();

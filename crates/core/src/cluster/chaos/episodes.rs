@@ -64,7 +64,7 @@ pub(super) enum Role {
 }
 
 impl PlannedFault {
-    pub fn end(&self) -> SimTime {
+    pub(super) fn end(&self) -> SimTime {
         self.start + self.duration
     }
 }

@@ -14,13 +14,13 @@ pub(super) struct Outages {
 }
 
 impl Outages {
-    pub fn insert(&mut self, node: NodeId, from: SimTime, to: SimTime) {
+    pub(super) fn insert(&mut self, node: NodeId, from: SimTime, to: SimTime) {
         let longest = to.since(from).0.checked_next_power_of_two().unwrap_or(u64::MAX);
         self.by_duration.entry(longest).or_default().insert((from, to, node));
     }
 
     /// Returns the node, start and end of the outages that overlap an interval. All intervals include both ends.
-    pub fn overlapping(&self, from: SimTime, to: SimTime) -> impl Iterator<Item = (NodeId, SimTime, SimTime)> {
+    pub(super) fn overlapping(&self, from: SimTime, to: SimTime) -> impl Iterator<Item = (NodeId, SimTime, SimTime)> {
         let candidates = self.by_duration.iter().flat_map(move |(longest, outages)| {
             let earliest = (SimTime(from.0.saturating_sub(*longest)), SimTime::ZERO, NodeId(0));
             outages.range(earliest..).take_while(move |(since, ..)| *since <= to)

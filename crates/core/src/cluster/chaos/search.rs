@@ -46,7 +46,7 @@ pub(super) struct Plan {
 
 impl Plan {
     /// Returns the plan of a run without a search, which follows the configuration exactly.
-    pub fn configured(config: &ChaosConfig, seed: u64) -> Plan {
+    pub(super) fn configured(config: &ChaosConfig, seed: u64) -> Plan {
         let is_present = |class: &Class| class.stream(seed).chance(config.present);
         Plan { independent: config.enabled_classes().filter(is_present).collect(), episodes: Vec::new() }
     }

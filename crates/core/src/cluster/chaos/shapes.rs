@@ -41,7 +41,7 @@ impl Shape {
 ///
 /// # Panics
 /// If there are too few nodes for the shape; see [`Shape::fits`].
-pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<PartitionSpec> {
+pub(super) fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<PartitionSpec> {
     assert!(shape.fits(nodes.len()), "{} nodes are too few for {shape:?}", nodes.len());
     match shape {
         Shape::Halves => {
@@ -73,7 +73,7 @@ pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<PartitionSpec> {
 }
 
 /// Returns the cut that separates `isolated` from the rest of `nodes`, or `None` if either side would be empty.
-pub fn isolate(isolated: &[NodeId], nodes: &[NodeId]) -> Option<Vec<PartitionSpec>> {
+pub(super) fn isolate(isolated: &[NodeId], nodes: &[NodeId]) -> Option<Vec<PartitionSpec>> {
     let (inside, outside): (Vec<NodeId>, Vec<NodeId>) = nodes.iter().partition(|node| isolated.contains(node));
     if inside.is_empty() || outside.is_empty() {
         return None;

@@ -7,7 +7,7 @@ use crate::kernel::time::SimTime;
 use super::Clients;
 
 impl Clients {
-    pub fn activities(
+    pub(crate) fn activities(
         &self,
         config: &RunConfig,
         load_ended_at: SimTime,

@@ -31,7 +31,7 @@ impl Clients {
 
     /// Closes the window at the first fault, moving the outstanding operations it excludes to `during`.
     #[cold]
-    pub fn finalize_before_window(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn finalize_before_window(&mut self, env: &mut Environment<'_>) {
         // Several faults may begin in the same instant.
         if env.before_window_mask == 0 {
             return;

@@ -25,7 +25,7 @@ pub(super) struct LevelChooser {
 }
 
 impl LevelChooser {
-    pub fn new(config: &LevelPolicyConfig, group: GroupId, seed: u64) -> LevelChooser {
+    pub(super) fn new(config: &LevelPolicyConfig, group: GroupId, seed: u64) -> LevelChooser {
         let policy = config.policy.instantiate(Stream::new(seed, Purpose::Levels, group.0.into()));
         LevelChooser { config: config.clone(), policy, outstanding: Map::default() }
     }

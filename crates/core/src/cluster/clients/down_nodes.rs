@@ -18,20 +18,20 @@ pub(super) struct DownNodes {
 }
 
 impl DownNodes {
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.nodes.is_empty()
     }
 
-    pub fn contains(&self, pool: PoolId, node: NodeId) -> bool {
+    pub(super) fn contains(&self, pool: PoolId, node: NodeId) -> bool {
         self.nodes.contains_key(&(pool, node))
     }
 
-    pub fn insert(&mut self, pool: PoolId, node: NodeId, next_attempt_at: SimTime) {
+    pub(super) fn insert(&mut self, pool: PoolId, node: NodeId, next_attempt_at: SimTime) {
         self.nodes.entry((pool, node)).or_insert(next_attempt_at);
     }
 
     /// Runs the reconnection attempts that are due, and returns whether any succeeded.
-    pub fn reconnect(
+    pub(super) fn reconnect(
         &mut self,
         pool: PoolId,
         now: SimTime,

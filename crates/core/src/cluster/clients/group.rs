@@ -46,7 +46,7 @@ pub(super) struct GroupRuntime {
 }
 
 impl GroupRuntime {
-    pub fn new(config: &GroupConfig, id: GroupId, seed: u64) -> GroupRuntime {
+    pub(super) fn new(config: &GroupConfig, id: GroupId, seed: u64) -> GroupRuntime {
         let writes_without_read = |kind: &OperationKind| {
             matches!(kind, OperationKind::Put | OperationKind::Delete | OperationKind::WriteThenRead)
         };
@@ -80,43 +80,43 @@ impl GroupRuntime {
     }
 
     /// Advances to the next arrival of an open-loop group or a trace, and returns its time.
-    pub fn next_arrival(&mut self) -> Option<SimTime> {
+    pub(super) fn next_arrival(&mut self) -> Option<SimTime> {
         self.next = self.arrivals.next();
         self.next.as_ref().map(|arrival| arrival.at)
     }
 
     /// Returns the lock that a session's operations must acquire.
-    pub fn lock(&mut self, session: SessionId) -> &mut OperationLock {
+    pub(super) fn lock(&mut self, session: SessionId) -> &mut OperationLock {
         let index = if self.locks.len() > 1 { session.0 - self.first_session.0 } else { 0 };
         &mut self.locks[index as usize]
     }
 
-    pub fn record_lock_wait(&mut self, wait: Span) {
+    pub(super) fn record_lock_wait(&mut self, wait: Span) {
         self.lock_waits = (self.lock_waits.0 + u64::from(wait > Span::ZERO), self.lock_waits.1 + wait);
     }
 
     /// Takes the arrival that [`GroupRuntime::next_arrival`] scheduled for `now`. Returns `None` if a load change has
     /// moved or cancelled it.
-    pub fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<DueOperation> {
+    pub(super) fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<DueOperation> {
         let ScheduledArrival { at, session_index, trace_row, .. } = self.next.take_if(|next| next.at == now)?;
         self.last_arrived_at = Some(at);
         Some(DueOperation { session: SessionId(self.first_session.0 + session_index), due_at: at, trace_row, windows })
     }
 
-    pub fn cancel_arrival(&mut self) {
+    pub(super) fn cancel_arrival(&mut self) {
         self.next = None;
     }
 
     /// Sets the arrival rate of an open-loop group to `factor` times its configured rate. Returns the new time of the
     /// next arrival.
-    pub fn set_rate_factor(&mut self, config: &GroupConfig, now: SimTime, factor: f64) -> Option<SimTime> {
+    pub(super) fn set_rate_factor(&mut self, config: &GroupConfig, now: SimTime, factor: f64) -> Option<SimTime> {
         let Arrival::Open { rate, phases, .. } = &config.arrival else { return None };
         self.arrivals.change_rate(rate * factor, phases, now, self.next.take());
         self.next_arrival()
     }
 
     /// Returns the operations waiting for a lock.
-    pub fn waiting(&self) -> impl Iterator<Item = DueOperation> {
+    pub(super) fn waiting(&self) -> impl Iterator<Item = DueOperation> {
         let queues = self
             .locks
             .iter()
@@ -124,7 +124,7 @@ impl GroupRuntime {
         queues.flatten().copied()
     }
 
-    pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut DueOperation> {
+    pub(super) fn waiting_mut(&mut self) -> impl Iterator<Item = &mut DueOperation> {
         self.locks
             .iter_mut()
             .filter_map(|lock| if let OperationLock::Held(waiting) = lock { Some(waiting) } else { None })
@@ -144,7 +144,7 @@ pub(super) enum OperationLock {
 
 impl OperationLock {
     /// Tries to acquire the lock, and returns whether the operation may begin now. Otherwise the operation is queued.
-    pub fn acquire_or_enqueue(&mut self, due: DueOperation) -> bool {
+    pub(super) fn acquire_or_enqueue(&mut self, due: DueOperation) -> bool {
         match self {
             OperationLock::Disabled => {}
             OperationLock::Free => *self = OperationLock::Held(VecDeque::new()),
@@ -158,7 +158,7 @@ impl OperationLock {
 
     /// Passes the lock to the operation that has waited longest, and returns that operation. Frees the lock if none
     /// waits.
-    pub fn release(&mut self) -> Option<DueOperation> {
+    pub(super) fn release(&mut self) -> Option<DueOperation> {
         let OperationLock::Held(waiting) = self else { return None };
         let next = waiting.pop_front();
         if next.is_none() {

@@ -19,7 +19,7 @@ const HOT_KEY_DRAW_INDEX: u64 = 1 << 40;
 impl Clients {
     /// Applies a new load from now on, and reschedules the arrivals of open-loop groups. `None` restores the scenario's
     /// normal load.
-    pub fn set_load(&mut self, env: &mut Environment<'_>, load: Option<Load>) {
+    pub(crate) fn set_load(&mut self, env: &mut Environment<'_>, load: Option<Load>) {
         let factor = |load: Option<Load>| load.map_or(1.0, |load| load.factor);
         let old_factor = factor(self.load);
         let new_factor = factor(load);
@@ -35,7 +35,7 @@ impl Clients {
     }
 
     /// Stops the arrival of new operations. Operations in progress continue.
-    pub fn stop(&mut self, env: &Environment<'_>) {
+    pub(crate) fn stop(&mut self, env: &Environment<'_>) {
         self.stop_at = env.now;
         self.groups.iter_mut().for_each(super::GroupRuntime::cancel_arrival);
     }

@@ -93,7 +93,7 @@ pub(super) struct Clients {
 impl Clients {
     /// Creates the clients of a run. Stale reads are tracked only if operations are observed or the run has scripted
     /// clients.
-    pub fn new(config: &RunConfig, initial_values: Rc<InitialValues>, is_observed: bool) -> Clients {
+    pub(super) fn new(config: &RunConfig, initial_values: Rc<InitialValues>, is_observed: bool) -> Clients {
         let session_cache = SessionCache::new(Some(initial_values), config.texts.len() as u32);
         let staleness = if is_observed || !config.scripted.is_empty() {
             let mut staleness = Staleness::of(&config.node.versioning, config.remembered_events);
@@ -124,7 +124,7 @@ impl Clients {
     }
 
     /// Schedules the first operation of each closed-loop session, and the first arrival of every other group.
-    pub fn schedule_initial_events(&mut self, env: &mut Environment<'_>) {
+    pub(super) fn schedule_initial_events(&mut self, env: &mut Environment<'_>) {
         self.prefetcher = KeyPrefetcher::new(env);
         self.has_merge_hooks |= env.interest.merges;
         for (group_index, group) in env.config.groups.iter().enumerate() {
@@ -149,7 +149,7 @@ impl Clients {
         }
     }
 
-    pub fn on_arrival(&mut self, env: &mut Environment<'_>, script: &mut Script, id: GroupId) {
+    pub(super) fn on_arrival(&mut self, env: &mut Environment<'_>, script: &mut Script, id: GroupId) {
         let Some(due) = self.groups[id.index()].take_arrival(env.now, script.windows.open_mask()) else { return };
         env.record_in_digest(u64::from(due.session.0), 0, 7 << 56);
         self.schedule_arrival(env, id);
@@ -157,7 +157,7 @@ impl Clients {
     }
 
     /// Begins the next operation of a closed-loop session, unless clients have been stopped.
-    pub fn on_session_ready(&mut self, env: &mut Environment<'_>, script: &mut Script, session: SessionId) {
+    pub(super) fn on_session_ready(&mut self, env: &mut Environment<'_>, script: &mut Script, session: SessionId) {
         if env.now >= self.stop_at {
             return;
         }
@@ -254,7 +254,13 @@ impl Clients {
     }
 
     /// Begins the operation described by a script step.
-    pub fn start_scripted(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, scripted: &ScriptedOp) {
+    pub(super) fn start_scripted(
+        &mut self,
+        env: &mut Environment<'_>,
+        script: &mut Script,
+        step: u32,
+        scripted: &ScriptedOp,
+    ) {
         let &ScriptedOp { session, key, profile, timeout, via, draws, .. } = scripted;
         let op_id = OpId::scripted(session, self.scripted_id_counts[session.index()]);
         self.scripted_id_counts[session.index()] += 2;
@@ -368,13 +374,13 @@ impl Clients {
 
     /// Discards the rings that clients have cached, as drivers do when they are notified of a schema change. Each group
     /// fetches the ring before its next request.
-    pub fn invalidate_ring_caches(&mut self) {
+    pub(super) fn invalidate_ring_caches(&mut self) {
         self.router.invalidate_ring_caches();
     }
 
     /// Handles a message that has arrived at a client: a coordinator's response, or a replica's message to the
     /// coordinator inside the client.
-    pub fn on_message(&mut self, env: &mut Environment<'_>, script: &mut Script, delivery: &mut Delivery) {
+    pub(super) fn on_message(&mut self, env: &mut Environment<'_>, script: &mut Script, delivery: &mut Delivery) {
         env.record_arrival(delivery, Reception::Taken);
         let Header { from, to, op, attempt, .. } = delivery.header;
         let response = match delivery.message.take() {
@@ -405,7 +411,7 @@ impl Clients {
     }
 
     /// Fails an attempt for which no node accepted the client's connection.
-    pub fn on_no_coordinator(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
+    pub(super) fn on_no_coordinator(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
         if let Some(slot) = env.outstanding.remove(op, attempt) {
             env.record_in_digest(op.0, u64::from(attempt), 8 << 56);
             self.on_attempt_end(
@@ -418,7 +424,13 @@ impl Clients {
     }
 
     /// Fails an attempt whose client timeout has expired. Returns false if the attempt has already ended.
-    pub fn on_timeout(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) -> bool {
+    pub(super) fn on_timeout(
+        &mut self,
+        env: &mut Environment<'_>,
+        script: &mut Script,
+        op: OpId,
+        attempt: u16,
+    ) -> bool {
         let Some(slot) = env.outstanding.slot(op, attempt) else { return false };
         env.record_in_digest(op.0, u64::from(attempt), 2 << 56);
         self.router.on_timeout(env, &self.operations[slot as usize], attempt);
@@ -525,7 +537,7 @@ impl Clients {
     }
 
     /// Starts the read of a `write_then_read` operation.
-    pub fn on_read_back(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: u32) {
+    pub(super) fn on_read_back(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: u32) {
         self.operations[slot as usize].begin_second_part(Stage::ReadBack, env.now);
         self.start_part(env, script, slot as usize);
     }
@@ -564,7 +576,7 @@ impl Clients {
     }
 
     /// Returns how often ring-aware clients refreshed a stale ring.
-    pub fn redirects(&self) -> u64 {
+    pub(super) fn redirects(&self) -> u64 {
         self.router.redirects
     }
 }

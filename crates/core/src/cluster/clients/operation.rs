@@ -108,7 +108,7 @@ pub(super) struct PendingOperation {
 impl PendingOperation {
     /// Creates an operation that begins at `now`. The caller fills in the settings of the client group, such as the
     /// timeout.
-    pub fn new(op: OpId, group: GroupId, kind: OperationKind, key: KeyId, now: SimTime) -> PendingOperation {
+    pub(super) fn new(op: OpId, group: GroupId, kind: OperationKind, key: KeyId, now: SimTime) -> PendingOperation {
         PendingOperation {
             op,
             attempt: 0,
@@ -151,17 +151,17 @@ impl PendingOperation {
         }
     }
 
-    pub fn session(&self) -> SessionId {
+    pub(super) fn session(&self) -> SessionId {
         self.op.session()
     }
 
     /// Returns whether the current part is a read.
-    pub fn is_read(&self) -> bool {
+    pub(super) fn is_read(&self) -> bool {
         matches!(self.stage, Stage::Get | Stage::UpdateGet | Stage::ReadBack)
     }
 
     /// Returns the kind under which metrics count the current get or put, and whether it is a part of an update.
-    pub fn metric_kind(&self) -> (OpKind, bool) {
+    pub(super) fn metric_kind(&self) -> (OpKind, bool) {
         match self.stage {
             Stage::Get | Stage::ReadBack => (OpKind::Get, false),
             Stage::UpdateGet => (OpKind::Get, true),
@@ -172,7 +172,7 @@ impl PendingOperation {
     }
 
     /// Returns the kind of request that follows if the current one succeeds; `None` if the operation ends with it.
-    pub fn next_kind(&self) -> Option<OpKind> {
+    pub(super) fn next_kind(&self) -> Option<OpKind> {
         match self.stage {
             Stage::UpdateGet => Some(OpKind::Put),
             Stage::PutBeforeReadBack => Some(OpKind::Get),
@@ -180,19 +180,19 @@ impl PendingOperation {
         }
     }
 
-    pub fn has_attempts_left(&self) -> bool {
+    pub(super) fn has_attempts_left(&self) -> bool {
         self.attempt < LAST_ATTEMPT
     }
 
     /// Returns whether the rule allows a retry after this failure.
-    pub fn may_retry(&self, outcome: Outcome, (max_retries, rule): (u32, &RetryPolicy)) -> bool {
+    pub(super) fn may_retry(&self, outcome: Outcome, (max_retries, rule): (u32, &RetryPolicy)) -> bool {
         self.retry_count < max_retries
             && (rule.on.contains(&outcome) || mutant::is(Mutant::RETRIES_EVERY_FAILURE))
             && self.has_attempts_left()
     }
 
     /// Prepares the next attempt as a retry. `target` selects any node, the same node or an untried node.
-    pub fn prepare_retry(&mut self, target: RetryTarget) {
+    pub(super) fn prepare_retry(&mut self, target: RetryTarget) {
         self.retry_count += 1;
         self.attempt += 1;
         match target {
@@ -203,20 +203,20 @@ impl PendingOperation {
     }
 
     /// Prepares the next attempt as a hedge, which avoids the node of the outstanding request.
-    pub fn prepare_hedge(&mut self) {
+    pub(super) fn prepare_hedge(&mut self) {
         self.hedged = Some(HedgedRequest { target_node: self.target_node });
         self.avoided_nodes.extend(self.target_node.take());
         self.attempt += 1;
     }
 
     /// Given one attempt of a hedged get, returns the number of the other attempt; `None` if the get is not hedged.
-    pub fn paired_attempt(&self, attempt: u16) -> Option<u16> {
+    pub(super) fn paired_attempt(&self, attempt: u16) -> Option<u16> {
         self.hedged.map(|_| if attempt == self.attempt { attempt - 1 } else { self.attempt })
     }
 
     /// Clears the hedge after both requests of a hedged get have ended. A retry to the same node will go to the node of
     /// the original request.
-    pub fn end_hedge(&mut self, target: RetryTarget) {
+    pub(super) fn end_hedge(&mut self, target: RetryTarget) {
         let Some(original) = self.hedged.take() else { return };
         if target == RetryTarget::Next {
             return;
@@ -226,7 +226,7 @@ impl PendingOperation {
     }
 
     /// Returns the node to which an outstanding attempt was sent.
-    pub fn attempt_target(&self, attempt: u16) -> Option<NodeId> {
+    pub(super) fn attempt_target(&self, attempt: u16) -> Option<NodeId> {
         match self.hedged {
             Some(original) if attempt < self.attempt => original.target_node,
             _ => self.target_node,
@@ -235,7 +235,7 @@ impl PendingOperation {
 
     /// Prepares an attempt at another node after a refused or closed connection.
     /// Returns false if no attempts are left.
-    pub fn try_another_node(&mut self) -> bool {
+    pub(super) fn try_another_node(&mut self) -> bool {
         let has_attempts = self.has_attempts_left();
         if has_attempts {
             self.attempt += 1;
@@ -246,14 +246,14 @@ impl PendingOperation {
 
     /// Resets the request state for the operation's second part (the put of an update, or a read-back), which has its
     /// own id.
-    pub fn begin_second_part(&mut self, stage: Stage, now: SimTime) {
+    pub(super) fn begin_second_part(&mut self, stage: Stage, now: SimTime) {
         self.op = self.op.second_request();
         self.begin_part(stage, now);
     }
 
     /// Resets the request state for a get or put whose id is already set.
     #[inline(always)]
-    pub fn begin_part(&mut self, stage: Stage, now: SimTime) {
+    pub(super) fn begin_part(&mut self, stage: Stage, now: SimTime) {
         self.stage = stage;
         self.stage_due_at = now;
         self.first_sent_at = now;
@@ -267,7 +267,7 @@ impl PendingOperation {
     }
 
     /// Builds the message for the current get or put. `now` is the time on the client's clock, which may be skewed.
-    pub fn build_request(&self, now: SimTime) -> Message {
+    pub(super) fn build_request(&self, now: SimTime) -> Message {
         let &PendingOperation { key, profile, .. } = self;
         if self.is_read() {
             return Message::Get { key, profile };
@@ -293,7 +293,7 @@ pub(super) struct ClientResponse {
 }
 
 impl ClientResponse {
-    pub fn without_data(outcome: Outcome) -> ClientResponse {
+    pub(super) fn without_data(outcome: Outcome) -> ClientResponse {
         ClientResponse { outcome, read: Siblings::new(), written: None, fastest_replica: None }
     }
 }

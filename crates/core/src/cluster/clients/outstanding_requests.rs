@@ -42,12 +42,12 @@ pub(crate) struct OutstandingRequests {
 
 impl OutstandingRequests {
     /// Records a request as outstanding. `slot` is the index of its operation among the pending operations.
-    pub fn insert(&mut self, op: OpId, attempt: u16, slot: u32) {
+    pub(crate) fn insert(&mut self, op: OpId, attempt: u16, slot: u32) {
         self.requests.insert(op.session(), (op, attempt), RequestEntry { slot, connection: 0, is_lost: false });
     }
 
     /// Counts a request towards the load of a connection until the request ends.
-    pub fn assign_connection(&mut self, (op, attempt): (OpId, u16), connection: u32) {
+    pub(crate) fn assign_connection(&mut self, (op, attempt): (OpId, u16), connection: u32) {
         if self.connection_loads.len() <= connection as usize {
             self.connection_loads.resize(connection as usize + 1, ConnectionLoad::default());
         }
@@ -55,29 +55,29 @@ impl OutstandingRequests {
         self.requests.get_mut(op.session(), (op, attempt)).expect("the request is outstanding").connection = connection;
     }
 
-    pub fn in_flight_count(&self, connection: u32) -> u32 {
+    pub(crate) fn in_flight_count(&self, connection: u32) -> u32 {
         self.connection_loads.get(connection as usize).map_or(0, |load| load.outstanding)
     }
 
     /// Returns the arrival time of the second most recent response on a connection.
-    pub fn second_last_response_at(&self, connection: u32) -> Option<SimTime> {
+    pub(crate) fn second_last_response_at(&self, connection: u32) -> Option<SimTime> {
         self.connection_loads.get(connection as usize)?.last_responses_at[0]
     }
 
     #[inline]
-    pub fn contains(&self, op: OpId, attempt: u16) -> bool {
+    pub(crate) fn contains(&self, op: OpId, attempt: u16) -> bool {
         self.slot(op, attempt).is_some()
     }
 
     /// Returns the index of the pending operation, if this attempt is still outstanding.
     #[inline]
-    pub fn slot(&self, op: OpId, attempt: u16) -> Option<u32> {
+    pub(crate) fn slot(&self, op: OpId, attempt: u16) -> Option<u32> {
         self.requests.get(op.session(), (op, attempt)).map(|entry| entry.slot)
     }
 
     /// Ends an outstanding attempt, and returns the index of its operation; `None` if the attempt has already ended.
     #[inline(always)]
-    pub fn remove(&mut self, op: OpId, attempt: u16) -> Option<u32> {
+    pub(crate) fn remove(&mut self, op: OpId, attempt: u16) -> Option<u32> {
         let RequestEntry { slot, connection, .. } = self.requests.remove(op.session(), (op, attempt))?;
         if connection > 0 {
             self.connection_loads[connection as usize].outstanding -= 1;
@@ -87,7 +87,7 @@ impl OutstandingRequests {
 
     /// Like [`OutstandingRequests::remove`], but for an attempt that received a response, including an error response.
     #[inline(always)]
-    pub fn remove_on_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
+    pub(crate) fn remove_on_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
         let Some(RequestEntry { slot, connection, .. }) = self.requests.remove(op.session(), (op, attempt)) else {
             self.forget_orphan((op, attempt));
             return None;
@@ -104,7 +104,7 @@ impl OutstandingRequests {
 
     /// Keeps counting an abandoned request towards the load of its connection to `node`, until its response arrives or
     /// `expires_at` passes.
-    pub fn mark_orphaned(&mut self, request: (OpId, u16), node: NodeId, expires_at: SimTime) {
+    pub(crate) fn mark_orphaned(&mut self, request: (OpId, u16), node: NodeId, expires_at: SimTime) {
         if let Some(&RequestEntry { connection, is_lost: false, .. }) = self.requests.get(request.0.session(), request)
             && connection > 0
         {
@@ -117,7 +117,7 @@ impl OutstandingRequests {
     /// Records that a request or its response was lost. A real connection would retransmit it, so it must not count
     /// against the node for long.
     #[cold]
-    pub fn on_lost(&mut self, request: (OpId, u16)) {
+    pub(crate) fn on_lost(&mut self, request: (OpId, u16)) {
         match self.requests.get_mut(request.0.session(), request) {
             Some(entry) => entry.is_lost = true,
             None => self.forget_orphan(request),
@@ -132,7 +132,7 @@ impl OutstandingRequests {
     }
 
     /// Removes the orphans of a node whose process has exited.
-    pub fn remove_node_orphans(&mut self, node: NodeId) {
+    pub(crate) fn remove_node_orphans(&mut self, node: NodeId) {
         let requests = self.orphans.iter().filter(|(_, orphan)| orphan.node == node).map(|(request, _)| *request);
         for request in Vec::from_iter(requests) {
             self.forget_orphan(request);
@@ -140,7 +140,7 @@ impl OutstandingRequests {
     }
 
     #[inline]
-    pub fn remove_expired_orphans(&mut self, now: SimTime) {
+    pub(crate) fn remove_expired_orphans(&mut self, now: SimTime) {
         while let Some(&(_, request)) = self.expiries.front().filter(|(at, _)| *at <= now) {
             self.expiries.pop_front();
             self.forget_orphan(request);

@@ -29,7 +29,7 @@ pub(super) struct Pacing {
 }
 
 impl Pacing {
-    pub fn new(group: &GroupConfig) -> Pacing {
+    pub(super) fn new(group: &GroupConfig) -> Pacing {
         let budget = group.driver.retry.budget;
         let hedge = group.driver.hedge;
         let adaptive_delay = match hedge {
@@ -42,7 +42,7 @@ impl Pacing {
     }
 
     /// Credits the retry budget for a new get or put, up to the budget's capacity.
-    pub fn deposit(&mut self) {
+    pub(super) fn deposit(&mut self) {
         if let Some(budget) = self.budget {
             self.balance = self.balance.saturating_add(budget.deposit).min(capacity(budget));
         }
@@ -50,7 +50,7 @@ impl Pacing {
 
     /// Takes one token from the budget for a retry or a hedge. Returns whether the request is allowed, as it always is
     /// without a budget.
-    pub fn withdraw(&mut self) -> bool {
+    pub(super) fn withdraw(&mut self) -> bool {
         let has_token = self.balance >= RetryBudgetConfig::UNITS_PER_TOKEN;
         if has_token {
             self.balance -= RetryBudgetConfig::UNITS_PER_TOKEN;
@@ -59,7 +59,7 @@ impl Pacing {
     }
 
     /// Returns how long a get that is sent now waits before it is hedged; `None` if it is not to be hedged.
-    pub fn hedge_delay(&mut self, now: SimTime) -> Option<Span> {
+    pub(super) fn hedge_delay(&mut self, now: SimTime) -> Option<Span> {
         match self.hedge {
             Hedge::Never => None,
             Hedge::Always => Some(Span::ZERO),
@@ -69,7 +69,7 @@ impl Pacing {
     }
 
     /// Records the latency of a completed or timed-out get, for percentile-based hedging.
-    pub fn record_latency(&mut self, now: SimTime, latency: Span) {
+    pub(super) fn record_latency(&mut self, now: SimTime, latency: Span) {
         if let Some(adaptive_delay) = &mut self.adaptive_delay {
             adaptive_delay.record(now, latency);
         }

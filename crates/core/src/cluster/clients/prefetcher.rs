@@ -20,7 +20,7 @@ pub(super) struct KeyPrefetcher {
 
 impl KeyPrefetcher {
     /// Returns `None` if the run has too few keys to benefit from prefetching.
-    pub fn new(env: &mut Environment<'_>) -> Option<KeyPrefetcher> {
+    pub(super) fn new(env: &mut Environment<'_>) -> Option<KeyPrefetcher> {
         let member = env.config.ring.initial_members.first()?;
         if env.shared.keys.len() < PREFETCH_MIN_KEYS {
             return None;
@@ -29,7 +29,7 @@ impl KeyPrefetcher {
     }
 
     /// Starts prefetching for a new operation's key, and advances the prefetches of the previous keys.
-    pub fn on_operation_start(&mut self, env: &Environment<'_>, key: KeyId) {
+    pub(super) fn on_operation_start(&mut self, env: &Environment<'_>, key: KeyId) {
         let directory = &env.shared.keys;
         let ring = &self.placement.ring;
         let [list_key, slots_key, versions_key] = self.keys;

@@ -31,7 +31,7 @@ impl Clients {
 
     /// Sends a hedge when its delay has passed, if the original request is still outstanding and the retry budget
     /// allows it.
-    pub fn on_hedge_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
+    pub(crate) fn on_hedge_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
         let Some(slot) = env.outstanding.slot(op, attempt).map(|slot| slot as usize) else { return };
         env.record_in_digest(op.0, u64::from(attempt), 9 << 56);
         let op = &mut self.operations[slot];
@@ -146,7 +146,7 @@ impl Clients {
     }
 
     /// Sends a retry whose backoff has passed.
-    pub fn on_retry_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: u32) {
+    pub(crate) fn on_retry_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: u32) {
         let op = &self.operations[slot as usize];
         env.record_in_digest(op.op.0, u64::from(op.attempt), 10 << 56);
         if op.is_between_parts {

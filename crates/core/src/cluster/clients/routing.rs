@@ -50,7 +50,7 @@ pub(super) struct Router {
 }
 
 impl Router {
-    pub fn new(config: &RunConfig) -> Router {
+    pub(super) fn new(config: &RunConfig) -> Router {
         Router {
             ring_caches: config.groups.iter().map(|_| None).collect(),
             node_offsets: super::stagger::initial_node_offsets(config),
@@ -64,7 +64,7 @@ impl Router {
     }
 
     /// Chooses the node to which a client sends its request; `None` if no node accepts the connection.
-    pub fn route(&mut self, env: &mut Environment<'_>, op: &PendingOperation) -> Option<NodeId> {
+    pub(super) fn route(&mut self, env: &mut Environment<'_>, op: &PendingOperation) -> Option<NodeId> {
         if let Some(via) = op.via {
             // The machine of a crashed process refuses the connection. A machine without power cannot refuse, so the
             // request is sent and gets no response.
@@ -104,13 +104,13 @@ impl Router {
         }
     }
 
-    pub fn invalidate_ring_caches(&mut self) {
+    pub(super) fn invalidate_ring_caches(&mut self) {
         self.ring_caches.fill_with(|| None);
     }
 
     /// Marks a node as down in the client's connection pool until a reconnection succeeds. Does nothing unless the
     /// driver detects failures by itself (`reconnect` is set).
-    pub fn mark_down(&mut self, env: &Environment<'_>, op: &PendingOperation, node: NodeId) {
+    pub(super) fn mark_down(&mut self, env: &Environment<'_>, op: &PendingOperation, node: NodeId) {
         if let Some(period) = reconnect_period(env, op) {
             self.down_nodes.insert(pool_of(env, op), node, env.now + period);
             self.available.clear();
@@ -119,7 +119,7 @@ impl Router {
 
     /// Records a timed-out request against its node, which the driver may then mark down. A node that would still
     /// respond to the driver's heartbeat is merely slow and stays up. The request must still be outstanding.
-    pub fn on_timeout(&mut self, env: &mut Environment<'_>, op: &PendingOperation, attempt: u16) {
+    pub(super) fn on_timeout(&mut self, env: &mut Environment<'_>, op: &PendingOperation, attempt: u16) {
         let Some(group) = env.config.groups.get(op.group.index()).filter(|group| group.driver.reconnect.is_some())
         else {
             return;
@@ -233,7 +233,7 @@ impl Router {
 
     /// Merges a replica's membership view into the view of a client group. A replica sends its view when a coordinating
     /// client asks it for a range that it no longer owns.
-    pub fn merge_view(&mut self, env: &mut Environment<'_>, group: GroupId, replica_view: &View) {
+    pub(super) fn merge_view(&mut self, env: &mut Environment<'_>, group: GroupId, replica_view: &View) {
         let Some(mut view) = self.ring_caches[group.index()].as_ref().map(|cached| cached.view.clone()) else { return };
         let difference = view.difference(replica_view);
         if difference.theirs > 0 {

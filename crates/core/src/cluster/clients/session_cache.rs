@@ -37,7 +37,7 @@ pub(super) struct SessionCache {
 
 impl SessionCache {
     /// Creates an empty cache. New items are numbered from `first_item`.
-    pub fn new(initial_values: Option<Rc<InitialValues>>, first_item: u32) -> SessionCache {
+    pub(super) fn new(initial_values: Option<Rc<InitialValues>>, first_item: u32) -> SessionCache {
         SessionCache {
             initial_values,
             key_states: Map::default(),
@@ -47,12 +47,12 @@ impl SessionCache {
         }
     }
 
-    pub fn initial_value(&self, key: KeyId) -> Option<&Version> {
+    pub(super) fn initial_value(&self, key: KeyId) -> Option<&Version> {
         self.initial_values.as_ref()?.get(key)
     }
 
     /// Returns the context for a session's next write of a key.
-    pub fn context(&self, session: SessionId, key: KeyId, rule: ContextRule) -> Siblings {
+    pub(super) fn context(&self, session: SessionId, key: KeyId, rule: ContextRule) -> Siblings {
         let initial_context = || self.initial_value(key).cloned().map(Siblings::one).unwrap_or_default();
         let state = self.key_states.get(&(session, key));
         match rule {
@@ -63,14 +63,14 @@ impl SessionCache {
     }
 
     /// Returns the replica that responded first to the session's last read of a key.
-    pub fn fastest_replica(&self, session: SessionId, key: KeyId) -> Option<NodeId> {
+    pub(super) fn fastest_replica(&self, session: SessionId, key: KeyId) -> Option<NodeId> {
         self.key_states.get(&(session, key)).and_then(|state| state.fastest_replica)
     }
 
     /// Updates the session's context for a key after a response. Returns whether the operation overlapped another
     /// operation of the session on that key. In that case the response may be the older one, so it is merged into the
     /// context instead of replacing it.
-    pub fn record_response(&mut self, op: &PendingOperation, response: &ClientResponse, scheme: Scheme) -> bool {
+    pub(super) fn record_response(&mut self, op: &PendingOperation, response: &ClientResponse, scheme: Scheme) -> bool {
         let state = self.key_states.entry((op.session(), op.key)).or_default();
         state.fastest_replica = op.fastest_replica.or(state.fastest_replica);
         let versions = response.written.clone().map_or_else(|| response.read.clone(), Siblings::one);
@@ -87,7 +87,7 @@ impl SessionCache {
 
     /// Sets the value and size that `op` writes. The value is derived from `merged` if the caller has merged the
     /// siblings already, and otherwise from the versions in `read`.
-    pub fn prepare_write_value(
+    pub(super) fn prepare_write_value(
         &mut self,
         data: Data,
         op: &mut PendingOperation,

@@ -14,12 +14,12 @@ use super::{Clients, multi_get};
 impl Clients {
     /// Returns whether no operation is in progress. Lock queues need no check: an operation waits for a lock only while
     /// another is in progress.
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.operations.is_empty()
     }
 
     /// Returns the due times of all running and queued operations.
-    pub fn due_times(&self) -> impl Iterator<Item = SimTime> {
+    pub(crate) fn due_times(&self) -> impl Iterator<Item = SimTime> {
         self.outstanding_operations().map(|(due_at, _)| due_at)
     }
 
@@ -31,7 +31,7 @@ impl Clients {
 
     /// Lists the running and queued operations with their due times, including gets and puts that never started.
     /// Notifies observers of unfinished multi-gets.
-    pub fn collect_unfinished(&mut self, env: &mut Environment<'_>) -> Vec<(UnfinishedOperation, SimTime)> {
+    pub(crate) fn collect_unfinished(&mut self, env: &mut Environment<'_>) -> Vec<(UnfinishedOperation, SimTime)> {
         let mut unfinished = Vec::new();
         for (_, op) in &self.operations {
             unfinished.extend(unfinished_parts(op, true).skip(usize::from(op.is_between_parts)));

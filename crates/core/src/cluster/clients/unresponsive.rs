@@ -22,26 +22,26 @@ pub(super) struct UnresponsiveNodes {
 }
 
 impl UnresponsiveNodes {
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.nodes.is_empty()
     }
 
     /// Records that a request to an unresponsive node has timed out. The node counts as unresponsive from the `sent_at`
     /// of the first such request.
-    pub fn record_timeout(&mut self, pool: PoolId, node: NodeId, sent_at: SimTime) {
+    pub(super) fn record_timeout(&mut self, pool: PoolId, node: NodeId, sent_at: SimTime) {
         self.nodes
             .entry((pool, node))
             .or_insert(UnresponsiveState { since: sent_at, timeout_count: 0 })
             .timeout_count += 1;
     }
 
-    pub fn timeout_count(&self, pool: PoolId, node: NodeId) -> u32 {
+    pub(super) fn timeout_count(&self, pool: PoolId, node: NodeId) -> u32 {
         self.nodes.get(&(pool, node)).map_or(0, |state| state.timeout_count)
     }
 
     /// Removes and returns the nodes that a pool should mark down, because they have been unresponsive for too long or
     /// have too many timed-out requests. Nodes that respond again are forgotten.
-    pub fn take_failed(
+    pub(super) fn take_failed(
         &mut self,
         pool: PoolId,
         now: SimTime,

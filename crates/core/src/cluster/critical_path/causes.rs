@@ -12,7 +12,7 @@ pub(super) struct Cause {
 }
 
 impl Cause {
-    pub fn root(at: SimTime) -> Cause {
+    pub(super) fn root(at: SimTime) -> Cause {
         Cause { at, last_wait: None }
     }
 }
@@ -24,13 +24,13 @@ pub(super) struct CauseTree {
 }
 
 impl CauseTree {
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.waits.clear();
     }
 
     /// Appends a wait that lasts from `cause` until `to`. An empty wait is not stored.
     #[inline]
-    pub fn extend(&mut self, cause: Cause, to: SimTime, component: Component, node: Option<NodeId>) -> Cause {
+    pub(super) fn extend(&mut self, cause: Cause, to: SimTime, component: Component, node: Option<NodeId>) -> Cause {
         if to <= cause.at {
             return cause;
         }
@@ -40,7 +40,7 @@ impl CauseTree {
     }
 
     /// Replaces `path` with the waits from the root to `end`.
-    pub fn write_path(&self, end: Cause, path: &mut Vec<Segment>) {
+    pub(super) fn write_path(&self, end: Cause, path: &mut Vec<Segment>) {
         path.clear();
         let mut next = end.last_wait;
         while let Some(index) = next {

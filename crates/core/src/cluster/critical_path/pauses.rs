@@ -12,11 +12,11 @@ use crate::kernel::time::SimTime;
 pub(super) struct Pauses(Vec<Vec<Range<SimTime>>>);
 
 impl Pauses {
-    pub fn new(node_count: usize) -> Pauses {
+    pub(super) fn new(node_count: usize) -> Pauses {
         Pauses(vec![Vec::new(); node_count])
     }
 
-    pub fn set_paused(&mut self, now: SimTime, node: NodeId, is_paused: bool) {
+    pub(super) fn set_paused(&mut self, now: SimTime, node: NodeId, is_paused: bool) {
         let pauses = &mut self.0[node.index()];
         if let Some(last) = pauses.last_mut() {
             last.end = last.end.min(now);
@@ -28,7 +28,7 @@ impl Pauses {
 
     /// Appends a wait in a queue of `node`, split around the node's pauses.
     #[inline]
-    pub fn extend_queue_wait(
+    pub(super) fn extend_queue_wait(
         &self,
         tree: &mut CauseTree,
         mut cause: Cause,

@@ -22,12 +22,12 @@ pub(crate) struct Drain {
 }
 
 impl Drain {
-    pub fn new(started_at: SimTime) -> Drain {
+    pub(crate) fn new(started_at: SimTime) -> Drain {
         Drain { started_at, next_check_at: started_at }
     }
 
     /// Advances to the next event, unless nothing is left that could end an operation in progress.
-    pub fn advance(&mut self, env: &mut Environment<'_>, faults: &Faults) -> Option<Next> {
+    pub(crate) fn advance(&mut self, env: &mut Environment<'_>, faults: &Faults) -> Option<Next> {
         if let Some(next) = env.event_queue.advance(self.next_check_at) {
             return Some(next);
         }

@@ -60,7 +60,7 @@ enum Transition {
 
 impl Faults {
     /// Begins a script step's fault, and schedules its end after `duration`, if given and if the fault lasts.
-    pub fn begin(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, duration: Option<Span>) {
+    pub(super) fn begin(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, duration: Option<Span>) {
         let fault_index = self.records.len() as u32;
         self.records.push(FaultRecord {
             step,
@@ -92,7 +92,7 @@ impl Faults {
     }
 
     /// Ends a fault, unless it has already ended.
-    pub fn end(&mut self, env: &mut Environment<'_>, script: &mut Script, fault_index: u32) {
+    pub(super) fn end(&mut self, env: &mut Environment<'_>, script: &mut Script, fault_index: u32) {
         let increase = self.counter_increase(env, fault_index);
         let fault = &mut self.records[fault_index as usize];
         if fault.to.is_some() {
@@ -119,7 +119,7 @@ impl Faults {
     }
 
     /// Returns whether no fault is active.
-    pub fn all_ended(&self) -> bool {
+    pub(super) fn all_ended(&self) -> bool {
         self.active.is_empty()
     }
 
@@ -240,7 +240,7 @@ impl Faults {
     /// Shuts a node down like Cassandra's `disk_failure_policy: stop`: the node notifies its peers, closes client
     /// connections and loses no data. It stays down until the disk fault ends.
     #[cold]
-    pub fn stop_on_disk_error(&mut self, env: &mut Environment<'_>, script: &mut Script, node: NodeId) {
+    pub(super) fn stop_on_disk_error(&mut self, env: &mut Environment<'_>, script: &mut Script, node: NodeId) {
         let is_node_disk_error = |fault_index: &&u32| {
             let fault = step_fault(env.config, self.records[**fault_index as usize].step);
             fault.facts().fails_disk() && fault.nodes().contains(&node)
@@ -266,12 +266,12 @@ impl Faults {
         script.fail_joins_with_crashed_source(env);
     }
 
-    pub fn is_load(&self, config: &RunConfig, fault_index: u32) -> bool {
+    pub(super) fn is_load(&self, config: &RunConfig, fault_index: u32) -> bool {
         matches!(step_fault(config, self.records[fault_index as usize].step), Fault::Load(_))
     }
 
     /// Combines the active `load` steps: their rate factors multiply, and the largest hot-key fraction applies.
-    pub fn combined_load(&self, config: &RunConfig) -> Option<Load> {
+    pub(super) fn combined_load(&self, config: &RunConfig) -> Option<Load> {
         let loads = self.active.iter().filter_map(|fault_index| {
             match step_fault(config, self.records[*fault_index as usize].step) {
                 Fault::Load(load) => Some(*load),
@@ -289,7 +289,7 @@ impl Faults {
     }
 
     /// Returns whether a fault is a pause, after which the process handles its deferred inputs.
-    pub fn is_pause(&self, config: &RunConfig, fault_index: u32) -> bool {
+    pub(super) fn is_pause(&self, config: &RunConfig, fault_index: u32) -> bool {
         step_fault(config, self.records[fault_index as usize].step).facts().pauses()
     }
 
@@ -300,7 +300,7 @@ impl Faults {
     }
 
     /// Restarts crashed nodes on an administrator's command. Paused processes resume only when their pause ends.
-    pub fn restart(&mut self, env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]) {
+    pub(super) fn restart(&mut self, env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]) {
         for &node in nodes {
             if !env.processes.is_down(node) {
                 continue;
@@ -342,7 +342,7 @@ impl Faults {
     }
 
     /// Returns, for each fault, when it began and ended and how often it took effect.
-    pub fn results(&self, env: &Environment<'_>) -> Vec<FaultResult> {
+    pub(super) fn results(&self, env: &Environment<'_>) -> Vec<FaultResult> {
         let result = |(fault_index, fault): (usize, &FaultRecord)| FaultResult {
             step: fault.step,
             from: fault.from,

@@ -64,7 +64,7 @@ pub(crate) struct Processes {
 }
 
 impl Processes {
-    pub fn new(count: usize) -> Processes {
+    pub(crate) fn new(count: usize) -> Processes {
         let process = |_| Process {
             incarnation: 0,
             inbox: Vec::new(),
@@ -81,42 +81,42 @@ impl Processes {
     }
 
     #[inline]
-    pub fn state(&self, node: NodeId) -> ProcessState {
+    pub(crate) fn state(&self, node: NodeId) -> ProcessState {
         self.states[node.index()]
     }
 
-    pub fn is_up(&self, node: NodeId) -> bool {
+    pub(crate) fn is_up(&self, node: NodeId) -> bool {
         self.state(node) == ProcessState::Up
     }
 
-    pub fn is_down(&self, node: NodeId) -> bool {
+    pub(crate) fn is_down(&self, node: NodeId) -> bool {
         self.state(node) == ProcessState::Down
     }
 
     #[inline]
-    pub fn incarnation(&self, node: NodeId) -> u32 {
+    pub(crate) fn incarnation(&self, node: NodeId) -> u32 {
         self.processes[node.index()].incarnation
     }
 
     /// Queues a message or event until the process resumes.
-    pub fn defer(&mut self, node: NodeId, input: DeferredInput) {
+    pub(crate) fn defer(&mut self, node: NodeId, input: DeferredInput) {
         self.processes[node.index()].inbox.push(input);
     }
 
     /// Counts a message to a crashed or paused process as an effect of the latest fault that stopped the process.
-    pub fn record_missed_message(&mut self, node: NodeId) {
+    pub(crate) fn record_missed_message(&mut self, node: NodeId) {
         if let Some(outage) = self.processes[node.index()].outages.last() {
             *self.hits.entry(outage.fault).or_default() += 1;
         }
     }
 
-    pub fn pause(&mut self, node: NodeId, fault: u32, skipped_requests: u64) {
+    pub(crate) fn pause(&mut self, node: NodeId, fault: u32, skipped_requests: u64) {
         self.states[node.index()] = ProcessState::Paused;
         self.processes[node.index()].outages.push(Outage { fault, skipped_at_start: skipped_requests });
     }
 
     /// Crashes a process and starts a new incarnation. The crash cancels any pause of the process.
-    pub fn crash(&mut self, now: SimTime, node: NodeId, fault: u32, skipped_requests: u64) {
+    pub(crate) fn crash(&mut self, now: SimTime, node: NodeId, fault: u32, skipped_requests: u64) {
         let process = &mut self.processes[node.index()];
         self.states[node.index()] = ProcessState::Down;
         process.incarnation += 1;
@@ -125,12 +125,12 @@ impl Processes {
         process.outages = vec![Outage { fault, skipped_at_start: skipped_requests }];
     }
 
-    pub fn crashed_at(&self, node: NodeId) -> SimTime {
+    pub(crate) fn crashed_at(&self, node: NodeId) -> SimTime {
         self.processes[node.index()].crashed_at
     }
 
     /// Returns the messages queued for a paused process.
-    pub fn held_messages(&self, node: NodeId) -> impl Iterator<Item = &Delivery> {
+    pub(crate) fn held_messages(&self, node: NodeId) -> impl Iterator<Item = &Delivery> {
         self.processes[node.index()].inbox.iter().filter_map(|input| match input {
             DeferredInput::Message(delivery) => Some(delivery),
             _ => None,
@@ -138,21 +138,21 @@ impl Processes {
     }
 
     /// Keeps a crashed process down until an additional crash fault has also ended.
-    pub fn extend_outage(&mut self, node: NodeId, fault: u32, skipped_requests: u64) {
+    pub(crate) fn extend_outage(&mut self, node: NodeId, fault: u32, skipped_requests: u64) {
         self.processes[node.index()].outages.push(Outage { fault, skipped_at_start: skipped_requests });
     }
 
     /// Marks the machine of a crashed process as powered off until the restart.
-    pub fn power_off(&mut self, node: NodeId) {
+    pub(crate) fn power_off(&mut self, node: NodeId) {
         self.processes[node.index()].is_powered_off = true;
     }
 
-    pub fn is_powered_off(&self, node: NodeId) -> bool {
+    pub(crate) fn is_powered_off(&self, node: NodeId) -> bool {
         self.is_down(node) && self.processes[node.index()].is_powered_off
     }
 
     /// Records that a restarted process accepts client connections only from the time `at`.
-    pub fn admit_clients_at(&mut self, node: NodeId, now: SimTime, at: SimTime) {
+    pub(crate) fn admit_clients_at(&mut self, node: NodeId, now: SimTime, at: SimTime) {
         self.starting.retain(|&(other, at)| other != node && now < at);
         if now < at {
             self.starting.push((node, at));
@@ -161,12 +161,12 @@ impl Processes {
 
     /// Returns the restarted processes that do not admit clients yet.
     #[inline]
-    pub fn starting_nodes(&self, now: SimTime) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn starting_nodes(&self, now: SimTime) -> impl Iterator<Item = NodeId> {
         self.starting.iter().filter(move |(_, at)| now < *at).map(|(node, _)| *node)
     }
 
     /// Removes a fault from a process. Returns the former state if the process runs again.
-    pub fn remove_fault(&mut self, node: NodeId, fault: u32, skipped_requests: u64) -> Option<ProcessState> {
+    pub(crate) fn remove_fault(&mut self, node: NodeId, fault: u32, skipped_requests: u64) -> Option<ProcessState> {
         let process = &mut self.processes[node.index()];
         let index = process.outages.iter().position(|outage| outage.fault == fault)?;
         let outage = process.outages.remove(index);
@@ -176,23 +176,23 @@ impl Processes {
     }
 
     /// Takes the messages, timers and commands that have queued up during a pause, oldest first.
-    pub fn take_inbox(&mut self, node: NodeId) -> Vec<DeferredInput> {
+    pub(crate) fn take_inbox(&mut self, node: NodeId) -> Vec<DeferredInput> {
         std::mem::take(&mut self.processes[node.index()].inbox)
     }
 
     /// Returns the faults that stop a process, oldest first.
-    pub fn stopping_faults(&self, node: NodeId) -> impl Iterator<Item = u32> {
+    pub(crate) fn stopping_faults(&self, node: NodeId) -> impl Iterator<Item = u32> {
         self.processes[node.index()].outages.iter().map(|outage| outage.fault)
     }
 
     /// Returns whether a fault still stops any process.
-    pub fn any_stopped_by(&self, fault: u32) -> bool {
+    pub(crate) fn any_stopped_by(&self, fault: u32) -> bool {
         self.processes.iter().any(|process| process.outages.iter().any(|outage| outage.fault == fault))
     }
 
     /// Returns the hits of a crash or pause so far. `skipped_requests` gives the current number of requests that have
     /// skipped a node.
-    pub fn fault_hits(&self, fault: u32, skipped_requests: impl Fn(NodeId) -> u64) -> u64 {
+    pub(crate) fn fault_hits(&self, fault: u32, skipped_requests: impl Fn(NodeId) -> u64) -> u64 {
         let outages = self
             .processes
             .iter()

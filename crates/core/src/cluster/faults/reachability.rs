@@ -12,13 +12,13 @@ pub(crate) struct Reachability {
 }
 
 impl Reachability {
-    pub fn new(node_count: usize) -> Reachability {
+    pub(crate) fn new(node_count: usize) -> Reachability {
         Reachability { node_count, reachable: vec![true; node_count * node_count] }
     }
 
     /// Recomputes reachability, and returns the changes since the last update as (node, peer, is reachable), sorted by
     /// node and peer.
-    pub fn update(&mut self, network: &Network, processes: &Processes) -> Vec<(NodeId, NodeId, bool)> {
+    pub(crate) fn update(&mut self, network: &Network, processes: &Processes) -> Vec<(NodeId, NodeId, bool)> {
         let mut changes = Vec::new();
         for a in 0..self.node_count {
             for b in 0..self.node_count {
@@ -39,7 +39,7 @@ impl Reachability {
     }
 
     /// Marks all peers as reachable from `node`, which is what a node assumes after a restart.
-    pub fn reset(&mut self, node: NodeId) {
+    pub(crate) fn reset(&mut self, node: NodeId) {
         let row = node.index() * self.node_count;
         self.reachable[row..row + self.node_count].fill(true);
     }

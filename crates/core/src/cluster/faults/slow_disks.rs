@@ -18,7 +18,7 @@ pub(crate) struct CancelledTimers(BTreeMap<(SimTime, NodeId, u32, u32), u32>);
 impl CancelledTimers {
     /// Returns whether a timer firing now was cancelled, and consumes the cancellation.
     #[inline(always)]
-    pub fn take(&mut self, now: SimTime, node: NodeId, incarnation: u32, timer: BackgroundTimer) -> bool {
+    pub(crate) fn take(&mut self, now: SimTime, node: NodeId, incarnation: u32, timer: BackgroundTimer) -> bool {
         !self.0.is_empty()
             && matches!(timer, BackgroundTimer::Storage(slot) if self.remove((now, node, incarnation, slot)))
     }

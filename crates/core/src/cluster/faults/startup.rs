@@ -27,7 +27,7 @@ pub(crate) struct Startup {
 
 impl Faults {
     /// Ends a fault whose duration is over. A crash lasts until its nodes have started.
-    pub fn end_when_due(&mut self, env: &mut Environment<'_>, script: &mut Script, fault: u32) {
+    pub(crate) fn end_when_due(&mut self, env: &mut Environment<'_>, script: &mut Script, fault: u32) {
         match step_fault(env.config, self.records[fault as usize].step) {
             Fault::Crash { nodes, .. } if has_shadow_rounds(env) && env.processes.any_stopped_by(fault) => {
                 for &node in nodes {
@@ -56,7 +56,7 @@ impl Faults {
     }
 
     /// Starts the nodes that pass their shadow round, and schedules the next attempt of the others.
-    pub fn run_shadow_rounds(&mut self, env: &mut Environment<'_>, script: &mut Script) {
+    pub(crate) fn run_shadow_rounds(&mut self, env: &mut Environment<'_>, script: &mut Script) {
         let passing = passing_nodes(env);
         for &node in &passing {
             let Some(Startup { fault, began_at, .. }) = env.startups.remove(&node) else { continue };
@@ -100,7 +100,7 @@ impl Faults {
     }
 
     /// Returns the steps of the crashes whose nodes have not passed their shadow round.
-    pub fn failed_starts(&self, env: &Environment<'_>) -> Vec<u32> {
+    pub(crate) fn failed_starts(&self, env: &Environment<'_>) -> Vec<u32> {
         env.startups.values().map(|startup| self.records[startup.fault as usize].step).collect()
     }
 

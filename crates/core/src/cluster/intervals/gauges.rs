@@ -7,7 +7,7 @@ use crate::node::Node;
 
 impl Environment<'_> {
     /// Reports the start or end of a window or bucket, preceded by the gauge readings for the interval before it.
-    pub fn observe_boundary(&mut self, build: impl for<'t> Fn(&'t Totals<'t>) -> Observation<'t>) {
+    pub(crate) fn observe_boundary(&mut self, build: impl for<'t> Fn(&'t Totals<'t>) -> Observation<'t>) {
         if self.interest.levels {
             let peaks = self.nodes[..self.node_count].iter_mut().map(Node::take_peaks).collect();
             let gauges =

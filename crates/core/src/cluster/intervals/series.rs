@@ -23,7 +23,7 @@ pub(crate) struct SeriesClock {
 
 impl SeriesClock {
     /// Schedules the first boundary. Returns `None` if the run records no series.
-    pub fn begin(env: &mut Environment<'_>) -> Option<SeriesClock> {
+    pub(crate) fn begin(env: &mut Environment<'_>) -> Option<SeriesClock> {
         let until = env.config.series_until()?;
         if !env.interest.totals {
             return None;
@@ -33,7 +33,7 @@ impl SeriesClock {
     }
 
     #[cold]
-    pub fn on_boundary(&mut self, env: &mut Environment<'_>, clients: &Clients) {
+    pub(crate) fn on_boundary(&mut self, env: &mut Environment<'_>, clients: &Clients) {
         let bucket_width = env.config.measure.bucket.0;
         env.observe_boundary(|totals| Observation::SeriesBoundary { totals });
         if env.event_count >= self.next_scan_at_event {

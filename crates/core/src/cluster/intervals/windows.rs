@@ -27,7 +27,7 @@ pub(crate) struct WindowTracker {
 }
 
 impl WindowTracker {
-    pub fn new(config: &RunConfig) -> WindowTracker {
+    pub(crate) fn new(config: &RunConfig) -> WindowTracker {
         assert!(config.windows.len() <= 64, "a scenario has at most 64 windows");
         let covers_membership_changes = !config.has_faults() || config.after_recovery.is_some();
         let is_covered =
@@ -38,20 +38,20 @@ impl WindowTracker {
     }
 
     /// Opens the window `during` at the start of a membership change, if that window covers membership changes.
-    pub fn on_membership_change_start(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_membership_change_start(&mut self, env: &mut Environment<'_>) {
         if self.covers_membership_changes {
             self.on_disruption_start(env);
         }
     }
 
-    pub fn on_membership_change_end(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_membership_change_end(&mut self, env: &mut Environment<'_>) {
         if self.covers_membership_changes {
             self.on_disruption_end(env);
         }
     }
 
     /// Closes the window `before` and opens `during`, because a fault or membership change begins.
-    pub fn on_disruption_start(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_disruption_start(&mut self, env: &mut Environment<'_>) {
         if env.before_window_mask != 0 {
             env.event_queue.schedule(env.now, Event::Measure(MeasurementEvent::BeforeWindowEnds));
         }
@@ -59,7 +59,7 @@ impl WindowTracker {
         self.open_matching(env, |span| span == WindowSpan::During);
     }
 
-    pub fn on_disruption_end(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_disruption_end(&mut self, env: &mut Environment<'_>) {
         self.remaining_disruptions -= 1;
         if self.remaining_disruptions == 0 {
             self.close_matching(env, |span| span == WindowSpan::During);
@@ -69,14 +69,14 @@ impl WindowTracker {
 
     /// Closes the window `recovery` when the cluster has recovered, unless another fault or membership change has yet
     /// to end.
-    pub fn on_recovered(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_recovered(&mut self, env: &mut Environment<'_>) {
         if self.remaining_disruptions == 0 {
             self.close_matching(env, |span| span == WindowSpan::Recovery);
         }
     }
 
     /// Closes the windows that measure the load and opens `settle`, when clients stop before `duration`.
-    pub fn on_load_end(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_load_end(&mut self, env: &mut Environment<'_>) {
         use WindowSpan::{After, All, Before, During, Recovery};
         let config = env.config;
         self.close_matching(env, |span| {
@@ -86,12 +86,12 @@ impl WindowTracker {
     }
 
     /// Returns a bit mask of the measurement windows that are open now.
-    pub fn open_mask(&self) -> u64 {
+    pub(crate) fn open_mask(&self) -> u64 {
         self.open
     }
 
     /// Schedules the window boundaries whose times are known in advance, and the first periodic measurements.
-    pub fn schedule_boundaries(&self, env: &mut Environment<'_>) {
+    pub(crate) fn schedule_boundaries(&self, env: &mut Environment<'_>) {
         let config = env.config;
         for (index, window) in config.windows.iter().enumerate() {
             let index = index as u32;
@@ -121,7 +121,7 @@ impl WindowTracker {
         }
     }
 
-    pub fn on_event(&mut self, env: &mut Environment<'_>, event: MeasurementEvent) {
+    pub(crate) fn on_event(&mut self, env: &mut Environment<'_>, event: MeasurementEvent) {
         match event {
             MeasurementEvent::WindowOpens(window) => self.open(env, window),
             MeasurementEvent::WindowCloses(window) => self.close(env, window),
@@ -139,7 +139,7 @@ impl WindowTracker {
         }
     }
 
-    pub fn open(&mut self, env: &mut Environment<'_>, window: u32) {
+    pub(crate) fn open(&mut self, env: &mut Environment<'_>, window: u32) {
         if (self.open | self.closed) >> window & 1 == 0 {
             self.open |= 1 << window;
             env.observe_boundary(|totals| Observation::WindowOpens { window, totals });
@@ -151,7 +151,7 @@ impl WindowTracker {
         }
     }
 
-    pub fn close(&mut self, env: &mut Environment<'_>, window: u32) {
+    pub(crate) fn close(&mut self, env: &mut Environment<'_>, window: u32) {
         self.closed |= 1 << window;
         self.suspend(env, window);
     }
@@ -165,14 +165,14 @@ impl WindowTracker {
     }
 
     /// Opens the window of a fault or repair, which covers each of its repetitions.
-    pub fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub(crate) fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
         for window in matching_windows(env.config, |span| span == WindowSpan::Step(step)) {
             self.in_progress[window as usize] += 1;
             self.open(env, window);
         }
     }
 
-    pub fn on_step_end(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub(crate) fn on_step_end(&mut self, env: &mut Environment<'_>, step: u32) {
         for window in matching_windows(env.config, |span| span == WindowSpan::Step(step)) {
             let active = &mut self.in_progress[window as usize];
             *active = active.saturating_sub(1);
@@ -183,14 +183,14 @@ impl WindowTracker {
     }
 
     /// Opens every window whose span satisfies `predicate`.
-    pub fn open_matching(&mut self, env: &mut Environment<'_>, predicate: impl Fn(WindowSpan) -> bool) {
+    pub(crate) fn open_matching(&mut self, env: &mut Environment<'_>, predicate: impl Fn(WindowSpan) -> bool) {
         for window in matching_windows(env.config, predicate) {
             self.open(env, window);
         }
     }
 
     /// Closes every window whose span satisfies `predicate`.
-    pub fn close_matching(&mut self, env: &mut Environment<'_>, predicate: impl Fn(WindowSpan) -> bool) {
+    pub(crate) fn close_matching(&mut self, env: &mut Environment<'_>, predicate: impl Fn(WindowSpan) -> bool) {
         for window in matching_windows(env.config, predicate) {
             self.close(env, window);
         }

@@ -95,7 +95,7 @@ pub(crate) struct Request {
 
 impl Script {
     /// Returns the reason why the store rejects a membership command; `None` if it accepts the command.
-    pub fn rejection_reason(&mut self, env: &mut Environment<'_>, request: &Request) -> Option<String> {
+    pub(crate) fn rejection_reason(&mut self, env: &mut Environment<'_>, request: &Request) -> Option<String> {
         self.cancel_abandoned_joins(env, request.admin, request.via);
         let refusals = env.config.node.membership_rules(request.command).refusals.rule;
         if refusals.is_empty() {
@@ -156,7 +156,7 @@ impl Script {
     /// Runs a cleanup on all running members before a leave, if `cleanup_before_leave` is set and a join came earlier.
     /// The leave may return ranges to nodes that lost them in that join, whose stale data would resurrect deleted
     /// values.
-    pub fn clean_up_before_leave(&mut self, env: &mut Environment<'_>, command: Admin) {
+    pub(crate) fn clean_up_before_leave(&mut self, env: &mut Environment<'_>, command: Admin) {
         if env.config.node.transfer.cleanup_before_leave
             && matches!(command, Admin::Leave(node) if env.serving[node.index()])
             && self.commands.values().any(|earlier| matches!(earlier, (Admin::Join(_), true)))

@@ -28,7 +28,7 @@ impl Script {
     }
 
     /// Schedules a check of a joining node's sources for when it starts streaming, since a source may be down by then.
-    pub fn schedule_source_check(&self, env: &mut Environment<'_>, node: NodeId) {
+    pub(crate) fn schedule_source_check(&self, env: &mut Environment<'_>, node: NodeId) {
         if self.fallible_joins(env).iter().any(|&(_, joiner)| joiner == node)
             && let Some(starts_at) = env.nodes[node.index()].transfers().streaming_starts_at()
         {
@@ -38,7 +38,7 @@ impl Script {
 
     /// Fails each join that still needs a range from a crashed node.
     #[cold]
-    pub fn fail_joins_with_crashed_source(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn fail_joins_with_crashed_source(&mut self, env: &mut Environment<'_>) {
         for (change, joiner) in self.fallible_joins(env) {
             let Some(source) = crashed_source(env, change, joiner) else { continue };
             let Some(move_index) = self.pending_changes.remove(&change) else { continue };

@@ -32,19 +32,19 @@ struct Stream {
 
 impl Attempt<'_> {
     /// Returns the receivers that the change still waits for.
-    pub fn unready_receivers(&self, env: &Environment<'_>) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn unready_receivers(&self, env: &Environment<'_>) -> impl Iterator<Item = NodeId> {
         let receivers = self.step.gainers.iter().copied().filter(|node| !self.plan.skipped.contains(node));
         receivers.filter(|&node| env.shared.changes.ready_entry(self.step.to, node).is_none())
     }
 
     /// Returns the nodes that must pass a barrier: all members and receivers that are not ignored.
-    pub fn participants(&self) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn participants(&self) -> impl Iterator<Item = NodeId> {
         let members = self.step.before.iter().flat_map(|ring| ring.members());
         members.chain(&self.step.gainers).copied().filter(|node| !self.plan.skipped.contains(node))
     }
 
     /// Returns the cause if the condition `failure` holds.
-    pub fn detect(&self, env: &Environment<'_>, failure: Failure) -> Option<Cause> {
+    pub(crate) fn detect(&self, env: &Environment<'_>, failure: Failure) -> Option<Cause> {
         let suspects = |node: NodeId, peer: NodeId| env.processes.is_up(node) && !env.nodes[node.index()].trusts(peer);
         let has_crashed = |node: &NodeId| env.processes.is_down(*node);
         let node = match (failure, self.is_streaming) {
@@ -106,7 +106,7 @@ impl Cause {
 impl Script {
     /// Ends the step of a failed command with a notice. Its move gets no end time, or the failure would be measured as
     /// a quick change.
-    pub fn record_failure(&mut self, env: &mut Environment<'_>, step: u32, command: Admin, cause: &Cause) {
+    pub(crate) fn record_failure(&mut self, env: &mut Environment<'_>, step: u32, command: Admin, cause: &Cause) {
         let action = match command {
             Admin::Join(_) => "join",
             Admin::Leave(_) => "leave",

@@ -48,7 +48,7 @@ pub(crate) struct Progress {
 
 impl Script {
     /// Returns the nodes that take no part in a command issued at `via`. `ignored` is the step's list of dead nodes.
-    pub fn skipped_nodes(
+    pub(crate) fn skipped_nodes(
         &self,
         env: &Environment<'_>,
         (admin, command): (Admin, Command),
@@ -72,7 +72,7 @@ impl Script {
     }
 
     /// Tells `via` of the failed changes of a command's nodes. The operator knows of them, and may retry at once.
-    pub fn recall_failures(&mut self, env: &mut Environment<'_>, admin: Admin, via: NodeId) {
+    pub(crate) fn recall_failures(&mut self, env: &mut Environment<'_>, admin: Admin, via: NodeId) {
         let mut view = View::empty();
         for node in admin.change().nodes() {
             for abort in env.shared.changes.aborts_of_node(node) {
@@ -83,7 +83,7 @@ impl Script {
     }
 
     /// Records the plan of the change that `via` is about to announce.
-    pub fn plan_change(&mut self, env: &mut Environment<'_>, Request { admin, command, via, skipped }: Request) {
+    pub(crate) fn plan_change(&mut self, env: &mut Environment<'_>, Request { admin, command, via, skipped }: Request) {
         let kind = admin.change();
         let rules = env.config.node.membership_rules(command);
         let runner = match rules.announcer.rule {
@@ -96,7 +96,7 @@ impl Script {
     }
 
     /// Starts to supervise a change that `via` has announced.
-    pub fn supervise(&mut self, env: &mut Environment<'_>, change: u32, admin: Admin, via: NodeId) {
+    pub(crate) fn supervise(&mut self, env: &mut Environment<'_>, change: u32, admin: Admin, via: NodeId) {
         let plan = env.shared.plans[&change].clone();
         let rules = env.config.node.membership_rules(plan.command);
         if rules.can_ignore_nodes() {
@@ -121,7 +121,7 @@ impl Script {
 
     /// Reviews the changes that are pending in the new view of `node`. That can include a completed change, if it was
     /// completed without knowledge of another one.
-    pub fn review_after_view_change(&mut self, env: &mut Environment<'_>, node: NodeId) {
+    pub(crate) fn review_after_view_change(&mut self, env: &mut Environment<'_>, node: NodeId) {
         if env.shared.plans.is_empty() || env.shared.keys.is_empty() {
             return;
         }
@@ -132,7 +132,7 @@ impl Script {
     }
 
     /// Schedules a review after `delay`, unless no change is pending or an earlier review is scheduled.
-    pub fn schedule_review(&mut self, env: &mut Environment<'_>, delay: Span) {
+    pub(crate) fn schedule_review(&mut self, env: &mut Environment<'_>, delay: Span) {
         let due = env.now + delay;
         if !self.supervisor.changes.is_empty() && self.supervisor.next_review_at.is_none_or(|next| due < next) {
             self.supervisor.next_review_at = Some(due);
@@ -141,7 +141,7 @@ impl Script {
     }
 
     /// Handles an [`Event::ReviewChanges`], unless an earlier review has superseded it.
-    pub fn on_review_due(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn on_review_due(&mut self, env: &mut Environment<'_>) {
         if self.supervisor.next_review_at.take_if(|next| *next == env.now).is_some() {
             self.review_changes(env);
         }
@@ -149,7 +149,7 @@ impl Script {
 
     /// Completes or fails each supervised change whose time has come.
     #[cold]
-    pub fn review_changes(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn review_changes(&mut self, env: &mut Environment<'_>) {
         for change in self.supervisor.changes.keys().copied().collect::<Vec<u32>>() {
             self.review_change(env, change);
         }
@@ -269,7 +269,7 @@ impl Script {
     }
 
     /// Withdraws a change, starting from the view of `announcer`.
-    pub fn abort_change(&mut self, env: &mut Environment<'_>, change: u32, announcer: NodeId) {
+    pub(crate) fn abort_change(&mut self, env: &mut Environment<'_>, change: u32, announcer: NodeId) {
         if env.shared.changes.is_aborted(change) {
             return;
         }
@@ -288,7 +288,7 @@ impl Script {
     }
 
     /// Adds the entries of `view` to the view of `node`, which must not be down.
-    pub fn tell(&mut self, env: &mut Environment<'_>, node: NodeId, view: &View) {
+    pub(crate) fn tell(&mut self, env: &mut Environment<'_>, node: NodeId, view: &View) {
         if !env.nodes[node.index()].view().includes(view) {
             env.end_quiescence();
             env.dispatch_when_running(self, node, Input::Learn(Box::new(view.clone())));

@@ -49,7 +49,7 @@ pub(crate) struct Barriers {
 
 impl TopologyLog {
     /// Returns a running member that reaches a majority, preferably the previous leader. Ignored nodes have no vote.
-    pub fn leader(&mut self, env: &mut Environment<'_>, plan: &ChangePlan) -> Option<NodeId> {
+    pub(crate) fn leader(&mut self, env: &mut Environment<'_>, plan: &ChangePlan) -> Option<NodeId> {
         let needs_majority =
             env.config.node.membership_rules(plan.command).refusals.rule.contains(&Refusal::NoMajority);
         let mut candidates: Vec<NodeId> = running_members(env).filter(|node| !plan.skipped.contains(node)).collect();
@@ -64,14 +64,14 @@ impl TopologyLog {
         self.leader
     }
 
-    pub fn has_leader(&self) -> bool {
+    pub(crate) fn has_leader(&self) -> bool {
         self.leader.is_some()
     }
 }
 
 impl Script {
     /// Commits the change that `via` has just announced, unless `via` belongs to a separate ring.
-    pub fn commit_announcement(&mut self, env: &mut Environment<'_>, via: NodeId) {
+    pub(crate) fn commit_announcement(&mut self, env: &mut Environment<'_>, via: NodeId) {
         let view = env.nodes[via.index()].view().clone();
         if env.shared.changes.initial_count() == 0 || view.contains(0) {
             self.commit(env, via, &view);
@@ -80,7 +80,7 @@ impl Script {
 
     /// Gives a new leader the committed entries, which it has in Raft, and commits `change` if only gossip has brought
     /// it there.
-    pub fn catch_up(&mut self, env: &mut Environment<'_>, leader: NodeId, change: u32) {
+    pub(crate) fn catch_up(&mut self, env: &mut Environment<'_>, leader: NodeId, change: u32) {
         let view = env.nodes[leader.index()].view().clone();
         let is_current =
             |committed: &View| view.includes(committed) && committed.contains(change) == view.contains(change);
@@ -90,7 +90,7 @@ impl Script {
     }
 
     /// Appends the entries of `view` to the log, and replicates it from `leader`.
-    pub fn commit(&mut self, env: &mut Environment<'_>, leader: NodeId, view: &View) {
+    pub(crate) fn commit(&mut self, env: &mut Environment<'_>, leader: NodeId, view: &View) {
         let committed = self.supervisor.log.committed.get_or_insert_with(View::empty);
         committed.merge_known(view, committed.difference(view));
         let committed = committed.clone();
@@ -99,7 +99,7 @@ impl Script {
     }
 
     /// Gives the committed entries to every node that is connected to a running node that has them.
-    pub fn replicate_log(&mut self, env: &mut Environment<'_>) {
+    pub(crate) fn replicate_log(&mut self, env: &mut Environment<'_>) {
         let Some(committed) = self.supervisor.log.committed.clone() else { return };
         let followers = (0..env.node_count as u32).map(NodeId).filter(|&node| follows_log(env, &committed, node));
         let (mut informed, mut lagging): (Vec<NodeId>, Vec<NodeId>) =
@@ -121,7 +121,7 @@ impl Script {
 
     /// Lets streaming begin once all participants know the change, and have ended the requests that began earlier.
     /// Those writes were not sent to the pending replicas, so the streams must carry them.
-    pub fn try_first_barrier(&mut self, env: &mut Environment<'_>, attempt: &Attempt<'_>) {
+    pub(crate) fn try_first_barrier(&mut self, env: &mut Environment<'_>, attempt: &Attempt<'_>) {
         let Some(committed) = &self.supervisor.log.committed else { return };
         let is_informed = |node: NodeId| env.nodes[node.index()].view().includes(committed);
         if !attempt.participants().all(|node| responds(env, attempt.decider, node) && is_informed(node)) {
@@ -139,7 +139,7 @@ impl Script {
 
     /// Returns whether all participants can switch to the new ring. If one is down, the others switch without it after
     /// the ring delay.
-    pub fn passes_last_barrier(&mut self, env: &Environment<'_>, attempt: &Attempt<'_>) -> bool {
+    pub(crate) fn passes_last_barrier(&mut self, env: &Environment<'_>, attempt: &Attempt<'_>) -> bool {
         let barriers = &mut self.supervisor.changes.entry(attempt.step.change).or_default().barriers;
         barriers.passed_by.extend(attempt.participants().filter(|&node| responds(env, attempt.decider, node)));
         if let Some(failed_at) = barriers.failed_at {
@@ -155,7 +155,7 @@ impl Script {
 
     /// Switches the nodes that passed the last barrier, but have been cut off since. In ScyllaDB they already read from
     /// the new replicas.
-    pub fn switch_cut_off_nodes(&mut self, env: &mut Environment<'_>, barriers: &Barriers, view: &View) {
+    pub(crate) fn switch_cut_off_nodes(&mut self, env: &mut Environment<'_>, barriers: &Barriers, view: &View) {
         for &node in &barriers.passed_by {
             if env.processes.is_up(node) {
                 self.tell(env, node, view);

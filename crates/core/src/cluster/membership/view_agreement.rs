@@ -43,7 +43,7 @@ struct NodeViewState {
 }
 
 impl ViewTracker {
-    pub fn new(nodes: &[Node], members: &[NodeId]) -> ViewTracker {
+    pub(crate) fn new(nodes: &[Node], members: &[NodeId]) -> ViewTracker {
         ViewTracker::from_hashes(nodes.iter().map(|node| node.view().hash()), members)
     }
 
@@ -79,7 +79,7 @@ impl ViewTracker {
         }
     }
 
-    pub fn take_gauges(&mut self, now: SimTime) -> ViewGauges {
+    pub(crate) fn take_gauges(&mut self, now: SimTime) -> ViewGauges {
         self.update_minima(now);
         let members = self.holders.values().sum::<u64>();
         ViewGauges {
@@ -121,7 +121,7 @@ impl ViewTracker {
 
     /// Records that a membership change was announced, and which nodes know it already. The time to convergence is
     /// measured from `now`.
-    pub fn on_change_announced(&mut self, now: SimTime, change: u32, knows: impl Fn(NodeId) -> bool) {
+    pub(crate) fn on_change_announced(&mut self, now: SimTime, change: u32, knows: impl Fn(NodeId) -> bool) {
         self.announced_changes.push(change);
         self.last_change_at = Some(now);
         self.all_informed_at = None;
@@ -134,7 +134,7 @@ impl ViewTracker {
     }
 
     /// Records a node's new view. A spare node is counted from the time it first receives a view.
-    pub fn on_view_changed(&mut self, now: SimTime, node: NodeId, view: &View) {
+    pub(crate) fn on_view_changed(&mut self, now: SimTime, node: NodeId, view: &View) {
         if !self.seen_views.contains(&view.hash()) {
             self.last_new_view_at = now;
         }
@@ -149,17 +149,17 @@ impl ViewTracker {
 
     /// Records a view that the simulator has imposed on a node, running or not. This affects neither whether the node
     /// is counted nor the time of convergence.
-    pub fn overwrite_view(&mut self, node: NodeId, view_hash: u128) {
+    pub(crate) fn overwrite_view(&mut self, node: NodeId, view_hash: u128) {
         self.update(node, |state| state.hash = view_hash);
     }
 
     /// Records that a node has stopped or started. Only running nodes count towards agreement.
-    pub fn set_running(&mut self, now: SimTime, node: NodeId, is_running: bool, is_member: bool) {
+    pub(crate) fn set_running(&mut self, now: SimTime, node: NodeId, is_running: bool, is_member: bool) {
         self.update_at(now, node, |state| state.is_counted = is_running && (is_member || state.is_counted));
     }
 
     /// Records that a node has left the ring, or has entered it.
-    pub fn set_departed(&mut self, now: SimTime, node: NodeId, has_departed: bool) {
+    pub(crate) fn set_departed(&mut self, now: SimTime, node: NodeId, has_departed: bool) {
         self.update_at(now, node, |state| state.has_departed = has_departed);
     }
 
@@ -172,26 +172,26 @@ impl ViewTracker {
     }
 
     /// Returns the fraction of pairs of running members that hold the same view, or 1 if there are no pairs.
-    pub fn agreement(&self) -> f64 {
+    pub(crate) fn agreement(&self) -> f64 {
         let members: u64 = self.holders.values().sum();
         let agreeing: u64 = self.holders.values().map(|holders| holders * (holders - 1)).sum();
         if members < 2 { 1.0 } else { agreeing as f64 / (members * (members - 1)) as f64 }
     }
 
     /// Returns the number of distinct views among the running members.
-    pub fn distinct_views(&self) -> u64 {
+    pub(crate) fn distinct_views(&self) -> u64 {
         self.holders.len() as u64
     }
 
     /// Returns whether all running nodes that are or were members hold the same view.
-    pub fn all_agree(&self) -> bool {
+    pub(crate) fn all_agree(&self) -> bool {
         let mut views = self.holders.keys().chain(self.departed_holders.keys());
         views.next().is_none_or(|first| views.all(|other| other == first))
     }
 
     /// Returns the number of gossip rounds and the time from the last membership change until all running members knew
     /// all changes; `None` if there was no change or some still do not.
-    pub fn convergence(&self, period: Option<Span>) -> Option<(u64, Span)> {
+    pub(crate) fn convergence(&self, period: Option<Span>) -> Option<(u64, Span)> {
         let (from, to) = (self.last_change_at?, self.all_informed_at?);
         let duration = to.since(from);
         let rounds = period.map_or(0, |period| to.0 / period.0 - from.0 / period.0);

@@ -27,7 +27,7 @@ pub(crate) struct PendingStep {
 
 impl PendingStep {
     /// Returns the nodes that this step shuts down gracefully.
-    pub fn nodes_to_drain<'c>(&self, config: &'c RunConfig) -> &'c [NodeId] {
+    pub(crate) fn nodes_to_drain<'c>(&self, config: &'c RunConfig) -> &'c [NodeId] {
         match &config.steps[self.step as usize].action {
             Action::Fault(Fault::Crash { nodes, announced: true, .. }) => nodes,
             _ => &[],
@@ -60,7 +60,7 @@ impl PendingStep {
 
 impl Script {
     /// Defers the step if it has to wait, and returns whether it did. An [`Event::ResumeStep`] checks the step again.
-    pub fn defer_if_needed(&mut self, env: &mut Environment<'_>, pending: PendingStep) -> bool {
+    pub(crate) fn defer_if_needed(&mut self, env: &mut Environment<'_>, pending: PendingStep) -> bool {
         let delay = pending.next_delay(env);
         let PendingStep { step, round, .. } = pending;
         if delay == Span::ZERO {
@@ -85,7 +85,7 @@ impl Script {
     }
 
     /// Removes and returns the first deferred step that matches `predicate`.
-    pub fn take_deferred(&mut self, predicate: impl Fn(&PendingStep) -> bool) -> Option<PendingStep> {
+    pub(crate) fn take_deferred(&mut self, predicate: impl Fn(&PendingStep) -> bool) -> Option<PendingStep> {
         self.deferred.iter().position(predicate).map(|index| self.deferred.remove(index))
     }
 }

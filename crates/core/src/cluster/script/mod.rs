@@ -91,7 +91,7 @@ pub(super) struct Script {
 const MAX_OVERRUN: Span = Span::from_secs(3_600);
 
 impl Script {
-    pub fn new(config: &RunConfig) -> Script {
+    pub(super) fn new(config: &RunConfig) -> Script {
         let dependents = config.steps.iter().zip(0..).filter_map(|(step, step_index)| match step.when {
             StepTrigger::After { step: awaited, .. } | StepTrigger::Recovered { step: awaited, .. } => {
                 Some((awaited, step_index))
@@ -130,7 +130,7 @@ impl Script {
     }
 
     /// Schedules the steps that have a fixed start time.
-    pub fn schedule_timed_steps(&mut self, env: &mut Environment<'_>) {
+    pub(super) fn schedule_timed_steps(&mut self, env: &mut Environment<'_>) {
         for (step_index, step) in env.config.steps.iter().enumerate() {
             if let StepTrigger::At(start) = step.when {
                 env.event_queue.schedule(start, Event::StartStep { step: step_index as u32, round: 0 });
@@ -140,7 +140,7 @@ impl Script {
     }
 
     /// Starts one repetition of a step. Returns the duration of its fault, if it has one.
-    pub fn begin_step(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) -> Option<Span> {
+    pub(super) fn begin_step(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) -> Option<Span> {
         let step = &env.config.steps[step_index as usize];
         env.record_in_digest(u64::from(step_index), u64::from(round), 6 << 56);
         self.set_progress(step_index, Progress::Running);
@@ -164,7 +164,7 @@ impl Script {
 
     /// Marks the step of a permanent fault as finished once its last repetition has started, so that the run does not
     /// wait for it.
-    pub fn finish_permanent_fault(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) {
+    pub(super) fn finish_permanent_fault(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) {
         let is_last = env.config.steps[step_index as usize].repeat.is_none_or(|(_, times)| round + 1 >= times);
         if is_last && self.progress[step_index as usize] != Progress::Finished {
             self.set_progress(step_index, Progress::Finished);
@@ -174,7 +174,7 @@ impl Script {
 
     /// Ends one repetition of a step. After the last repetition, schedules the steps that waited for it and checks
     /// whether the run can end.
-    pub fn finish_step(&mut self, env: &mut Environment<'_>, step_index: u32) {
+    pub(super) fn finish_step(&mut self, env: &mut Environment<'_>, step_index: u32) {
         let rounds = &mut self.rounds_left[step_index as usize];
         *rounds = rounds.saturating_sub(1);
         if *rounds > 0 {
@@ -208,7 +208,7 @@ impl Script {
         }
     }
 
-    pub fn on_recovery_poll(&mut self, env: &mut Environment<'_>, recovery: u32) {
+    pub(super) fn on_recovery_poll(&mut self, env: &mut Environment<'_>, recovery: u32) {
         let Some(step) = self.recoveries.poll(env, recovery, self.end_at) else { return };
         self.schedule_dependents(env, step, true);
         if self.recoveries.all_recovered() {
@@ -239,7 +239,7 @@ impl Script {
     }
 
     /// Returns whether all steps have finished.
-    pub fn is_finished(&self) -> bool {
+    pub(super) fn is_finished(&self) -> bool {
         self.unfinished_count == 0
     }
 
@@ -256,7 +256,7 @@ impl Script {
     }
 
     /// Adds a notice for the user that explains why a step did not have its full effect.
-    pub fn add_notice(&mut self, config: &RunConfig, step_index: u32, reason: &str) {
+    pub(super) fn add_notice(&mut self, config: &RunConfig, step_index: u32, reason: &str) {
         self.notices.push(format!("{}: {reason}", step_name(config, step_index)));
     }
 
@@ -271,7 +271,7 @@ impl Script {
     }
 
     /// Makes the `nodes` delete the keys that they do not own.
-    pub fn clean_up(&mut self, env: &mut Environment<'_>, step_index: u32, nodes: &[NodeId]) {
+    pub(super) fn clean_up(&mut self, env: &mut Environment<'_>, step_index: u32, nodes: &[NodeId]) {
         for &node in nodes {
             if self.check_node_up(env, step_index, node) {
                 env.dispatch(self, node, Input::Cleanup);
@@ -280,7 +280,7 @@ impl Script {
     }
 
     /// Makes a node run one round of a background task. Adds a notice if gossip or anti-entropy finds no peer.
-    pub fn run_task(
+    pub(super) fn run_task(
         &mut self,
         env: &mut Environment<'_>,
         step_index: u32,
@@ -307,7 +307,7 @@ impl Script {
 
     /// Issues a join, leave or replace command at the node `via`, and tracks the resulting membership change. A command
     /// that is rejected or has no effect ends its step with a notice.
-    pub fn execute_admin_command(
+    pub(super) fn execute_admin_command(
         &mut self,
         env: &mut Environment<'_>,
         (step_index, started_at): (u32, SimTime),
@@ -425,13 +425,19 @@ impl Script {
     }
 
     /// Ends the step of a membership command, and its window.
-    pub fn finish_command(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub(super) fn finish_command(&mut self, env: &mut Environment<'_>, step: u32) {
         self.windows.close_matching(env, |span| span == WindowSpan::Step(step));
         self.finish_step(env, step);
     }
 
     /// Records the result of a scripted operation, compares it with the step's expectation, and ends the step.
-    pub fn on_response(&mut self, env: &mut Environment<'_>, op: OpId, mut result: StepResult, versions: Siblings) {
+    pub(super) fn on_response(
+        &mut self,
+        env: &mut Environment<'_>,
+        op: OpId,
+        mut result: StepResult,
+        versions: Siblings,
+    ) {
         result.coordinator = self.coordinators.remove(&op).or(result.coordinator);
         check_operation_result(env.config, &mut result, &versions);
         self.transcript.on_response(env.config, &result, &versions);
@@ -442,13 +448,13 @@ impl Script {
     }
 
     /// Returns the versions in the response to an earlier step; empty if there was no response.
-    pub fn step_response(&self, step: u32) -> Siblings {
+    pub(super) fn step_response(&self, step: u32) -> Siblings {
         self.responses.get(&step).cloned().unwrap_or_default()
     }
 
     /// Reports the steps that never began and the operations that were never answered. Such a step fails its
     /// expectation if it has one, and gets a notice otherwise.
-    pub fn report_unfinished_steps(&mut self, config: &RunConfig) {
+    pub(super) fn report_unfinished_steps(&mut self, config: &RunConfig) {
         self.notices.extend(self.repairs.unfinished_notices(config));
         for (step, step_index) in config.steps.iter().zip(0..) {
             let problem = match (self.progress[step_index as usize], &step.action) {
@@ -472,7 +478,7 @@ impl Script {
     }
 
     /// Adds a notice for each scripted delay or loss that matched no message.
-    pub fn report_unused_fates(&mut self, config: &RunConfig, applied: &BTreeSet<(u32, usize)>) {
+    pub(super) fn report_unused_fates(&mut self, config: &RunConfig, applied: &BTreeSet<(u32, usize)>) {
         for (step, step_index) in config.steps.iter().zip(0..) {
             let Action::Operation(operation) = &step.action else { continue };
             let unused =

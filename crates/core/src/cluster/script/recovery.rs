@@ -59,7 +59,7 @@ struct BlockedRecoveries {
 }
 
 impl RecoveryTracker {
-    pub fn new(config: &RunConfig) -> RecoveryTracker {
+    pub(crate) fn new(config: &RunConfig) -> RecoveryTracker {
         let enabled =
             config.awaits_recovery() || config.windows.iter().any(|window| window.span == WindowSpan::Recovery);
         RecoveryTracker {
@@ -71,11 +71,11 @@ impl RecoveryTracker {
         }
     }
 
-    pub fn all_recovered(&self) -> bool {
+    pub(crate) fn all_recovered(&self) -> bool {
         self.pending_count == 0
     }
 
-    pub fn on_step_start(&mut self, now: SimTime, step: u32) {
+    pub(crate) fn on_step_start(&mut self, now: SimTime, step: u32) {
         if self.enabled {
             let repetition = Repetition { started_at: now, recovery: None, hint_cutoff: None, is_last: false };
             self.unrecovered.entry(step).or_default().push_back(repetition);

@@ -41,7 +41,7 @@ pub(crate) struct Repairs {
 impl Repairs {
     /// Records that a node has finished its part of the rolling repair `repair_id`, and schedules the next node.
     /// `missed` lists the peers that it could not repair with.
-    pub fn on_node_finished(&mut self, env: &mut Environment<'_>, repair_id: u32, missed: &[NodeId]) {
+    pub(crate) fn on_node_finished(&mut self, env: &mut Environment<'_>, repair_id: u32, missed: &[NodeId]) {
         let Some(round) = self.rounds.get_mut(&repair_id) else { return };
         let node = round.current_node.take();
         if !missed.is_empty() {
@@ -52,14 +52,14 @@ impl Repairs {
     }
 
     /// Moves each round in which `node` was repairing on to its next node, because a crashed node forgets its repair.
-    pub fn on_crash(&mut self, env: &mut Environment<'_>, node: NodeId) {
+    pub(crate) fn on_crash(&mut self, env: &mut Environment<'_>, node: NodeId) {
         for (&repair_id, round) in self.rounds.iter_mut().filter(|(_, round)| round.current_node == Some(node)) {
             round.down.extend(round.current_node.take());
             env.schedule(Span::ZERO, Event::ContinueRepair(repair_id));
         }
     }
 
-    pub fn unfinished_notices<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = String> + 'a {
+    pub(crate) fn unfinished_notices<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = String> + 'a {
         let steps: BTreeSet<u32> = self.rounds.values().map(|round| round.step).collect();
         steps
             .into_iter()
@@ -68,7 +68,7 @@ impl Repairs {
 }
 
 impl Script {
-    pub fn begin_repair(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub(crate) fn begin_repair(&mut self, env: &mut Environment<'_>, step: u32) {
         let repair_id = self.repairs.next_id;
         let (down, incomplete, missed_peers) = Default::default();
         self.repairs.next_id += 1;
@@ -89,7 +89,7 @@ impl Script {
     }
 
     /// Starts the repair at the round's next node that has not crashed, or ends the round if no node is left.
-    pub fn continue_repair(&mut self, env: &mut Environment<'_>, repair_id: u32) {
+    pub(crate) fn continue_repair(&mut self, env: &mut Environment<'_>, repair_id: u32) {
         let round = self.repairs.rounds.get_mut(&repair_id).expect("a repair round has at most one pending event");
         let Action::Repair { nodes, with } = &env.config.steps[round.step as usize].action else {
             unreachable!("repair rounds originate from repair steps")

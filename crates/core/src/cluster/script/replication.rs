@@ -12,7 +12,13 @@ use crate::cluster::script::Script;
 
 impl Script {
     /// Changes the replication factor on all nodes. Returns false, and adds a notice, if the store refuses the change.
-    pub fn set_replication_factor(&mut self, env: &mut Environment<'_>, step: u32, n: u8, per_region: &[u32]) -> bool {
+    pub(crate) fn set_replication_factor(
+        &mut self,
+        env: &mut Environment<'_>,
+        step: u32,
+        n: u8,
+        per_region: &[u32],
+    ) -> bool {
         if !self.pending_changes.is_empty() {
             self.add_notice(
                 env.config,

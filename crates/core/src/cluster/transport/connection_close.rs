@@ -25,7 +25,7 @@ fn as_client_request(delivery: &Delivery) -> Option<Attempt> {
 impl Environment<'_> {
     /// Returns the requests that a crash of `node` would abort: those received but unanswered, which their clients
     /// still await.
-    pub fn requests_aborted_by_crash(&self, node: NodeId) -> Vec<Attempt> {
+    pub(crate) fn requests_aborted_by_crash(&self, node: NodeId) -> Vec<Attempt> {
         if !self.config.network.closes_on_crash() {
             return Vec::new();
         }
@@ -38,13 +38,13 @@ impl Environment<'_> {
     }
 
     /// Returns the request in a message that reaches a crashed node, if the crash closed its connection.
-    pub fn request_aborted_in_flight(&self, node: NodeId, delivery: &Delivery) -> Option<Attempt> {
+    pub(crate) fn request_aborted_in_flight(&self, node: NodeId, delivery: &Delivery) -> Option<Attempt> {
         let is_closed = self.config.network.closes_on_crash() && delivery.sent_at <= self.processes.crashed_at(node);
         if is_closed { as_client_request(delivery) } else { None }
     }
 
     /// Notifies a request's client that the connection has closed.
-    pub fn close_connection(&mut self, node: NodeId, (op, attempt): Attempt) {
+    pub(crate) fn close_connection(&mut self, node: NodeId, (op, attempt): Attempt) {
         self.send(Endpoint::node(node), Endpoint::client(op.session()), op, attempt, &mut Message::Closed);
     }
 }

@@ -41,17 +41,17 @@ pub(crate) struct StalledConnections {
 }
 
 impl StalledConnections {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.blocked.is_empty() && self.reconnections.is_empty()
     }
 
-    pub fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
+    pub(crate) fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
         self.blocked.values().flat_map(|stall| &stall.held).chain(self.reconnections.held_messages())
     }
 
     /// Returns the blocked directions that still retransmit, and so still hold messages, and those that are
     /// reconnecting.
-    pub fn waiting_directions(&self) -> impl Iterator<Item = Direction> {
+    pub(crate) fn waiting_directions(&self) -> impl Iterator<Item = Direction> {
         self.blocked
             .iter()
             .filter(|(_, stall)| stall.retransmits_at.is_some())

@@ -23,7 +23,7 @@ impl Environment<'_> {
     /// watches them.
     // The message is moved out through the reference, so that it is copied only once, into the event queue.
     #[inline(never)]
-    pub fn send(&mut self, from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
+    pub(crate) fn send(&mut self, from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
         if !self.can_send_fast || !self.transport.network.is_currently_delay_only() {
             return match from.as_node() {
                 Some(node) if node.index() >= self.node_count => self.send_as_client(node, to, op, attempt, message),
@@ -176,7 +176,7 @@ impl Environment<'_> {
     /// Returns whether a due message reaches its destination, and counts it if so. A partition may drop the message
     /// instead, or its connection may hold it.
     #[inline(always)]
-    pub fn try_arrive(&mut self, delivery: &mut Delivery) -> bool {
+    pub(crate) fn try_arrive(&mut self, delivery: &mut Delivery) -> bool {
         let passes =
             self.transport.network.has_no_cuts() && !self.may_hold_messages || self.try_pass_connection(delivery);
         if passes {
@@ -187,7 +187,7 @@ impl Environment<'_> {
 
     /// Adds the arrival of a message to the digest and notifies the observers, even if the receiver is down or paused.
     #[inline(always)]
-    pub fn record_arrival(&mut self, delivery: &Delivery, reception: Reception) {
+    pub(crate) fn record_arrival(&mut self, delivery: &Delivery, reception: Reception) {
         let Header { from, to, op, attempt, leg, .. } = delivery.header;
         let endpoints = u64::from(from.0) << 32 | u64::from(to.0);
         let kind = 4 << 56 | (leg.index() as u64) << 48 | u64::from(attempt) << 32;
@@ -200,7 +200,7 @@ impl Environment<'_> {
     /// Delivers a message to a node. A running node handles the message or queues it for the CPU, a paused node keeps
     /// it for later, and a crashed node drops or refuses it.
     #[inline(always)]
-    pub fn deliver_to_node(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
+    pub(crate) fn deliver_to_node(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let state = self.processes.state(node);
         let reception = match state {
             ProcessState::Up => Reception::Taken,
@@ -229,7 +229,7 @@ impl Environment<'_> {
 
     /// Makes a running node handle a message now.
     #[inline(never)]
-    pub fn handle_message(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
+    pub(crate) fn handle_message(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
         let from = self.transport.logical_sender(from, &delivery.message);
         self.current_message = Some(number);
@@ -284,7 +284,7 @@ impl Environment<'_> {
     /// Updates the traffic statistics with the pings and replies that were not simulated because their links are
     /// fault-free.
     #[inline(never)]
-    pub fn count_skipped_pings(&mut self, node: NodeId) {
+    pub(crate) fn count_skipped_pings(&mut self, node: NodeId) {
         let ping = Message::Probe { sent_at: self.now }.bytes();
         let pong = Message::ProbeAck.bytes();
         let skipped_pings = &mut self.shared.quiescent_links.skipped_pings;
@@ -312,7 +312,7 @@ impl Environment<'_> {
 
     /// Returns the messages that are scheduled to arrive. This empties the event queue, so call it only at the end of a
     /// run.
-    pub fn drain_scheduled_deliveries(&mut self) -> Vec<Delivery> {
+    pub(crate) fn drain_scheduled_deliveries(&mut self) -> Vec<Delivery> {
         let mut deliveries = Vec::new();
         while let Some((_, _, due)) = self.event_queue.next() {
             if let Due::Event(Event::Deliver(delivery)) = due {
@@ -323,14 +323,14 @@ impl Environment<'_> {
     }
 
     /// Returns the numbers of arrived and in-flight messages, excluding messages from an endpoint to itself.
-    pub fn arrived_and_in_flight_counts(&self, scheduled: &[Delivery]) -> (u64, u64) {
+    pub(crate) fn arrived_and_in_flight_counts(&self, scheduled: &[Delivery]) -> (u64, u64) {
         let remote = scheduled.iter().filter(|delivery| delivery.header.from != delivery.header.to);
         (self.arrived_count, (remote.count() + self.held_messages().count()) as u64)
     }
 
     /// Collects the writes in the `scheduled` messages, in stalled connections and in the queues of nodes. Messages to
     /// crashed nodes are excluded.
-    pub fn writes_in_flight(&self, scheduled: &[Delivery]) -> WritesInFlight {
+    pub(crate) fn writes_in_flight(&self, scheduled: &[Delivery]) -> WritesInFlight {
         let mut writes = WritesInFlight::default();
         let mut add = |receiver: NodeId, message: &Message| {
             if let Message::Write { key, version, .. } | Message::Repair { key, version, .. } = message {

@@ -38,7 +38,7 @@ pub(super) struct Transport {
 impl Transport {
     /// Creates the network of a run. `coordinators` has an entry for each client group, which is `None` unless its
     /// clients coordinate their own requests.
-    pub fn new(config: &RunConfig, coordinators: Vec<Option<NodeId>>) -> Transport {
+    pub(super) fn new(config: &RunConfig, coordinators: Vec<Option<NodeId>>) -> Transport {
         let sessions = config.groups.iter().map(|group| group.sessions).chain(config.scripted.iter().map(|_| 1));
         let session_groups =
             sessions.enumerate().flat_map(|(group, count)| (0..count).map(move |_| GroupId(group as u16)));
@@ -57,13 +57,13 @@ impl Transport {
     }
 
     #[inline]
-    pub fn session_group(&self, session: SessionId) -> GroupId {
+    pub(super) fn session_group(&self, session: SessionId) -> GroupId {
         self.session_groups[session.index()]
     }
 
     /// Returns the mean round-trip time of a read between each pair of regions, in nanoseconds, measured between their
     /// first nodes.
-    pub fn region_round_trips(&self, config: &RunConfig) -> Vec<Vec<u64>> {
+    pub(super) fn region_round_trips(&self, config: &RunConfig) -> Vec<Vec<u64>> {
         let first_node = |region| config.network.nodes.iter().position(|location| location.region == region);
         let endpoints: Vec<Option<Endpoint>> = (0..config.network.regions)
             .map(|region| Some(Endpoint::node(NodeId(first_node(region)? as u32))))
@@ -85,13 +85,13 @@ impl Transport {
 
     /// Returns the node that acts as the coordinator inside a group's clients; `None` if the clients do not coordinate
     /// their own requests.
-    pub fn client_coordinator(&self, group: GroupId) -> Option<NodeId> {
+    pub(super) fn client_coordinator(&self, group: GroupId) -> Option<NodeId> {
         self.coordinators.get(group.index()).copied().flatten().map(|(node, _)| node)
     }
 
     /// Returns the client endpoint that a coordinator inside a client uses on the network: the session of `op`, or the
     /// group's first session for background messages.
-    pub fn coordinator_endpoint(&self, coordinator: NodeId, op: OpId) -> Endpoint {
+    pub(super) fn coordinator_endpoint(&self, coordinator: NodeId, op: OpId) -> Endpoint {
         if !op.is_background() {
             return Endpoint::client(op.session());
         }
@@ -102,7 +102,7 @@ impl Transport {
     /// Returns the sender of a message as the receiving node sees it. A client that coordinates its own requests
     /// appears to replicas under the node id of its coordinator.
     #[inline(always)]
-    pub fn logical_sender(&self, from: Endpoint, message: &Message) -> Endpoint {
+    pub(super) fn logical_sender(&self, from: Endpoint, message: &Message) -> Endpoint {
         match (from.as_client(), message) {
             (None, _) | (Some(_), Message::Get { .. } | Message::Put { .. }) => from,
             (Some(session), _) => {
@@ -113,14 +113,14 @@ impl Transport {
     }
 
     /// Registers the delays and losses that a script step prescribes for the messages of its operation.
-    pub fn register_fates(&mut self, op: OpId, step: u32, fates: MessageOverrides) {
+    pub(super) fn register_fates(&mut self, op: OpId, step: u32, fates: MessageOverrides) {
         self.scripted.insert(op, (step, fates));
     }
 
     /// Sends a message, and returns whether and when it arrives. `draw_key` is the operation id that keys the message's
     /// random draws.
     #[inline(always)]
-    pub fn send(&mut self, now: SimTime, draw_key: u64, header: Header, message: &Message) -> MessageFate {
+    pub(super) fn send(&mut self, now: SimTime, draw_key: u64, header: Header, message: &Message) -> MessageFate {
         let Header { from, to, op, attempt, leg, .. } = header;
         // The header is rebuilt for this rare call so that, for all other messages, it can stay in registers.
         if op.is_scripted()
@@ -138,7 +138,7 @@ impl Transport {
     /// Sends a message on the fast path, and returns its arrival time. The message must not be scripted, and the
     /// network must currently do nothing but delay messages.
     #[inline(always)]
-    pub fn send_fast(&mut self, now: SimTime, envelope: &Envelope) -> SimTime {
+    pub(super) fn send_fast(&mut self, now: SimTime, envelope: &Envelope) -> SimTime {
         self.network.send_fast(now, envelope, &self.session_groups)
     }
 
@@ -165,14 +165,14 @@ impl Transport {
     }
 
     /// Returns whether the script, rather than the network, decides a message's fate.
-    pub fn has_scripted_fate(&self, header: &Header, message: &Message) -> bool {
+    pub(super) fn has_scripted_fate(&self, header: &Header, message: &Message) -> bool {
         let fate =
             |(_, fates): &(u32, MessageOverrides)| scripted_fate(fates, header.leg, scripted_replica(header, message));
         header.op.is_scripted() && self.scripted.get(&header.op).and_then(fate).is_some()
     }
 
     /// Returns whether one transmission of a message is randomly lost. See [`Transport::send`] for `draw_key`.
-    pub fn loses_packet(&mut self, draw_key: u64, delivery: &Delivery, transmission: u32) -> bool {
+    pub(super) fn loses_packet(&mut self, draw_key: u64, delivery: &Delivery, transmission: u32) -> bool {
         let Header { from, to, op, attempt, .. } = delivery.header;
         let group = self.group_between(from, to);
         let envelope = Envelope { group, op: draw_key, ..build_envelope(from, to, op, attempt, &delivery.message) };
@@ -180,17 +180,17 @@ impl Transport {
     }
 
     /// Returns the mean round-trip time of the connection carrying a message.
-    pub fn round_trip(&self, &Header { from, to, leg, .. }: &Header) -> Span {
+    pub(super) fn round_trip(&self, &Header { from, to, leg, .. }: &Header) -> Span {
         self.network.mean_round_trip((from, to, self.group_between(from, to)), leg)
     }
 
     /// Returns when a message that has just been sent will have left its sender; `None` if no bandwidth limit applies.
-    pub fn departure(&self, &Header { from, to, .. }: &Header) -> Option<SimTime> {
+    pub(super) fn departure(&self, &Header { from, to, .. }: &Header) -> Option<SimTime> {
         self.network.last_departure((from, to, self.group_between(from, to)))
     }
 
     /// Returns whether a partition has stopped a message that would arrive now.
-    pub fn is_blocked_by_cut(&mut self, now: SimTime, sent_at: SimTime, header: &Header) -> bool {
+    pub(super) fn is_blocked_by_cut(&mut self, now: SimTime, sent_at: SimTime, header: &Header) -> bool {
         let &Header { from, to, .. } = header;
         self.network.is_cut_in_flight(now, sent_at, (from, to, self.group_between(from, to)))
     }

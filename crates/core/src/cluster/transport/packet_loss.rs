@@ -96,21 +96,21 @@ impl RunConfig {
 }
 
 impl LossRecovery {
-    pub fn new(config: &RunConfig) -> LossRecovery {
+    pub(crate) fn new(config: &RunConfig) -> LossRecovery {
         let settings = if config.retransmits_lost_packets() { config.network.connections } else { None };
         LossRecovery { settings, ..LossRecovery::default() }
     }
 
-    pub fn is_enabled(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.settings.is_some()
     }
 
-    pub fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
+    pub(crate) fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
         self.blocked.values().flat_map(|blocked| &blocked.packets).map(|packet| &packet.delivery)
     }
 
     /// Returns the directions between nodes in which nothing is sent until the next retransmission.
-    pub fn stalled_directions(&self) -> impl Iterator<Item = Direction> {
+    pub(crate) fn stalled_directions(&self) -> impl Iterator<Item = Direction> {
         self.blocked.values().filter(|blocked| blocked.has_backed_off()).filter_map(BlockedConnection::between_nodes)
     }
 

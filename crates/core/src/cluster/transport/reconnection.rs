@@ -20,15 +20,15 @@ struct ReconnectQueue {
 pub(crate) struct Reconnections(BTreeMap<Direction, ReconnectQueue>);
 
 impl Reconnections {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
+    pub(crate) fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
         self.0.values().flat_map(|queue| &queue.requests)
     }
 
-    pub fn pending_directions(&self) -> impl Iterator<Item = Direction> {
+    pub(crate) fn pending_directions(&self) -> impl Iterator<Item = Direction> {
         self.0.keys().copied()
     }
 }

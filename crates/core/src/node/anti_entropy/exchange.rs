@@ -104,7 +104,7 @@ pub(super) struct Exchange {
 }
 
 impl Exchange {
-    pub fn new(op: OpId, peer: NodeId, is_initiator: bool, now: SimTime, timeout: Span) -> Exchange {
+    pub(super) fn new(op: OpId, peer: NodeId, is_initiator: bool, now: SimTime, timeout: Span) -> Exchange {
         Exchange {
             op,
             peer,
@@ -132,7 +132,7 @@ impl Exchange {
         }
     }
 
-    pub fn send(&mut self, cx: &mut Context, message: impl Into<Message>) {
+    pub(super) fn send(&mut self, cx: &mut Context, message: impl Into<Message>) {
         // The initiator uses odd attempt numbers and its peer even ones, so that no two messages share a random draw.
         let attempt = (self.messages_sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_initiator);
         self.messages_sent = self.messages_sent.wrapping_add(1);
@@ -140,7 +140,7 @@ impl Exchange {
     }
 
     /// Sends a message that helps to find the differing keys.
-    pub fn send_comparison(&mut self, cx: &mut Context, message: impl Into<Message>) {
+    pub(super) fn send_comparison(&mut self, cx: &mut Context, message: impl Into<Message>) {
         let message = message.into();
         cx.stats.tree_bytes += message.bytes();
         cx.stats.exchange_round_trips += u64::from(self.is_initiator);
@@ -148,12 +148,12 @@ impl Exchange {
     }
 
     /// Whether this node is waiting for the message with this step number of the comparison.
-    pub fn is_awaiting_step(&self, step: u32) -> bool {
+    pub(super) fn is_awaiting_step(&self, step: u32) -> bool {
         matches!(self.phase, Phase::Compare { step: awaited } if awaited == step)
     }
 
     /// Handles a sign that the peer's policy has ended the comparison, and that the peer has begun to send.
-    pub fn on_peer_transfer(&mut self) {
+    pub(super) fn on_peer_transfer(&mut self) {
         if self.policy.take().is_some() {
             self.phase = Phase::Receive { sends_afterwards: true };
         }
@@ -161,7 +161,7 @@ impl Exchange {
 
     /// Decides the next action in sending keys, and takes the next batch from the outbox if one may be sent. `throttle`
     /// holds the rate in bytes per second and the earliest time of the next batch.
-    pub fn next_send_action(
+    pub(super) fn next_send_action(
         &mut self,
         now: SimTime,
         throttle: Option<(f64, SimTime)>,
@@ -193,7 +193,7 @@ impl Exchange {
     }
 
     /// Checks whether the peer has timed out. Returns `None` if it has, and otherwise the time of the next check.
-    pub fn check_timeout(&mut self, now: SimTime, timeout: Span) -> Option<SimTime> {
+    pub(super) fn check_timeout(&mut self, now: SimTime, timeout: Span) -> Option<SimTime> {
         // The peer does not time out while this node is waiting for its own storage or throttle.
         let is_busy = self.pending_tasks > 0 || self.paused_until.is_some();
         self.check_at = if is_busy { now } else { self.last_heard_at } + timeout;

@@ -180,7 +180,7 @@ impl Exchanges {
     }
 
     /// Whether this node is in the final sending phase of an exchange, after which the peer sends no keys back.
-    pub fn is_in_final_send(&self, peer: NodeId, op: OpId) -> bool {
+    pub(crate) fn is_in_final_send(&self, peer: NodeId, op: OpId) -> bool {
         self.find(peer, op)
             .is_some_and(|number| matches!(self.exchanges[&number].phase, Phase::Send { last: EndOfTurn::Done }))
     }

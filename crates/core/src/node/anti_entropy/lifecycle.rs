@@ -79,11 +79,11 @@ impl Exchanges {
     }
 
     /// The number of exchanges in progress.
-    pub fn in_progress(&self) -> usize {
+    pub(crate) fn in_progress(&self) -> usize {
         self.exchanges.len()
     }
 
-    pub fn has_tasks(&self) -> bool {
+    pub(crate) fn has_tasks(&self) -> bool {
         !self.tasks.is_empty()
     }
 

@@ -23,7 +23,7 @@ pub(super) struct PolicySide {
 
 impl PolicySide {
     /// Creates a policy with the random stream of `entity`, and gives it a snapshot of `ranges`.
-    pub fn load(cx: &mut Context, entity: u64, ranges: &[RangeBounds]) -> PolicySide {
+    pub(super) fn load(cx: &mut Context, entity: u64, ranges: &[RangeBounds]) -> PolicySide {
         let segments = segments_of(ranges, cx.placement().ring.segments());
         let config = &cx.shared.config;
         let plugin = config.reconciliation.as_ref().expect("only a policy offers ranges");
@@ -34,7 +34,7 @@ impl PolicySide {
     }
 
     /// Converts the opaque ids that the policy has named to keys. Fails the run if one is not a compared key.
-    pub fn resolve(&self, cx: &Context, ids: &[u128]) -> BTreeSet<KeyId> {
+    pub(super) fn resolve(&self, cx: &Context, ids: &[u128]) -> BTreeSet<KeyId> {
         let resolve = |&id: &u128| {
             find_key(cx, &self.segments, id).unwrap_or_else(|| {
                 self.policy.fail(&format!("named the key {id:032x}, which is not in the ranges that both sides share"))

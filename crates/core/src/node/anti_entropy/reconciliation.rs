@@ -26,7 +26,13 @@ const ACCEPT_STEP: u32 = 1;
 
 impl Exchanges {
     /// Handles a message of the comparison that `op` names. Duplicate and late messages are ignored.
-    pub fn on_reconciliation(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: ReconciliationMessage) {
+    pub(crate) fn on_reconciliation(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        op: OpId,
+        message: ReconciliationMessage,
+    ) {
         match (message, self.on_heard_from(cx, from, op)) {
             (ReconciliationMessage::Offer { ranges, is_repair }, None) => {
                 self.on_offer(cx, from, op, ranges, is_repair)

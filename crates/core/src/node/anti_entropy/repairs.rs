@@ -44,7 +44,7 @@ pub(super) struct RepairQueue {
 impl RepairQueue {
     /// Handles the end of one exchange of the repair. If the exchange is incomplete, the repair gives up on that peer.
     /// A timer without delay begins the next exchange in a separate event.
-    pub fn on_exchange_finished(&mut self, cx: &mut Context, peer: NodeId, is_complete: bool) {
+    pub(super) fn on_exchange_finished(&mut self, cx: &mut Context, peer: NodeId, is_complete: bool) {
         let repair = self.current.as_mut().expect("a repair outlasts its exchanges");
         if !is_complete {
             repair.peers.retain(|&other| other != peer);
@@ -82,7 +82,7 @@ fn plan_repair(cx: &mut Context, RepairRequest { script_id, peer_filter }: Repai
 
 impl Exchanges {
     /// Starts a repair, or queues it behind the running repair. A periodic round is skipped instead of queued.
-    pub fn request_repair(&mut self, cx: &mut Context, request: RepairRequest) {
+    pub(crate) fn request_repair(&mut self, cx: &mut Context, request: RepairRequest) {
         let is_idle = self.repairs.current.is_none();
         if is_idle || request.script_id.is_some() {
             self.repairs.waiting.push_back(request);
@@ -94,7 +94,7 @@ impl Exchanges {
 
     /// Begins the next exchange of the running repair. If none is left, finishes the repair and starts the next queued
     /// repair.
-    pub fn continue_repair(&mut self, cx: &mut Context) {
+    pub(crate) fn continue_repair(&mut self, cx: &mut Context) {
         loop {
             let Some(repair) = &mut self.repairs.current else {
                 let Some(request) = self.repairs.waiting.pop_front() else { return };

@@ -19,7 +19,7 @@ const MAX_OUTGOING_EXCHANGES: usize = 4;
 
 impl Exchanges {
     /// Schedules the first anti-entropy round after the start of the process, at a random offset within the period.
-    pub fn start(&self, cx: &mut Context) {
+    pub(crate) fn start(&self, cx: &mut Context) {
         if let Some(period) = cx.shared.config.anti_entropy.and_then(|config| config.every) {
             let bits = cx.shared.draws.bits(Purpose::AntiEntropy, u64::from(cx.id.0), tag(0, cx.disk.incarnation, 0));
             cx.out.set_background_timer(
@@ -30,7 +30,7 @@ impl Exchanges {
     }
 
     /// Runs the periodic anti-entropy round, and schedules the next round.
-    pub fn on_round_timer(&mut self, cx: &mut Context) {
+    pub(crate) fn on_round_timer(&mut self, cx: &mut Context) {
         if cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::OneRange) {
             self.compare_next_range(cx);
         } else {
@@ -46,7 +46,7 @@ impl Exchanges {
 
     /// Runs one anti-entropy round, which compares all ranges shared with one peer. If `requested_peer` is
     /// `None`, the node chooses a peer, or with [`Pairs::All`] repairs its primary ranges with all their replicas.
-    pub fn run_round(&mut self, cx: &mut Context, requested_peer: Option<NodeId>) {
+    pub(crate) fn run_round(&mut self, cx: &mut Context, requested_peer: Option<NodeId>) {
         if requested_peer.is_none() && cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::All) {
             self.request_repair(cx, RepairRequest { script_id: None, peer_filter: None });
         } else if let (None, Some(policy)) = (requested_peer, cx.shared.config.anti_entropy_peers.clone()) {

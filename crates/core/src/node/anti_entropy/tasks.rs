@@ -38,7 +38,7 @@ impl Exchanges {
     }
 
     /// Continues an exchange after storage has finished one of its tasks.
-    pub fn on_stored(&mut self, cx: &mut Context, task_number: u32) {
+    pub(crate) fn on_stored(&mut self, cx: &mut Context, task_number: u32) {
         match self.tasks.remove(&task_number).expect("each task completes exactly once") {
             Task::ReadEntries { number } => self.on_entries_read(cx, number),
             Task::Read { number, keys } => self.on_batch_read(cx, number, keys),

@@ -22,7 +22,7 @@ const PROGRESS_REPORT_INTERVAL: Span = Span::from_ms(1_250);
 impl Exchanges {
     /// Handles the timer of an exchange: resumes sending after a pause of the throttle, and abandons the exchange if
     /// the peer has timed out.
-    pub fn on_timer(&mut self, cx: &mut Context, number: u32) {
+    pub(crate) fn on_timer(&mut self, cx: &mut Context, number: u32) {
         // The end of an exchange does not cancel its timers.
         let Some(exchange) = self.get_mut(number) else { return };
         if exchange.paused_until.is_some_and(|until| until <= cx.now) {
@@ -62,7 +62,7 @@ impl Exchanges {
 
     /// Restarts the timeout of an exchange, because the peer has reported that it is still working. Returns whether
     /// `op` names an open exchange with that peer.
-    pub fn on_progress(&mut self, now: SimTime, peer: NodeId, op: OpId) -> bool {
+    pub(crate) fn on_progress(&mut self, now: SimTime, peer: NodeId, op: OpId) -> bool {
         let Some(exchange) = self.find(peer, op).and_then(|number| self.get_mut(number)) else { return false };
         exchange.last_heard_at = now;
         true

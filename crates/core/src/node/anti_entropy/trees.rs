@@ -19,13 +19,13 @@ pub(super) struct Trees(pub BTreeMap<SegmentId, MerkleTree>);
 
 impl Trees {
     /// Returns the child nodes whose hashes differ from the peer's, or `None` if the range has no tree.
-    pub fn differing_children(&self, level: u32, theirs: &Branches) -> Option<Vec<u32>> {
+    pub(super) fn differing_children(&self, level: u32, theirs: &Branches) -> Option<Vec<u32>> {
         let tree = self.0.get(&theirs.range)?;
         Some(merkle::differing_children(tree, &theirs.hashes, level, &theirs.nodes))
     }
 
     /// Collects the hashes of the children of the `differing` tree nodes.
-    pub fn branches(&self, level: u32, differing: DifferingNodes) -> Vec<Branches> {
+    pub(super) fn branches(&self, level: u32, differing: DifferingNodes) -> Vec<Branches> {
         let to_branches = |(range, nodes): (SegmentId, Vec<u32>)| {
             let hashes = self.0[&range].collect_child_hashes(level, &nodes);
             Branches { range, nodes, hashes }
@@ -34,7 +34,7 @@ impl Trees {
     }
 
     /// Collects the key lists of the `differing` leaves.
-    pub fn into_leaves(self, differing: DifferingNodes) -> Vec<LeafKeys> {
+    pub(super) fn into_leaves(self, differing: DifferingNodes) -> Vec<LeafKeys> {
         let mut leaves = Vec::new();
         for (range, nodes) in differing {
             let tree = &self.0[&range];
@@ -46,7 +46,7 @@ impl Trees {
     }
 
     /// Compares the peer's key lists with this node's.
-    pub fn into_differences(self, leaves: &[LeafKeys]) -> Differences {
+    pub(super) fn into_differences(self, leaves: &[LeafKeys]) -> Differences {
         let mut differences = Differences::default();
         for theirs in leaves {
             let Some(tree) = self.0.get(&theirs.range) else { continue };

@@ -11,7 +11,7 @@ use super::{Handoff, HintRoute};
 impl Handoff {
     /// Handles the recovery of a suspected peer. If hints are delivered on recovery, the peer is sent its own hints,
     /// and the hints that it has inherited from nodes that have left the ring.
-    pub fn on_owner_recovered(&mut self, cx: &mut Context, peer: NodeId) {
+    pub(crate) fn on_owner_recovered(&mut self, cx: &mut Context, peer: NodeId) {
         if delivers_eagerly(cx) {
             for owner in cx.disk.hints.owners() {
                 if owner == peer || cx.shared.config.membership.redirects_hints && has_left(cx, owner) {
@@ -23,7 +23,7 @@ impl Handoff {
 
     /// Handles a change of the ring. If hints are delivered on recovery, the hints of owners that have left go to the
     /// new owners now.
-    pub fn on_owners_changed(&mut self, cx: &mut Context) {
+    pub(crate) fn on_owners_changed(&mut self, cx: &mut Context) {
         if delivers_eagerly(cx) {
             for owner in cx.disk.hints.owners() {
                 if has_left(cx, owner) {

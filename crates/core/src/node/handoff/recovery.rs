@@ -46,7 +46,7 @@ pub(crate) struct Recovery {
 
 impl Recovery {
     /// Asks all peers for hints at the start of the process, if this node has to wait for its hints.
-    pub fn start(&mut self, cx: &mut Context) {
+    pub(crate) fn start(&mut self, cx: &mut Context) {
         if cx.memory.waits_for_hints {
             self.began_at = cx.now;
             self.call_all_peers(cx);
@@ -84,7 +84,7 @@ impl Recovery {
     }
 
     /// Repeats the request for hints to the peers that have not answered, or ends the wait at its time limit.
-    pub fn on_timer(&mut self, cx: &mut Context) {
+    pub(crate) fn on_timer(&mut self, cx: &mut Context) {
         let Some(hints) = cx.shared.config.hints else { return };
         // The last answer may have ended the wait before this timer fires.
         if !cx.memory.waits_for_hints {
@@ -111,7 +111,7 @@ impl Recovery {
     }
 
     /// Handles a peer's answer that it holds no more hints for this node.
-    pub fn on_no_hints(&mut self, cx: &mut Context, from: NodeId, call: u32) {
+    pub(crate) fn on_no_hints(&mut self, cx: &mut Context, from: NodeId, call: u32) {
         if cx.memory.waits_for_hints && self.call == call {
             self.answered.insert(from);
             self.finish_if_all_answered(cx);
@@ -141,7 +141,7 @@ fn resume_reads(cx: &mut Context, without: Vec<NodeId>) {
 
 impl Handoff {
     /// Handles a restarted owner's request for its hints. Delivery starts now, whatever the configured delivery mode.
-    pub fn on_hint_request(&mut self, cx: &mut Context, owner: NodeId, op: OpId, call: u32) {
+    pub(crate) fn on_hint_request(&mut self, cx: &mut Context, owner: NodeId, op: OpId, call: u32) {
         self.callers.insert(owner, (op, call));
         self.hand_over(cx, owner);
         self.notify_if_drained(cx, owner);

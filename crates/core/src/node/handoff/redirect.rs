@@ -114,7 +114,13 @@ impl Handoff {
     }
 
     /// Sends a new owner the hints that it has requested from an offered batch. `wanted` holds indexes into that batch.
-    pub fn on_hints_wanted(&mut self, cx: &mut Context, (from, op): (NodeId, OpId), batch_number: u32, wanted: &[u32]) {
+    pub(crate) fn on_hints_wanted(
+        &mut self,
+        cx: &mut Context,
+        (from, op): (NodeId, OpId),
+        batch_number: u32,
+        wanted: &[u32],
+    ) {
         // Since the offer, the batch may have been acknowledged, superseded or forgotten in a crash.
         let Some(batch) = self.batches.get_mut(&batch_number) else { return };
         assert_eq!(batch.route.to, from, "a batch is offered to one node only");

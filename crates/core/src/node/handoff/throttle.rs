@@ -34,7 +34,7 @@ pub(super) struct Throttle {
 
 impl Throttle {
     /// Returns the earliest time of the next batch to `to`.
-    pub fn free_at_mut(&mut self, cx: &Context, to: NodeId) -> &mut SimTime {
+    pub(super) fn free_at_mut(&mut self, cx: &Context, to: NodeId) -> &mut SimTime {
         if shares_throttle(cx) { self.free_at_by_receiver.entry(to).or_default() } else { &mut self.free_at }
     }
 }
@@ -86,7 +86,7 @@ impl Handoff {
     }
 
     /// Handles the timer of a per-receiver throttle: sends the first batch that is queued for `to`.
-    pub fn on_receiver_throttle_timer(&mut self, cx: &mut Context, to: NodeId) {
+    pub(crate) fn on_receiver_throttle_timer(&mut self, cx: &mut Context, to: NodeId) {
         let index = self.throttle.waiting.iter().position(|(route, _)| route.to == to);
         let (route, after) =
             index.and_then(|index| self.throttle.waiting.remove(index)).expect("each timer has a queued batch");
@@ -104,7 +104,7 @@ impl Handoff {
     }
 
     /// Handles the timer of the node-wide throttle: sends the first queued batch.
-    pub fn on_throttle_timer(&mut self, cx: &mut Context) {
+    pub(crate) fn on_throttle_timer(&mut self, cx: &mut Context) {
         self.throttle.is_timer_set = false;
         let (route, after) = self.throttle.waiting.pop_front().expect("the timer is set only while a batch is queued");
         self.deliver(cx, route, after);

@@ -50,7 +50,7 @@ pub(crate) struct HeartbeatCounters {
 impl HeartbeatCounters {
     /// Moves the time of the last round forward, so that rounds skipped by the simulator are not mistaken for a pause
     /// of the process.
-    pub fn skip_rounds(&mut self, now: SimTime, skipped: Span) {
+    pub(crate) fn skip_rounds(&mut self, now: SimTime, skipped: Span) {
         self.last_round_at = self.last_round_at.map(|time| now.min(time + skipped));
     }
 
@@ -99,7 +99,7 @@ fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<NodeId
 }
 
 /// Gives an initial member the heartbeat history of a cluster that has run for long, unless the cluster is new.
-pub fn start(cx: &mut Context) {
+pub(crate) fn start(cx: &mut Context) {
     let config = &cx.shared.config;
     let Detector::Phi { window, .. } = config.detector else { return };
     if cx.disk.incarnation > 0 || !cx.shared.changes.is_initial_member(cx.id) {
@@ -116,7 +116,7 @@ pub fn start(cx: &mut Context) {
 
 /// Increments this node's counter and sends its digest, if other nodes monitor this node. Returns whether this node
 /// may convict peers in this round.
-pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_monitored: bool) -> bool {
+pub(crate) fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_monitored: bool) -> bool {
     if is_monitored {
         let me = cx.id.index();
         let initial_counter = u64::from(cx.disk.incarnation) << 32;
@@ -133,13 +133,13 @@ pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_monitored: 
 }
 
 /// Answers a peer's digest with an ack.
-pub fn on_digest(cx: &mut Context, from: NodeId, op: OpId, digest: Rc<[u64]>) {
+pub(crate) fn on_digest(cx: &mut Context, from: NodeId, op: OpId, digest: Rc<[u64]>) {
     let counters = Rc::from(&known(cx)[..]);
     cx.out.send_to_node(from, op, Message::CountersAck { digest, counters });
 }
 
 /// Merges the counters of an ack, and answers with the counters that the responder has requested.
-pub fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: &[u64]) {
+pub(crate) fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: &[u64]) {
     // This process has sent no digest yet, so the ack was meant for an earlier incarnation.
     if cx.memory.counters.last_round_at.is_none() {
         return;
@@ -155,7 +155,7 @@ pub fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: 
 /// Merges a peer's counters into this node's. Records a heartbeat for each counter that has increased, and probes the
 /// suspected nodes among those.
 #[inline(never)]
-pub fn merge(cx: &mut Context, theirs: &[u64]) {
+pub(crate) fn merge(cx: &mut Context, theirs: &[u64]) {
     let me = cx.id.index();
     let is_quiescent = cx.memory.detector.is_quiescent();
     let is_new_cluster = cx.shared.config.membership.just_started;

@@ -47,7 +47,7 @@ pub(crate) enum CounterIncrease {
 
 /// The effect of a received rumour on the failure detector.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum RumourEffect {
+pub(crate) enum RumourEffect {
     /// No suspicion has changed: the rumour is outdated, or agrees with what this node already believed.
     Unchanged,
     /// The node that the rumour is about is now suspected.
@@ -85,7 +85,7 @@ fn filter_bit(peer: NodeId) -> u64 {
 
 /// One node's failure detector, which knows the peers that the node suspects. A crash loses this state.
 #[derive(Clone, Debug, Default)]
-pub struct Detector {
+pub(crate) struct Detector {
     records: BTreeMap<NodeId, FailureRecord>,
     /// A one-word Bloom filter of the peers in `records`, which saves a map lookup for most messages.
     filter: u64,
@@ -100,7 +100,7 @@ pub struct Detector {
 impl Detector {
     /// Creates the detector of node `me` at the start of its process. `refutation_number` is the rumour number with
     /// which the node last denied a suspicion before the restart, or 0.
-    pub fn new(me: NodeId, refutation_number: u32) -> Detector {
+    pub(crate) fn new(me: NodeId, refutation_number: u32) -> Detector {
         let latest = LatestRumour { incarnation: refutation_number, suspected: false, disproved: false };
         let mut detector = Detector::default();
         if refutation_number > 0 {
@@ -110,19 +110,19 @@ impl Detector {
     }
 
     /// Returns the number of the latest rumour about a node, if there was any.
-    pub fn rumour_incarnation(&self, node: NodeId) -> Option<u32> {
+    pub(crate) fn rumour_incarnation(&self, node: NodeId) -> Option<u32> {
         self.latest_rumours.get(&node).map(|latest| latest.incarnation)
     }
 
     /// Returns whether the peer is not suspected, so that requests are sent to it.
     #[inline]
-    pub fn trusts(&self, peer: NodeId) -> bool {
+    pub(crate) fn trusts(&self, peer: NodeId) -> bool {
         self.filter & filter_bit(peer) == 0 || self.records.get(&peer).is_none_or(|record| !record.is_suspect)
     }
 
     /// Returns whether no peer is suspected or has a timeout on record. A sign of life then has nothing to clear.
     #[inline]
-    pub fn is_quiescent(&self) -> bool {
+    pub(crate) fn is_quiescent(&self) -> bool {
         self.filter == 0
     }
 
@@ -132,12 +132,12 @@ impl Detector {
     }
 
     /// Returns the suspected peers, in ascending order of id.
-    pub fn suspects(&self) -> impl Iterator<Item = NodeId> + '_ {
+    pub(crate) fn suspects(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.records.iter().filter(|(_, record)| record.is_suspect).map(|(&node, _)| node)
     }
 
     /// Records that a request to the peer has timed out. Returns whether the peer is newly suspected.
-    pub fn on_timeout(&mut self, config: &Config, now: SimTime, peer: NodeId) -> bool {
+    pub(crate) fn on_timeout(&mut self, config: &Config, now: SimTime, peer: NodeId) -> bool {
         let limit = match config {
             Config::Local { failures, .. } | Config::Gossiped { failures, .. } => *failures,
             Config::Phi { .. } => return self.is_overdue(config, now, peer) && self.suspect(peer),
@@ -191,7 +191,7 @@ impl Detector {
     }
 
     /// Records a heartbeat from the given incarnation of the peer. Call before [`Detector::mark_alive`].
-    pub fn record_heartbeat(&mut self, now: SimTime, peer: NodeId, incarnation: u32, window: u32) {
+    pub(crate) fn record_heartbeat(&mut self, now: SimTime, peer: NodeId, incarnation: u32, window: u32) {
         let (arrivals, windows) = self.monitor(now, peer);
         arrivals.record(now, incarnation, window, windows);
     }
@@ -263,7 +263,7 @@ impl Detector {
     /// Checks the heartbeats of all `peers`, and returns the peers that are newly suspected. The silence of a peer that
     /// has never sent a heartbeat counts from the first check.
     #[inline(never)]
-    pub fn check_heartbeats(
+    pub(crate) fn check_heartbeats(
         &mut self,
         config: &Config,
         now: SimTime,
@@ -285,7 +285,7 @@ impl Detector {
     }
 
     /// Returns the rumours that this node gossips, in order of node id. Disproved suspicions are left out.
-    pub fn rumours(&self) -> Vec<Rumour> {
+    pub(crate) fn rumours(&self) -> Vec<Rumour> {
         let current = self.latest_rumours.iter().filter(|(_, latest)| !latest.disproved);
         current
             .map(|(&node, latest)| Rumour { node, incarnation: latest.incarnation, suspected: latest.suspected })
@@ -294,7 +294,7 @@ impl Detector {
 
     /// Applies a rumour that node `me` has received, and returns its effect. A node denies a suspicion of itself, and
     /// believes a rumour about another node if it is newer than the known rumour.
-    pub fn on_rumour(&mut self, me: NodeId, rumour: Rumour) -> RumourEffect {
+    pub(crate) fn on_rumour(&mut self, me: NodeId, rumour: Rumour) -> RumourEffect {
         let Rumour { node, incarnation, suspected } = rumour;
         let known = self.latest_rumours.get(&node).copied();
         if node == me {
@@ -324,7 +324,7 @@ impl Detector {
     }
 
     /// Suspects the peer, whatever its count of timeouts. Returns whether the peer is newly suspected.
-    pub fn suspect(&mut self, peer: NodeId) -> bool {
+    pub(crate) fn suspect(&mut self, peer: NodeId) -> bool {
         let record = self.record(peer);
         let is_new = !record.is_suspect;
         record.is_suspect = true;
@@ -334,7 +334,7 @@ impl Detector {
     /// Records that a message has arrived from the peer, which clears its failures and its suspicion. Returns whether
     /// the peer was suspected.
     #[inline(always)]
-    pub fn mark_alive(&mut self, now: SimTime, peer: NodeId) -> bool {
+    pub(crate) fn mark_alive(&mut self, now: SimTime, peer: NodeId) -> bool {
         if mutant::is(Mutant::NEVER_REFUTES_SUSPICION) && !self.trusts(peer) {
             return false;
         }

@@ -23,7 +23,7 @@ fn with_policy<R>(
 }
 
 /// Reports a message from `peer` to the policy. Returns whether the peer is suspected and should now be trusted again.
-pub fn on_message(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
+pub(crate) fn on_message(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
     let is_node = peer.index() < cx.shared.config.capacity.len() && peer != cx.id;
     if !is_node || !heartbeat::proves_sender_is_up(cx, peer, message) {
         return false;
@@ -34,7 +34,7 @@ pub fn on_message(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
 }
 
 /// Reports to the policy that a peer has timed out or is down, and suspects the peer if the policy says so.
-pub fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
+pub(crate) fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
     with_policy(cx, |policy, cx| policy.observe(cx, peer, evidence));
     if cx.trusts(peer) {
         evaluate_peer(cx, peer);
@@ -43,7 +43,7 @@ pub fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
 
 /// Asks the user's failure detection policy whether it suspects each member and each current suspect, and records new
 /// suspicions. Returns the suspected peers that should be trusted again.
-pub fn evaluate_peers(cx: &mut Context) -> Vec<NodeId> {
+pub(crate) fn evaluate_peers(cx: &mut Context) -> Vec<NodeId> {
     let placement = cx.placement();
     let me = cx.id;
     let non_members = cx.memory.detector.suspects().filter(|&peer| !placement.ring.is_member(peer));

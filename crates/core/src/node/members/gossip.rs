@@ -59,7 +59,7 @@ pub(crate) struct Gossip {
 impl Gossip {
     /// Runs the periodic gossip round: schedules the next round, and reconciles views with `fan_out` peers chosen at
     /// random.
-    pub fn on_timer(&mut self, cx: &mut Context) {
+    pub(crate) fn on_timer(&mut self, cx: &mut Context) {
         self.is_running = is_participant(cx);
         if !self.is_running {
             return;
@@ -88,7 +88,7 @@ impl Gossip {
 
     /// Reconciles this node's view with the view in a peer's request or reply. Returns whether this node's view has
     /// changed.
-    pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: GossipMessage) -> bool {
+    pub(crate) fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: GossipMessage) -> bool {
         match message {
             GossipMessage::Tell { view, mode, together, .. } => {
                 // No member starts an exchange with a former member, so this one must carry changes both ways.
@@ -111,7 +111,7 @@ impl Gossip {
     }
 
     /// Adds the changes of `view` to this node's view. Returns whether any of them was new.
-    pub fn learn(&mut self, cx: &mut Context, view: &View) -> bool {
+    pub(crate) fn learn(&mut self, cx: &mut Context, view: &View) -> bool {
         let difference = cx.disk.view.difference(view);
         self.merge(cx, view, difference)
     }
@@ -135,7 +135,7 @@ impl Gossip {
     }
 
     /// Schedules the first gossip round, unless rounds are already running or this node does not take part in gossip.
-    pub fn start(&mut self, cx: &mut Context) {
+    pub(crate) fn start(&mut self, cx: &mut Context) {
         let Some(period) = cx.shared.config.membership.gossip_every else { return };
         if self.is_running || !is_participant(cx) {
             return;
@@ -149,7 +149,7 @@ impl Gossip {
     }
 
     /// Gossips outside the periodic rounds, with the peer `with`, or else with a random peer or a policy's peers.
-    pub fn gossip_once(&mut self, cx: &mut Context, with: Option<NodeId>) {
+    pub(crate) fn gossip_once(&mut self, cx: &mut Context, with: Option<NodeId>) {
         let peers = match with {
             Some(peer) => SmallVec::from([peer]),
             None => self.choose_peers(cx, 1),

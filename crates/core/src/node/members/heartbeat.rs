@@ -21,14 +21,14 @@ use crate::protocol::policy::Evidence;
 const RECONNECT_INTERVAL: Span = Span::from_secs(1);
 
 /// Records and reports that the failure detector has begun to suspect `peer`.
-pub fn on_suspected(cx: &mut Context, peer: NodeId) {
+pub(crate) fn on_suspected(cx: &mut Context, peer: NodeId) {
     cx.stats.suspicions += 1;
     cx.memory.suspected_at.insert(peer, cx.now);
     cx.out.notify(NodeEvent::Suspected { peer });
 }
 
 /// Handles proof that a peer is down: the peer has refused a connection, or announced its shutdown.
-pub fn on_peer_down(cx: &mut Context, peer: NodeId) {
+pub(crate) fn on_peer_down(cx: &mut Context, peer: NodeId) {
     if cx.shared.config.detection.is_some() {
         detector_policy::on_failure(cx, peer, Evidence::Down);
     } else if !cx.shared.certain && cx.memory.detector.suspect(peer) {
@@ -38,7 +38,7 @@ pub fn on_peer_down(cx: &mut Context, peer: NodeId) {
 }
 
 /// Notifies the other members that this process is shutting down.
-pub fn announce_shutdown(cx: &mut Context) {
+pub(crate) fn announce_shutdown(cx: &mut Context) {
     let placement = cx.placement();
     let me = cx.id;
     let op = cx.next_background_op();
@@ -48,7 +48,7 @@ pub fn announce_shutdown(cx: &mut Context) {
 }
 
 /// Handles a peer's announcement that the given incarnation of its process is shutting down.
-pub fn on_peer_shutdown(cx: &mut Context, peer: NodeId, incarnation: u32) {
+pub(crate) fn on_peer_shutdown(cx: &mut Context, peer: NodeId, incarnation: u32) {
     cx.out.reach(CoveragePoint::ShutdownAnnounced);
     cx.memory.shut_down_peers.insert(peer, incarnation);
     if !mutant::is(Mutant::IGNORES_SHUTDOWN) {
@@ -62,7 +62,7 @@ pub fn on_peer_shutdown(cx: &mut Context, peer: NodeId, incarnation: u32) {
 /// to a probe, an `Announcement` or a heartbeat of a later incarnation clears the suspicion. If heartbeats are
 /// gossiped, only the answer to a probe ever does.
 #[inline(always)]
-pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
+pub(crate) fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
     let is_proof = match (message, cx.memory.shut_down_peers.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
         (Message::Announcement { .. }, _) => true,
@@ -81,7 +81,7 @@ pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) ->
 
 /// Reports to the failure detector that a peer has not answered in time, and starts probing if the peer is now
 /// suspected.
-pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
+pub(crate) fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
     // Cassandra convicts only in its gossip rounds, which make allowance for a pause of the node itself.
     if cx.shared.config.gossips_heartbeats() {
         return;
@@ -98,7 +98,7 @@ pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
 }
 
 /// Returns the period at which suspected peers are probed, or `None` if the configuration needs no probes.
-pub fn probe_period(config: &Config) -> Option<Span> {
+pub(crate) fn probe_period(config: &Config) -> Option<Span> {
     match config.detector {
         Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. } => Some(retry_every),
         Detector::Policy { every } => Some(every),
@@ -110,7 +110,7 @@ pub fn probe_period(config: &Config) -> Option<Span> {
 }
 
 /// Sets the timer that probes suspected peers, unless the timer is already set or this node sends no probes.
-pub fn start_probing(cx: &mut Context) {
+pub(crate) fn start_probing(cx: &mut Context) {
     let Some(retry_every) = probe_period(&cx.shared.config) else {
         return;
     };
@@ -123,7 +123,7 @@ pub fn start_probing(cx: &mut Context) {
 }
 
 /// Probes every suspected peer to find out whether it has recovered, and schedules the next probes.
-pub fn on_probe_timer(cx: &mut Context) {
+pub(crate) fn on_probe_timer(cx: &mut Context) {
     let suspects: Vec<NodeId> = cx.memory.detector.suspects().collect();
     for &peer in &suspects {
         let op = cx.next_background_op();
@@ -136,7 +136,7 @@ pub fn on_probe_timer(cx: &mut Context) {
 }
 
 /// Starts failure detection when the process starts, and schedules the first heartbeat or ping.
-pub fn start(cx: &mut Context) {
+pub(crate) fn start(cx: &mut Context) {
     if let Detector::Phi { heartbeat_every: every, .. } | Detector::Ping { every, .. } | Detector::Policy { every } =
         cx.shared.config.detector
     {
@@ -167,7 +167,7 @@ fn suspect_all(cx: &mut Context) {
 }
 
 /// Runs one round of failure detection: sends heartbeats or pings, and suspects the peers whose heartbeats are overdue.
-pub fn on_timer(cx: &mut Context) {
+pub(crate) fn on_timer(cx: &mut Context) {
     let (Detector::Phi { heartbeat_every, .. } | Detector::Policy { every: heartbeat_every }) =
         cx.shared.config.detector
     else {

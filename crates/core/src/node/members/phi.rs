@@ -28,7 +28,7 @@ const BLOCK_LEN: usize = 16;
 /// The sliding windows of recent heartbeat intervals for all peers of a node. Each row has one block of intervals per
 /// peer. All peers write to nearly the same row at any time, so a large cluster touches few pages of memory.
 #[derive(Clone, Debug, Default)]
-pub struct IntervalWindows(Vec<Vec<[u32; BLOCK_LEN]>>);
+pub(super) struct IntervalWindows(Vec<Vec<[u32; BLOCK_LEN]>>);
 
 impl IntervalWindows {
     #[inline]
@@ -51,7 +51,7 @@ impl IntervalWindows {
 
 /// The arrival history of one peer's heartbeats.
 #[derive(Clone, Debug)]
-pub struct ArrivalHistory {
+pub(super) struct ArrivalHistory {
     /// The peer's column in [`IntervalWindows`].
     column: u32,
     /// The number of intervals in the peer's window.
@@ -73,7 +73,7 @@ pub struct ArrivalHistory {
 impl ArrivalHistory {
     /// Creates an empty history for the peer that has `column` in [`IntervalWindows`]. The peer's silence is measured
     /// from `now`.
-    pub fn new(now: SimTime, column: u32) -> ArrivalHistory {
+    pub(super) fn new(now: SimTime, column: u32) -> ArrivalHistory {
         ArrivalHistory {
             column,
             count: 0,
@@ -92,7 +92,7 @@ impl ArrivalHistory {
     /// false suspicions more frequent than the threshold promises. The gap between two incarnations is not an interval,
     /// because a dead process sends nothing.
     #[inline]
-    pub fn record(&mut self, now: SimTime, incarnation: u32, window: u32, windows: &mut IntervalWindows) {
+    pub(super) fn record(&mut self, now: SimTime, incarnation: u32, window: u32, windows: &mut IntervalWindows) {
         let interval = self.advance_heartbeat(now);
         if self.incarnation.replace(incarnation) == Some(incarnation) {
             self.push_interval(interval, window, windows);
@@ -180,12 +180,12 @@ impl ArrivalHistory {
 
     /// Records a sign of life other than a heartbeat. The peer's silence restarts, but the current heartbeat interval
     /// continues.
-    pub fn mark_seen(&mut self, now: SimTime) {
+    pub(super) fn mark_seen(&mut self, now: SimTime) {
         self.last_seen_at = self.last_seen_at.max(now);
     }
 
     /// Returns the suspicion level φ of the peer. Until an interval has been recorded, `period` is used as the mean.
-    pub fn phi(&self, now: SimTime, period: Span) -> f64 {
+    pub(super) fn phi(&self, now: SimTime, period: Span) -> f64 {
         let mean = match self.count {
             0 => period.0 as f64,
             count => (self.sum * UNIT_NS) as f64 / f64::from(count),

@@ -36,13 +36,13 @@ pub(crate) struct PingState {
 
 /// Returns whether this node suspects a peer until the peer announces that it is up. False for a coordinator inside a
 /// client, which runs no ping rounds and probes instead.
-pub fn awaits_announcements(cx: &Context) -> bool {
+pub(crate) fn awaits_announcements(cx: &Context) -> bool {
     cx.shared.config.detector.announces_within().is_some() && !cx.is_client_coordinator()
 }
 
 /// Schedules the periodic announcements at the start of the process, if they are configured. A restarted node also
 /// announces itself immediately.
-pub fn start(cx: &mut Context) {
+pub(crate) fn start(cx: &mut Context) {
     let Detector::Ping { announce_every: Some(period), .. } = cx.shared.config.detector else { return };
     cx.memory.pings.announces_at = cx.now + cx.initial_offset(PeriodicTask::Announcement, period);
     if cx.disk.incarnation > 0 {
@@ -60,7 +60,7 @@ fn announce(cx: &mut Context, peers: &[NodeId]) {
 }
 
 /// Pings all other members. A ping over a link without recent faults is not simulated, and counts as answered.
-pub fn on_timer(cx: &mut Context) {
+pub(crate) fn on_timer(cx: &mut Context) {
     let Detector::Ping { every, timeout, announce_every, .. } = cx.shared.config.detector else {
         unreachable!("a detector with rounds sends either heartbeats or pings")
     };
@@ -96,7 +96,7 @@ pub fn on_timer(cx: &mut Context) {
     }
 }
 
-pub fn on_ack(cx: &mut Context, peer: NodeId) {
+pub(crate) fn on_ack(cx: &mut Context, peer: NodeId) {
     if matches!(cx.shared.config.detector, Detector::Ping { .. }) {
         cx.memory.pings.answered_at.insert(peer, cx.now);
     }
@@ -104,7 +104,7 @@ pub fn on_ack(cx: &mut Context, peer: NodeId) {
 
 /// Handles the timeout of the oldest ping round: counts a failure for each peer that has not answered since that round
 /// began.
-pub fn on_timeout(cx: &mut Context) {
+pub(crate) fn on_timeout(cx: &mut Context) {
     let Detector::Ping { failures, .. } = cx.shared.config.detector else {
         unreachable!("only the ping detector waits for pings")
     };

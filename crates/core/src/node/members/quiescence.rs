@@ -27,13 +27,13 @@ struct NodeFaults {
 
 impl QuiescentLinks {
     /// Tracks the links between `nodes` nodes, all of which start free of faults.
-    pub fn new(nodes: usize, settles_after: Span) -> QuiescentLinks {
+    pub(crate) fn new(nodes: usize, settles_after: Span) -> QuiescentLinks {
         QuiescentLinks { nodes: vec![NodeFaults::default(); nodes], settles_after, ..QuiescentLinks::default() }
     }
 
     /// Records the start or end of a fault that affects `nodes`. `None` stands for a network fault, which affects all
     /// nodes.
-    pub fn on_fault(&mut self, now: SimTime, nodes: Option<&[NodeId]>, begins: bool) {
+    pub(crate) fn on_fault(&mut self, now: SimTime, nodes: Option<&[NodeId]>, begins: bool) {
         for (node, faults) in (0..).map(NodeId).zip(&mut self.nodes) {
             if nodes.is_none_or(|nodes| nodes.contains(&node)) {
                 faults.active = if begins { faults.active + 1 } else { faults.active - 1 };
@@ -43,7 +43,7 @@ impl QuiescentLinks {
     }
 
     /// Returns whether `node` is up, and no fault has recently affected the node or its links.
-    pub fn is_quiescent(&self, now: SimTime, node: NodeId) -> bool {
+    pub(crate) fn is_quiescent(&self, now: SimTime, node: NodeId) -> bool {
         self.nodes.get(node.index()).is_some_and(|faults| faults.active == 0 && faults.quiescent_at <= now)
     }
 }

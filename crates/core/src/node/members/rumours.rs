@@ -12,7 +12,7 @@ use crate::protocol::node_event::NodeEvent;
 
 /// Sends this node's rumours about suspected and recovered nodes to a gossip peer. Sends nothing if there are no
 /// rumours.
-pub fn send(cx: &mut Context, peer: NodeId) {
+pub(crate) fn send(cx: &mut Context, peer: NodeId) {
     let rumours = cx.memory.detector.rumours();
     if !rumours.is_empty() {
         gossip::send(cx, peer, GossipMessage::Rumours { rumours, answers: false });
@@ -20,7 +20,7 @@ pub fn send(cx: &mut Context, peer: NodeId) {
 }
 
 /// Replies to a peer's `rumours` with the rumours of this node that were not among them.
-pub fn reply(cx: &mut Context, from: NodeId, op: OpId, rumours: &[Rumour]) {
+pub(crate) fn reply(cx: &mut Context, from: NodeId, op: OpId, rumours: &[Rumour]) {
     let mut unsent = cx.memory.detector.rumours();
     unsent.retain(|rumour| !rumours.contains(rumour));
     if !unsent.is_empty() {
@@ -31,7 +31,7 @@ pub fn reply(cx: &mut Context, from: NodeId, op: OpId, rumours: &[Rumour]) {
 
 /// Passes a received rumour to the failure detector, and acts on the result. Returns whether the rumour has cleared the
 /// suspicion of the node that it is about.
-pub fn on_rumour(cx: &mut Context, rumour: Rumour) -> bool {
+pub(crate) fn on_rumour(cx: &mut Context, rumour: Rumour) -> bool {
     let peer = rumour.node;
     let effect = cx.memory.detector.on_rumour(cx.id, rumour);
     match effect {

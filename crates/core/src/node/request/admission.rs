@@ -41,12 +41,12 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
-    pub fn queue_len(&self) -> usize {
+    pub(crate) fn queue_len(&self) -> usize {
         self.waiting.len()
     }
 
     /// Returns the arrival time and header of the next request to admit.
-    pub fn oldest_waiting(&self) -> Option<(SimTime, RequestHeader)> {
+    pub(crate) fn oldest_waiting(&self) -> Option<(SimTime, RequestHeader)> {
         let (arrived_at, IncomingRequest::Get(header) | IncomingRequest::Put(_, IncomingPut { header, .. })) =
             self.waiting.front()?;
         Some((*arrived_at, *header))
@@ -54,7 +54,7 @@ impl Admission {
 
     /// Returns the queued requests that came directly from a client. A forwarded put remains the forwarder's
     /// responsibility.
-    pub fn queued_client_requests(&self) -> impl Iterator<Item = RequestHeader> {
+    pub(crate) fn queued_client_requests(&self) -> impl Iterator<Item = RequestHeader> {
         self.waiting.iter().filter_map(|(_, incoming)| match incoming {
             IncomingRequest::Get(header) => Some(*header),
             IncomingRequest::Put(from, arrival) => from.as_client().map(|_| arrival.header),
@@ -62,7 +62,7 @@ impl Admission {
     }
 
     /// Returns the total time, in microseconds, for which the current permits have been held.
-    pub fn total_in_flight_micros(&self, requests: &Requests, now: SimTime) -> u64 {
+    pub(crate) fn total_in_flight_micros(&self, requests: &Requests, now: SimTime) -> u64 {
         let holders = requests.unanswered().filter(|request| !matches!(request.state, RequestState::Forward { .. }));
         holders.take(self.admitted as usize).map(|request| microseconds(now.since(request.started_at))).sum()
     }
@@ -107,7 +107,7 @@ impl IncomingRequest {
 
     /// Puts the request at the end of the queue, or refuses it if the queue is full.
     #[cold]
-    pub fn enqueue(self, cx: &mut Context) {
+    pub(crate) fn enqueue(self, cx: &mut Context) {
         if cx.memory.admission.is_stopping {
             return self.refuse(cx, AdmissionEvent::Stopping);
         }

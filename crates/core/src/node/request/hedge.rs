@@ -26,7 +26,7 @@ const EDGES: [u64; BUCKETS] = {
 
 /// The resolution of the latency histogram.
 #[derive(Clone, Copy, Debug)]
-pub enum BucketResolution {
+pub(crate) enum BucketResolution {
     /// Each bucket's edge is 20 % above the previous edge, as at Cassandra's coordinators.
     Coarse,
     /// A bucket spans at most 0.1 % of its value, as in the HDR histograms of drivers. If latencies differ little, one
@@ -50,7 +50,7 @@ impl BucketResolution {
 
 /// A decaying histogram of read latencies, and the delay of speculative retries derived from it.
 #[derive(Debug)]
-pub struct HedgeDelay {
+pub(crate) struct HedgeDelay {
     rules: HedgePercentile,
     buckets: BucketResolution,
     /// The decayed sample count of each bucket, keyed by the bucket's upper edge.
@@ -79,7 +79,7 @@ struct WarmStart {
 impl HedgeDelay {
     /// Creates an empty histogram. Until it has samples, the delay is half of the read timeout, or the configured
     /// minimum if the samples are round trips to replicas.
-    pub fn new(
+    pub(crate) fn new(
         mut rules: HedgePercentile,
         buckets: BucketResolution,
         timeout: Option<Span>,
@@ -108,7 +108,7 @@ impl HedgeDelay {
 
     /// Offsets the periodic updates, so that nodes are not synchronised with each other or with faults scheduled at
     /// round numbers of seconds.
-    pub fn with_phase(mut self, phase: Span, now: SimTime) -> HedgeDelay {
+    pub(crate) fn with_phase(mut self, phase: Span, now: SimTime) -> HedgeDelay {
         self.phase = phase;
         self.next_update_at = self.next_update(now);
         self
@@ -119,7 +119,7 @@ impl HedgeDelay {
     }
 
     /// Begins a warm start that lasts for at least a period. If `is_permanent` is set, measurements are never used.
-    pub fn with_warm_start(self, is_permanent: bool) -> HedgeDelay {
+    pub(crate) fn with_warm_start(self, is_permanent: bool) -> HedgeDelay {
         let warm_start =
             WarmStart { estimates: Vec::new(), delay: Span::ZERO, until: self.next_update(self.next_update_at) };
         let next_update_at = if is_permanent { SimTime::MAX } else { self.next_update_at };
@@ -127,7 +127,7 @@ impl HedgeDelay {
     }
 
     /// Records the estimated latency of a new read during a warm start.
-    pub fn record_estimate(&mut self, estimate: impl FnOnce() -> Span) {
+    pub(crate) fn record_estimate(&mut self, estimate: impl FnOnce() -> Span) {
         let Some(WarmStart { estimates, delay, .. }) = &mut self.warm_start else { return };
         let estimate = estimate();
         match estimates.binary_search_by_key(&estimate, |(latency, _)| *latency) {
@@ -144,13 +144,13 @@ impl HedgeDelay {
     }
 
     /// Adds the latency of a finished read to the histogram, whether the read succeeded or not.
-    pub fn record(&mut self, now: SimTime, latency: Span) {
+    pub(crate) fn record(&mut self, now: SimTime, latency: Span) {
         self.advance(now);
         *self.weights.entry(self.buckets.upper_edge(latency)).or_default() += 1.0;
     }
 
     /// Returns the speculative retry delay for a read that begins at `now`.
-    pub fn delay_at(&mut self, now: SimTime) -> Option<Span> {
+    pub(crate) fn delay_at(&mut self, now: SimTime) -> Option<Span> {
         self.advance(now);
         let min_delay = self.warm_start.as_ref().map_or(Span::ZERO, |warm| warm.delay).max(self.rules.at_least);
         let delay = self.delay.map(|delay| delay.max(min_delay));

@@ -15,14 +15,14 @@ use crate::protocol::config::{Counting, Quorum, Unavailable};
 
 /// Whether a request reads or writes its replicas.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Access {
+pub(super) enum Access {
     Read,
     Write,
 }
 
 /// The preference list and the settings from which the targets of one request are chosen.
 #[derive(Clone, Copy, Debug)]
-pub struct TargetRules<'a> {
+pub(super) struct TargetRules<'a> {
     /// The key's preference list: the N owners, followed by the possible stand-ins.
     pub preference_list: &'a [NodeId],
     /// The number of replicas that the operation uses.
@@ -45,7 +45,7 @@ pub struct TargetRules<'a> {
 
 /// Chooses the targets of a request. Also returns the index in the preference list at which the search for further
 /// stand-ins continues. Returns `None` if too few nodes are reachable for a quorum.
-pub fn plan(rules: TargetRules<'_>, healthy: impl Fn(NodeId) -> bool) -> Option<(Targets, u16)> {
+pub(super) fn plan(rules: TargetRules<'_>, healthy: impl Fn(NodeId) -> bool) -> Option<(Targets, u16)> {
     let n = rules.n.min(rules.preference_list.len());
     if fast_path::applies(rules, n, &healthy) {
         return Some((fast_path::owners(rules, n), n as u16));
@@ -97,7 +97,7 @@ pub fn plan(rules: TargetRules<'_>, healthy: impl Fn(NodeId) -> bool) -> Option<
 /// Chooses the node to ask when `owner` or its stand-in has not answered: the next healthy node from index `next` on.
 /// If none is left, an owner that was skipped as a suspect is asked after all, since the suspicion may be wrong.
 /// Returns the target and the new value of `next`.
-pub fn next_stand_in_for(
+pub(super) fn next_stand_in_for(
     rules: TargetRules<'_>,
     next: u16,
     owner: NodeId,
@@ -118,7 +118,7 @@ pub fn next_stand_in_for(
 }
 
 /// Makes `node` a target, as a stand-in if `owner` is given, and decides whether its answer counts.
-pub fn make_target(rules: TargetRules<'_>, node: NodeId, owner: Option<NodeId>) -> Target {
+pub(super) fn make_target(rules: TargetRules<'_>, node: NodeId, owner: Option<NodeId>) -> Target {
     let counts_toward_quorum = (owner.is_none() || rules.stand_ins == Some(Counting::Count))
         && (node != rules.me || rules.own_ack == Counting::Count);
     Target { node, vnode: 0, owner, counts_toward_quorum, reply_state: ReplyState::Waiting, part: ReadPart::Data }

@@ -12,7 +12,7 @@ use crate::protocol::level::{Quota, Scope};
 
 /// The quotas of a request, all of which must be met.
 #[derive(Clone, Debug)]
-pub struct QuotaSet {
+pub(crate) struct QuotaSet {
     quotas: SmallVec<Quota, 2>,
     /// The region of each node.
     regions: Rc<[u32]>,
@@ -21,12 +21,12 @@ pub struct QuotaSet {
 }
 
 impl QuotaSet {
-    pub fn new(quotas: SmallVec<Quota, 2>, regions: Rc<[u32]>) -> QuotaSet {
+    pub(crate) fn new(quotas: SmallVec<Quota, 2>, regions: Rc<[u32]>) -> QuotaSet {
         QuotaSet { quotas, regions, hints: 0 }
     }
 
     /// Whether any of the quotas has the given scope.
-    pub fn has_scope(&self, scope: Scope) -> bool {
+    pub(crate) fn has_scope(&self, scope: Scope) -> bool {
         self.quotas.iter().any(|quota| quota.scope == scope)
     }
 
@@ -62,28 +62,28 @@ impl QuotaSet {
     }
 
     /// Whether the targets selected by `is_included` meet all quotas.
-    pub fn is_satisfied(&self, targets: &[Target], is_included: impl Fn(&Target) -> bool) -> bool {
+    pub(crate) fn is_satisfied(&self, targets: &[Target], is_included: impl Fn(&Target) -> bool) -> bool {
         !self.quotas.iter().any(|quota| self.is_unmet(quota, targets, &is_included))
     }
 
     /// Whether `other` would count towards a quota that the targets selected by `is_included` do not meet.
-    pub fn would_help(&self, other: &Target, targets: &[Target], is_included: impl Fn(&Target) -> bool) -> bool {
+    pub(crate) fn would_help(&self, other: &Target, targets: &[Target], is_included: impl Fn(&Target) -> bool) -> bool {
         self.quotas.iter().any(|quota| self.counts(quota, other) && self.is_unmet(quota, targets, &is_included))
     }
 
     /// Whether a target counts for any quota.
-    pub fn counts_target(&self, target: &Target) -> bool {
+    pub(crate) fn counts_target(&self, target: &Target) -> bool {
         self.quotas.iter().any(|quota| self.counts(quota, target))
     }
 
     /// Whether `node` can replace `other`: every quota whose region includes `other` must also include `node`.
-    pub fn can_replace(&self, node: NodeId, other: NodeId) -> bool {
+    pub(crate) fn can_replace(&self, node: NodeId, other: NodeId) -> bool {
         self.quotas.iter().all(|quota| self.is_in_region(quota, node) || !self.is_in_region(quota, other))
     }
 
     /// Requires one more acknowledgement because of the pending replica `node`, in each quota that covers its region.
     /// `raises` selects the kinds of consistency level to which this applies.
-    pub fn add_pending(&mut self, node: NodeId, raises: impl Fn(Scope) -> bool) {
+    pub(crate) fn add_pending(&mut self, node: NodeId, raises: impl Fn(Scope) -> bool) {
         for index in 0..self.quotas.len() {
             let quota = self.quotas[index];
             self.quotas[index].count += u32::from(

@@ -11,7 +11,7 @@ use crate::version::{Scheme, Siblings, Version};
 
 /// The repairs that a blocking read waits for.
 #[derive(Debug)]
-pub struct BlockingRepair {
+pub(crate) struct BlockingRepair {
     /// The repairs that are not acknowledged yet: each replica with the version that it was sent.
     pub unacked: Vec<(NodeId, Version)>,
     /// The number of answers when the repair began. Later answers are not part of the reply, and their replicas are not
@@ -22,7 +22,7 @@ pub struct BlockingRepair {
 /// The state of one get. After its first round a get may need a second round (on a digest mismatch) and a blocking
 /// repair. It then replies, and waits for late answers.
 #[derive(Debug)]
-pub struct ReadState {
+pub(crate) struct ReadState {
     /// The answers of the current round in order of arrival: each replica with its versions.
     pub replies: SmallVec<(NodeId, Siblings), 3>,
     /// For each answer of a stand-in: its index in `replies`, and the owner that it stands in for.
@@ -36,7 +36,7 @@ pub struct ReadState {
 
 /// The next step of an undecided read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ReadAction {
+pub(crate) enum ReadAction {
     Wait,
     /// Reply to the client: the answers meet the consistency level, and include the full value.
     Reply,
@@ -54,7 +54,7 @@ fn requests_full_value(target: &Target) -> bool {
 
 impl ReadState {
     #[inline(always)]
-    pub fn new(repair_enabled: bool) -> ReadState {
+    pub(crate) fn new(repair_enabled: bool) -> ReadState {
         ReadState {
             replies: SmallVec::new(),
             stand_ins: Vec::new(),
@@ -66,17 +66,17 @@ impl ReadState {
 
     /// Whether all replicas that have answered hold the same versions.
     #[inline(always)]
-    pub fn replies_agree(&self) -> bool {
+    pub(crate) fn replies_agree(&self) -> bool {
         self.replies.windows(2).all(|pair| pair[0].1.same(&pair[1].1))
     }
 
-    pub fn merged(&self, scheme: Scheme) -> Siblings {
+    pub(crate) fn merged(&self, scheme: Scheme) -> Siblings {
         Siblings::merged(scheme, self.replies.iter().map(|(_, versions)| versions))
     }
 
     /// Records the versions that `target` has answered with.
     #[inline(always)]
-    pub fn add_reply(&mut self, target: &Target, versions: Siblings) {
+    pub(crate) fn add_reply(&mut self, target: &Target, versions: Siblings) {
         if let Some(owner) = target.owner {
             self.stand_ins.push((self.replies.len(), owner));
         }
@@ -86,7 +86,7 @@ impl ReadState {
     /// Records a response that may be a digest, or a "not found" that does not count. `is_decided` says that the get
     /// already has its quorum.
     #[inline(always)]
-    pub fn record_response(
+    pub(crate) fn record_response(
         &mut self,
         target: &mut Target,
         versions: Siblings,
@@ -104,7 +104,7 @@ impl ReadState {
 
     /// Decides the next step of a get whose answers meet the consistency level, but may include digests.
     #[inline(always)]
-    pub fn next_with_quorum(&self, targets: &[Target]) -> ReadAction {
+    pub(crate) fn next_with_quorum(&self, targets: &[Target]) -> ReadAction {
         let answered = || targets.iter().filter(|target| target.reply_state == ReplyState::Answered);
         if answered().all(requests_full_value) {
             return ReadAction::Reply;
@@ -122,7 +122,7 @@ impl ReadState {
     }
 
     /// Decides the next step of a get of `n` replicas whose answers do not meet the consistency level yet.
-    pub fn next_without_quorum(
+    pub(crate) fn next_without_quorum(
         &self,
         request: &Request,
         (not_found, n): (NotFoundPolicy, u8),
@@ -148,7 +148,7 @@ impl ReadState {
 
     /// Resets the get for its second round. Returns the indices of the targets to ask again, which are all that have
     /// neither failed nor been replaced.
-    pub fn start_second_round(&mut self, targets: &mut [Target]) -> SmallVec<usize, 4> {
+    pub(crate) fn start_second_round(&mut self, targets: &mut [Target]) -> SmallVec<usize, 4> {
         self.is_second_round = true;
         self.replies.clear();
         self.stand_ins.clear();

@@ -28,11 +28,11 @@ pub(super) struct RoundTrips {
 }
 
 impl RoundTrips {
-    pub fn new(timeout: Span) -> RoundTrips {
+    pub(super) fn new(timeout: Span) -> RoundTrips {
         RoundTrips { timeout, reads: Map::default(), started: VecDeque::new() }
     }
 
-    pub fn on_sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
+    pub(super) fn on_sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
         if self.reads.get(&read.0).is_none() {
             self.evict_overdue(now);
             self.started.push_back((now, read.0));
@@ -40,7 +40,7 @@ impl RoundTrips {
         self.reads.entry(read.0).or_default().open.push((to, now));
     }
 
-    pub fn on_response(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) {
+    pub(super) fn on_response(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) {
         // The get may have ended already, and the answer may be a duplicate.
         let Some(trips) = self.reads.get_mut(&read.0) else { return };
         let Some(index) = trips.open.iter().position(|(node, _)| *node == from) else { return };
@@ -51,7 +51,7 @@ impl RoundTrips {
     }
 
     /// Stops tracking a get, and returns its longest round trip so far.
-    pub fn finish(&mut self, read: RequestId) -> Option<Span> {
+    pub(super) fn finish(&mut self, read: RequestId) -> Option<Span> {
         self.reads.remove(&read.0)?.longest
     }
 

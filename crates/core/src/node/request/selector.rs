@@ -53,7 +53,7 @@ pub(super) struct ReplicaRead {
 }
 
 impl ReplicaRead {
-    pub fn new(request: RequestId, node: NodeId, part: ReadPart) -> ReplicaRead {
+    pub(super) fn new(request: RequestId, node: NodeId, part: ReadPart) -> ReplicaRead {
         ReplicaRead { request: request.0, node, is_second_round: part == ReadPart::DataAfterMismatch }
     }
 }
@@ -71,12 +71,12 @@ pub(super) struct Selector {
 }
 
 impl Selector {
-    pub fn new(policy: PolicyInstance<dyn ReplicaSelection>, timeout: Span) -> Selector {
+    pub(super) fn new(policy: PolicyInstance<dyn ReplicaSelection>, timeout: Span) -> Selector {
         Selector { policy, timeout, open: Map::default(), sent: VecDeque::new(), outstanding: Map::default() }
     }
 
     /// Sorts `targets` as the policy ranks them, best first.
-    pub fn rank(&mut self, now: SimTime, targets: &mut [Target]) {
+    pub(super) fn rank(&mut self, now: SimTime, targets: &mut [Target]) {
         self.expire(now);
         let outstanding = |node| self.outstanding.get(&node).copied().unwrap_or(0);
         let mut replicas: SmallVec<Replica, 8> =
@@ -90,7 +90,7 @@ impl Selector {
         }
     }
 
-    pub fn on_sent(&mut self, now: SimTime, read: ReplicaRead) {
+    pub(super) fn on_sent(&mut self, now: SimTime, read: ReplicaRead) {
         self.open.insert(read, now);
         self.sent.push_back(read);
         *self.outstanding.entry(read.node).or_default() += 1;
@@ -98,7 +98,7 @@ impl Selector {
     }
 
     /// Reports a replica's answer to the policy. `load` is `None` if the replica failed.
-    pub fn on_response(&mut self, now: SimTime, read: ReplicaRead, load: Option<Load>) {
+    pub(super) fn on_response(&mut self, now: SimTime, read: ReplicaRead, load: Option<Load>) {
         self.expire(now);
         // A read is no longer open if it has been answered before, or reported as a timeout.
         if let Some(sent_at) = self.open.remove(&read) {

@@ -18,7 +18,7 @@ const DECAY: f64 = 0.75;
 
 /// How often scores are recomputed and cleared, and the resolution of latency samples.
 #[derive(Clone, Copy, Debug)]
-pub struct SnitchConfig {
+pub(super) struct SnitchConfig {
     pub update_interval: Span,
     pub reset_interval: Span,
     pub resolution: Span,
@@ -92,7 +92,7 @@ struct Replica {
 }
 
 #[derive(Debug)]
-pub struct LatencyScores {
+pub(super) struct LatencyScores {
     rules: SnitchConfig,
     replicas: Map<NodeId, Replica>,
     /// The replicas that have received samples since the scores were last recomputed.
@@ -106,26 +106,26 @@ pub struct LatencyScores {
 }
 
 /// Returns the first multiple of `period` after `now`.
-pub fn next_multiple(now: SimTime, period: Span) -> SimTime {
+pub(super) fn next_multiple(now: SimTime, period: Span) -> SimTime {
     SimTime((now.0 / period.0 + 1).saturating_mul(period.0))
 }
 
 impl LatencyScores {
-    pub fn new(rules: SnitchConfig, now: SimTime) -> LatencyScores {
+    pub(super) fn new(rules: SnitchConfig, now: SimTime) -> LatencyScores {
         let (replicas, with_new_samples, open, sent) = Default::default();
         let next_update_at = next_multiple(now, rules.update_interval);
         let next_reset_at = next_multiple(now, rules.reset_interval);
         LatencyScores { rules, replicas, with_new_samples, open, sent, next_update_at, next_reset_at }
     }
 
-    pub fn on_sent(&mut self, now: SimTime, request: RequestId, to: NodeId, waited: Span) {
+    pub(super) fn on_sent(&mut self, now: SimTime, request: RequestId, to: NodeId, waited: Span) {
         self.open.insert((request, to), (now, waited));
         self.sent.push_back((now, request, to));
     }
 
     /// Records the latency of a replica's answer, even if the get has ended. An error is not sampled, because it says
     /// nothing about the replica's speed.
-    pub fn on_response(&mut self, now: SimTime, request: RequestId, from: NodeId, is_error: bool) {
+    pub(super) fn on_response(&mut self, now: SimTime, request: RequestId, from: NodeId, is_error: bool) {
         self.advance(now);
         // A read is no longer open if it has been answered before, or recorded as a timeout.
         if let Some((sent_at, waited)) = self.open.remove(&(request, from))
@@ -145,7 +145,7 @@ impl LatencyScores {
 
     /// Recomputes the scores if their periodic update is due.
     #[inline(always)]
-    pub fn advance(&mut self, now: SimTime) {
+    pub(super) fn advance(&mut self, now: SimTime) {
         if now >= self.next_update_at {
             self.update_scores(now);
         }
@@ -175,14 +175,14 @@ impl LatencyScores {
     }
 
     /// Returns the score of `node`: its median latency in ticks, or 0 without samples. Lower is better.
-    pub fn score(&self, node: NodeId) -> u64 {
+    pub(super) fn score(&self, node: NodeId) -> u64 {
         self.replicas.get(&node).map_or(0, |replica| replica.score)
     }
 }
 
 /// Sorts `replicas` by score if their order is bad enough, and returns whether it sorted. The order is bad if the score
 /// at some position exceeds `1 + badness` times the score that sorting would put there.
-pub fn sort_if_badness_exceeded<T: Copy>(replicas: &mut [T], badness: f64, score: impl Fn(&T) -> u64) -> bool {
+pub(super) fn sort_if_badness_exceeded<T: Copy>(replicas: &mut [T], badness: f64, score: impl Fn(&T) -> u64) -> bool {
     let scores: smallvec::SmallVec<u64, 8> = replicas.iter().map(&score).collect();
     if badness >= 0.0 && scores.is_sorted() {
         return false;

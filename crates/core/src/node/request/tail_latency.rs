@@ -25,7 +25,7 @@ pub(crate) struct TailLatencyEstimates {
 impl TailLatencyEstimates {
     /// Estimates the latency of a read that `coordinator` begins `now`. `is_client` is set if the coordinator runs
     /// inside a client.
-    pub fn estimate(
+    pub(crate) fn estimate(
         &self,
         geography: &Geography,
         now: SimTime,

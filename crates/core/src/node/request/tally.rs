@@ -17,7 +17,7 @@ use crate::version::Version;
 
 /// Whether and how a target has answered its coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ReplyState {
+pub(crate) enum ReplyState {
     Waiting,
     /// The peer timeout has passed. A late answer still counts.
     TimedOut,
@@ -32,14 +32,14 @@ pub enum ReplyState {
 
 impl ReplyState {
     /// Whether the target's answer may still arrive.
-    pub fn is_outstanding(self) -> bool {
+    pub(crate) fn is_outstanding(self) -> bool {
         matches!(self, ReplyState::Waiting | ReplyState::TimedOut)
     }
 }
 
 /// One node that a request was sent to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Target {
+pub(crate) struct Target {
     pub node: NodeId,
     /// Distinguishes the targets of one request that are on the same node. The first has number 0.
     pub vnode: u8,
@@ -53,7 +53,7 @@ pub struct Target {
 }
 
 impl Target {
-    pub fn replica(&self) -> Replica {
+    pub(crate) fn replica(&self) -> Replica {
         (self.node, self.vnode)
     }
 }
@@ -69,7 +69,7 @@ pub(super) type Targets = SmallVec<Target, INLINE_TARGETS>;
 /// The extra state of an extended request, which has a consistency level, spares or pending replicas. A request that
 /// just asks N nodes and counts R or W answers has none.
 #[derive(Debug)]
-pub struct LevelState {
+pub(crate) struct LevelState {
     pub quotas: QuotaSet,
     /// N when the request began.
     pub n: u8,
@@ -81,14 +81,14 @@ pub struct LevelState {
 }
 
 impl LevelState {
-    pub fn new(quotas: QuotaSet, n: u8) -> Box<LevelState> {
+    pub(crate) fn new(quotas: QuotaSet, n: u8) -> Box<LevelState> {
         Box::new(LevelState { quotas, n, spares: SmallVec::new(), pending: SmallVec::new() })
     }
 }
 
 /// The kind of a request, with the state that only this kind needs.
 #[derive(Debug)]
-pub enum RequestState {
+pub(crate) enum RequestState {
     Get(ReadState),
     Put {
         version: Version,
@@ -104,7 +104,7 @@ pub enum RequestState {
 
 /// The state of one open get, put or forwarded put.
 #[derive(Debug)]
-pub struct Request {
+pub(crate) struct Request {
     pub header: RequestHeader,
     /// The number of answers that make a quorum: R or W.
     need: u8,
@@ -138,7 +138,7 @@ pub struct Request {
 impl Request {
     /// Creates a request that needs `need` answers from `targets`. `next_stand_in` is the index in the preference list
     /// of the first possible stand-in that is left.
-    pub fn new(
+    pub(crate) fn new(
         header: RequestHeader,
         need: u8,
         started_at: SimTime,
@@ -166,18 +166,18 @@ impl Request {
     }
 
     #[inline(always)]
-    pub fn with_level(self, level_state: Box<LevelState>) -> Request {
+    pub(crate) fn with_level(self, level_state: Box<LevelState>) -> Request {
         Request { level_state: Some(level_state), ..self }
     }
 
     /// Marks the request as answered, for an internal request that no client waits for.
-    pub fn already_answered(self) -> Request {
+    pub(crate) fn already_answered(self) -> Request {
         Request { replied: true, ..self }
     }
 
     /// Records a replica's answer. Returns the target's index, or `None` if the replica was not asked or has answered
     /// already.
-    pub fn record_response(&mut self, (from, vnode): Replica, succeeded: bool) -> Option<usize> {
+    pub(crate) fn record_response(&mut self, (from, vnode): Replica, succeeded: bool) -> Option<usize> {
         let index = self
             .targets
             .iter()
@@ -194,7 +194,7 @@ impl Request {
 
     /// Whether the answers so far reach R or W, or meet the consistency level if the request has one.
     #[inline(always)]
-    pub fn has_quorum(&self) -> bool {
+    pub(crate) fn has_quorum(&self) -> bool {
         match &self.level_state {
             None => self.counted >= self.need,
             Some(level_state) => self.meets(&level_state.quotas),
@@ -207,17 +207,17 @@ impl Request {
     }
 
     /// Whether some target has neither answered nor timed out.
-    pub fn is_waiting(&self) -> bool {
+    pub(crate) fn is_waiting(&self) -> bool {
         self.targets.iter().any(|target| target.reply_state == ReplyState::Waiting)
     }
 
     /// Whether the client has its reply, and every target has answered or timed out.
-    pub fn is_finished(&self) -> bool {
+    pub(crate) fn is_finished(&self) -> bool {
         self.replied && !self.is_waiting()
     }
 
     /// Whether the current targets can still make a quorum, if all outstanding answers arrive.
-    pub fn can_succeed(&self) -> bool {
+    pub(crate) fn can_succeed(&self) -> bool {
         if let Some(level_state) = &self.level_state {
             let may_count =
                 |target: &Target| target.reply_state.is_outstanding() || target.reply_state == ReplyState::Answered;
@@ -232,7 +232,7 @@ impl Request {
     }
 
     /// Marks as timed out the silent targets that were asked at or before `asked_until`, and returns their nodes.
-    pub fn mark_timed_out(&mut self, asked_until: SimTime) -> SmallVec<NodeId, 4> {
+    pub(crate) fn mark_timed_out(&mut self, asked_until: SimTime) -> SmallVec<NodeId, 4> {
         let mut silent = SmallVec::new();
         for target in &mut self.targets {
             if target.reply_state != ReplyState::Waiting {
@@ -252,7 +252,7 @@ impl Request {
 
     /// Adds a target that the plan did not have. An owner with several vnodes may be added for each of them, and their
     /// answers must be distinguishable.
-    pub fn add_target(&mut self, target: Target) -> Target {
+    pub(crate) fn add_target(&mut self, target: Target) -> Target {
         let spares = self.level_state.iter().flat_map(|level_state| &level_state.spares);
         let same_node = self.targets.iter().chain(spares).filter(|other| other.node == target.node);
         let target = Target { vnode: same_node.map(|other| other.vnode + 1).max().unwrap_or(0), ..target };
@@ -260,12 +260,12 @@ impl Request {
         target
     }
 
-    pub fn has_tried(&self, node: NodeId) -> bool {
+    pub(crate) fn has_tried(&self, node: NodeId) -> bool {
         self.targets.iter().any(|target| target.node == node)
     }
 
     /// Returns the owners that need a stand-in, because the owner or its latest stand-in is in the given reply state.
-    pub fn owners_needing_stand_in(&self, reply_state: ReplyState) -> SmallVec<NodeId, 4> {
+    pub(crate) fn owners_needing_stand_in(&self, reply_state: ReplyState) -> SmallVec<NodeId, 4> {
         let mut owners = SmallVec::new();
         for (index, target) in self.targets.iter().enumerate() {
             if target.reply_state != reply_state {
@@ -281,7 +281,7 @@ impl Request {
     }
 
     /// Builds the node event that shows observers which of the `answered` nodes were counted towards the quorum.
-    pub fn quorum_event(&self, id: RequestId, answered: impl Iterator<Item = NodeId>) -> NodeEvent {
+    pub(crate) fn quorum_event(&self, id: RequestId, answered: impl Iterator<Item = NodeId>) -> NodeEvent {
         let counts =
             |node: &NodeId| self.targets.iter().any(|target| target.node == *node && target.counts_toward_quorum);
         let RequestHeader { op, attempt, .. } = self.header;

@@ -49,7 +49,7 @@ impl Histogram {
 
 /// Estimates latency percentiles over a sliding window of time. This state is volatile, so a crash resets it.
 #[derive(Clone, Debug)]
-pub struct SlidingPercentile {
+pub(crate) struct SlidingPercentile {
     slot_length: Span,
     slots_max: u64,
     slots: VecDeque<Histogram>,
@@ -60,7 +60,7 @@ pub struct SlidingPercentile {
 
 impl SlidingPercentile {
     /// Creates an empty sliding window of length `window`.
-    pub fn new(window: Span) -> SlidingPercentile {
+    pub(crate) fn new(window: Span) -> SlidingPercentile {
         let slot_length = Span((window.0 / SLOTS_MAX).max(POLL_INTERVAL.0));
         SlidingPercentile {
             slot_length,
@@ -72,7 +72,7 @@ impl SlidingPercentile {
         }
     }
 
-    pub fn record(&mut self, now: SimTime, latency: Span) {
+    pub(crate) fn record(&mut self, now: SimTime, latency: Span) {
         self.advance(now);
         let bucket = Histogram::bucket(latency);
         self.slots.back_mut().expect("there is always a slot").0[bucket] += 1;
@@ -82,7 +82,7 @@ impl SlidingPercentile {
 
     /// Returns a percentile (from 0 to 1) of the latencies in the window, accurate to the width of a bucket. Returns
     /// `None` if the window is empty.
-    pub fn percentile(&mut self, now: SimTime, percentile: f64) -> Option<Span> {
+    pub(crate) fn percentile(&mut self, now: SimTime, percentile: f64) -> Option<Span> {
         self.advance(now);
         if self.count == 0 {
             return None;
@@ -135,7 +135,7 @@ fn adjust_slices(slices: u32, is_slow: bool, max_slices: u32) -> u32 {
 
 /// Runs the admission controller once a second: compares read latency with the target, and adjusts the slices of
 /// background tasks.
-pub fn on_timer(cx: &mut Context) {
+pub(crate) fn on_timer(cx: &mut Context) {
     let Background::Admission { target, percentile, slices, .. } = cx.shared.config.storage.background else {
         unreachable!("only admission control sets this timer")
     };

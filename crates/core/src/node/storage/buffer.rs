@@ -28,12 +28,12 @@ pub(crate) struct BufferWriter {
 
 /// Whether a write buffer with capacity `count` accepts a write of `key`: the key is already buffered, or there is
 /// room.
-pub fn has_room_for(buffered: &UndoLog, key: KeyId, count: u32) -> bool {
+pub(crate) fn has_room_for(buffered: &UndoLog, key: KeyId, count: u32) -> bool {
     buffered.len() < count as usize || buffered.contains_key(&key)
 }
 
 /// Starts writing the next dirty object to disk. If the buffer is empty, the writer goes idle.
-pub fn on_timer(cx: &mut Context) {
+pub(crate) fn on_timer(cx: &mut Context) {
     let buffered = &cx.disk.buffered;
     let last_key = cx.memory.buffer_writer.last_key;
     let next = last_key.and_then(|last_key| buffered.range((Bound::Excluded(last_key), Bound::Unbounded)).next());
@@ -50,14 +50,14 @@ pub fn on_timer(cx: &mut Context) {
 }
 
 /// Writes out the whole buffer on a clean shutdown.
-pub fn on_shutdown(cx: &mut Context) {
+pub(crate) fn on_shutdown(cx: &mut Context) {
     while let Some((key, _)) = cx.disk.buffered.pop_first() {
         cx.out.record_change(|| NodeEvent::WrittenOut { key });
     }
 }
 
 /// Handles the end of the writer's disk write: removes the object from the buffer, and starts on the next one.
-pub fn on_written(cx: &mut Context) {
+pub(crate) fn on_written(cx: &mut Context) {
     let (key, written) = cx.memory.buffer_writer.writing.take().expect("the writer has one disk write in progress");
     // A direct write, a wipe or a cleanup may have taken the key out of the buffer meanwhile.
     if let Some(before) = cx.disk.buffered.remove(&key) {

@@ -19,7 +19,7 @@ struct Entry {
 
 /// A set of keys with least-recently-used eviction.
 #[derive(Clone, Debug)]
-pub struct Cache {
+pub(crate) struct Cache {
     entries: Vec<Entry>,
     /// The hash table over `entries`. Each slot holds the index of an entry plus 1, or 0 if the slot is free.
     slots: Vec<u32>,
@@ -36,7 +36,7 @@ impl Default for Cache {
 impl Cache {
     /// Makes `key` the most recently used key, and returns whether it was a cache hit. A miss inserts the key, and
     /// evicts the least recently used one if the cache already holds `count` keys.
-    pub fn touch(&mut self, key: KeyId, count: u32) -> bool {
+    pub(crate) fn touch(&mut self, key: KeyId, count: u32) -> bool {
         if count == 0 {
             return false;
         }

@@ -27,13 +27,13 @@ pub(super) struct Lanes<T> {
 }
 
 impl<T> Lanes<T> {
-    pub fn new(workers: u32) -> Lanes<T> {
+    pub(super) fn new(workers: u32) -> Lanes<T> {
         Lanes { workers, lanes: BTreeMap::new(), waiting: 0 }
     }
 
     /// Returns `request` if its lane has a free worker, which the request then occupies. Otherwise queues the request
     /// and returns `None`.
-    pub fn admit(&mut self, lane: SegmentId, request: T) -> Option<T> {
+    pub(super) fn admit(&mut self, lane: SegmentId, request: T) -> Option<T> {
         let lane = self.lanes.entry(lane).or_insert_with(|| Lane { busy: 0, waiting: VecDeque::new() });
         if lane.busy < self.workers {
             lane.busy += 1;
@@ -46,7 +46,7 @@ impl<T> Lanes<T> {
 
     /// Frees the worker of a request that has ended. Returns the next waiting request of the lane, which takes that
     /// worker over.
-    pub fn release(&mut self, lane: SegmentId) -> Option<T> {
+    pub(super) fn release(&mut self, lane: SegmentId) -> Option<T> {
         let lane = self.lanes.get_mut(&lane).expect("it was admitted");
         let next = lane.waiting.pop_front();
         if next.is_some() {
@@ -57,11 +57,11 @@ impl<T> Lanes<T> {
         next
     }
 
-    pub fn is_full(&self, lane: SegmentId, limit: u32) -> bool {
+    pub(super) fn is_full(&self, lane: SegmentId, limit: u32) -> bool {
         self.lanes.get(&lane).is_some_and(|lane| lane.busy == self.workers && lane.waiting.len() >= limit as usize)
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
         self.lanes.values().flat_map(|lane| &lane.waiting)
     }
 }

@@ -21,7 +21,7 @@ use crate::version::Version;
 
 /// One task for storage.
 #[derive(Debug)]
-pub struct Job {
+pub(crate) struct Job {
     /// The node that waits for the job's result, which may be this node itself.
     pub from: NodeId,
     /// The operation that the job belongs to. The job's random draws, such as its service time, are keyed by this id.
@@ -33,7 +33,7 @@ pub struct Job {
 
 /// The work that a storage job performs.
 #[derive(Debug)]
-pub enum JobWork {
+pub(crate) enum JobWork {
     /// A request to this replica: a read, a write, a read repair, or a batch of hints.
     Request(Message),
     /// Reads or writes `objects` objects for a background task. The job only models the time taken; the task keeps the
@@ -43,7 +43,7 @@ pub enum JobWork {
 
 /// The mechanism that submitted a background job, with the id by which that mechanism finds its task again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum BackgroundTask {
+pub(crate) enum BackgroundTask {
     Transfer(u32),
     AntiEntropy(u32),
     BufferWriter,
@@ -51,12 +51,12 @@ pub enum BackgroundTask {
 
 impl JobWork {
     /// Whether this is background work, which yields to requests under admission control.
-    pub fn is_background(&self) -> bool {
+    pub(crate) fn is_background(&self) -> bool {
         matches!(self, JobWork::Request(Message::Hints { .. }) | JobWork::Background { .. })
     }
 
     /// The number of storage accesses that the job needs: one for each item of a batch, and at least one.
-    pub fn accesses(&self, stores_hints_at_once: bool) -> u32 {
+    pub(crate) fn accesses(&self, stores_hints_at_once: bool) -> u32 {
         match self {
             JobWork::Request(Message::Hints { hints, .. }) if !stores_hints_at_once => hints.len().max(1) as u32,
             JobWork::Request(_) => 1,
@@ -65,7 +65,7 @@ impl JobWork {
     }
 
     /// Whether a node waits for this batch, and needs progress reports so as not to mistake a delay for a lost message.
-    pub fn needs_progress_reports(&self) -> bool {
+    pub(crate) fn needs_progress_reports(&self) -> bool {
         self.is_background() && !matches!(self, JobWork::Background { task: BackgroundTask::BufferWriter, .. })
     }
 
@@ -79,7 +79,7 @@ impl JobWork {
         }
     }
 
-    pub fn is_write(&self) -> bool {
+    pub(crate) fn is_write(&self) -> bool {
         !matches!(self, JobWork::Request(Message::Read { .. }) | JobWork::Background { writes: false, .. })
     }
 }
@@ -128,7 +128,7 @@ impl Pool {
 
 /// A storage access that a worker has just started.
 #[derive(Debug)]
-pub struct Access<'a> {
+pub(crate) struct Access<'a> {
     /// The handle to pass to [`StorageQueue::finish`] when the access ends.
     pub slot: u32,
     pub job: &'a Job,
@@ -151,7 +151,7 @@ pub(crate) struct AccessTimes {
 
 /// A job whose last access is over.
 #[derive(Debug)]
-pub struct FinishedJob {
+pub(crate) struct FinishedJob {
     pub job: Job,
     /// When the job's last access began to wait for a worker.
     pub queued_at: SimTime,
@@ -161,7 +161,7 @@ pub struct FinishedJob {
 
 /// The jobs that are waiting for storage workers or being served. The queue is volatile, so a crash empties it.
 #[derive(Debug)]
-pub struct StorageQueue {
+pub(crate) struct StorageQueue {
     /// The jobs that workers are currently serving.
     slots: Slab<Queued>,
     background_busy: u32,
@@ -185,7 +185,7 @@ pub struct StorageQueue {
 impl StorageQueue {
     /// Creates an empty queue with `workers` workers, of which at most `slices` serve background jobs. `None` means no
     /// limit.
-    pub fn new(workers: Option<u32>, slices: Option<u32>) -> StorageQueue {
+    pub(crate) fn new(workers: Option<u32>, slices: Option<u32>) -> StorageQueue {
         StorageQueue {
             slots: Slab::new(),
             background_busy: 0,
@@ -257,7 +257,7 @@ impl StorageQueue {
     }
 
     /// Puts a job at the end of its queue.
-    pub fn push(&mut self, now: SimTime, job: Job) {
+    pub(crate) fn push(&mut self, now: SimTime, job: Job) {
         self.enqueue(self.queued(now, job));
     }
 
@@ -274,7 +274,7 @@ impl StorageQueue {
     }
 
     /// Starts the next waiting job on a free worker. Returns `None` if no job can start now.
-    pub fn start(&mut self, now: SimTime) -> Option<Access<'_>> {
+    pub(crate) fn start(&mut self, now: SimTime) -> Option<Access<'_>> {
         let count = if self.has_stages { self.pools.len() } else { 1 };
         let pools = &mut self.pools[..count];
         let queued = match pools.iter_mut().find(|pool| pool.busy < pool.workers && !pool.waiting.is_empty()) {
@@ -297,7 +297,7 @@ impl StorageQueue {
 
     /// Whether at least `limit` requests wait in the queue that `work` would join, not counting those that a free
     /// worker is about to take.
-    pub fn is_full(&self, work: &JobWork, limit: u32) -> bool {
+    pub(crate) fn is_full(&self, work: &JobWork, limit: u32) -> bool {
         let pool = &self.pools[usize::from(self.pool_of(work))];
         let free = pool.workers - pool.busy;
         pool.waiting.len() as u64 - u64::from(pool.background_in_queue) >= u64::from(limit) + u64::from(free)
@@ -305,7 +305,11 @@ impl StorageQueue {
 
     /// Removes a job from the head of its queue if it has expired, given when it began to wait. Returns the job and its
     /// waiting time.
-    pub fn take_expired(&mut self, now: SimTime, has_expired: impl Fn(&Job, SimTime) -> bool) -> Option<(Job, Span)> {
+    pub(crate) fn take_expired(
+        &mut self,
+        now: SimTime,
+        has_expired: impl Fn(&Job, SimTime) -> bool,
+    ) -> Option<(Job, Span)> {
         let head_has_expired =
             |pool: &&mut Pool| pool.waiting.front().is_some_and(|head| has_expired(&head.job, head.queued_at));
         let first =
@@ -317,14 +321,14 @@ impl StorageQueue {
 
     /// Whether a worker is free for `work` and no job waits for it. No request may skip the queue of its partition.
     #[inline(always)]
-    pub fn can_start_now(&self, work: &JobWork) -> bool {
+    pub(crate) fn can_start_now(&self, work: &JobWork) -> bool {
         let pool = &self.pools[usize::from(self.pool_of(work))];
         pool.busy < pool.workers && pool.len() == 0 && self.lanes.is_none()
     }
 
     /// Starts a request without queueing it. The caller must have checked [`StorageQueue::can_start_now`].
     #[inline(always)]
-    pub fn start_immediately(&mut self, now: SimTime, job: Job) -> Access<'_> {
+    pub(crate) fn start_immediately(&mut self, now: SimTime, job: Job) -> Access<'_> {
         self.serve(self.queued(now, job))
     }
 
@@ -383,7 +387,7 @@ impl StorageQueue {
     /// Ends the access in `slot`. Returns the job if this was its last access; otherwise the job returns to the end of
     /// its queue.
     #[inline(always)]
-    pub fn finish(&mut self, now: SimTime, slot: u32) -> Option<FinishedJob> {
+    pub(crate) fn finish(&mut self, now: SimTime, slot: u32) -> Option<FinishedJob> {
         let mut queued = self.slots.remove(slot as usize);
         self.background_busy -= u32::from(queued.job.work.is_background());
         self.pools[usize::from(queued.pool)].busy -= 1;
@@ -398,7 +402,7 @@ impl StorageQueue {
     }
 
     /// Lists the waiting node and the operation id of each queued or running batch that needs progress reports.
-    pub fn awaited_batches(&self) -> impl Iterator<Item = (NodeId, OpId)> + '_ {
+    pub(crate) fn awaited_batches(&self) -> impl Iterator<Item = (NodeId, OpId)> + '_ {
         let served = self.slots.iter().map(|(_, queued)| queued);
         let queued =
             served.chain(self.pools.iter().flat_map(|pool| pool.waiting.iter().chain(&pool.waiting_background)));
@@ -406,14 +410,14 @@ impl StorageQueue {
     }
 
     /// Lists the running and waiting jobs, except background jobs that wait in their separate, low-priority queue.
-    pub fn jobs(&self) -> impl Iterator<Item = &Job> {
+    pub(crate) fn jobs(&self) -> impl Iterator<Item = &Job> {
         let in_lanes = self.lanes.iter().flat_map(|lanes| lanes.iter());
         let waiting = self.pools.iter().flat_map(|pool| &pool.waiting);
         self.slots.iter().map(|(_, queued)| queued).chain(waiting).chain(in_lanes).map(|queued| &queued.job)
     }
 
     /// Lists the versions of `key` that are being written, followed by those whose writes are queued, in queue order.
-    pub fn pending_writes(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub(crate) fn pending_writes(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.jobs().filter_map(move |job| match &job.work {
             JobWork::Request(Message::Write { key: other, version, .. }) if *other == key => Some(version),
             _ => None,
@@ -423,18 +427,18 @@ impl StorageQueue {
     /// The number of jobs that wait for the workers of a stage, excluding those being served. Without stages, that is
     /// all jobs.
     #[inline(always)]
-    pub fn len(&self, stage: Stage) -> usize {
+    pub(crate) fn len(&self, stage: Stage) -> usize {
         if self.has_stages { self.pools[stage as usize].len() } else { self.waiting_count() }
     }
 
     /// The length of the longest queue.
-    pub fn longest_queue_len(&self) -> usize {
+    pub(crate) fn longest_queue_len(&self) -> usize {
         [Stage::Reads, Stage::Writes, Stage::Tasks].into_iter().map(|stage| self.len(stage)).fold(0, usize::max)
     }
 
     /// The number of jobs that wait in all queues.
     #[inline(always)]
-    pub fn waiting_count(&self) -> usize {
+    pub(crate) fn waiting_count(&self) -> usize {
         self.waiting + self.lanes.as_ref().map_or(0, |lanes| lanes.waiting)
     }
 

@@ -23,7 +23,7 @@ use crate::version::{Applied, ClockScope, Siblings, Value, Version};
 impl Context<'_> {
     /// Executes a storage job whose `service_time` has elapsed. The reply is sent to a remote requester,
     /// or returned if the job is this node's own.
-    pub fn execute_job(&mut self, job: Job, service_time: Span) -> Option<JobResult> {
+    pub(crate) fn execute_job(&mut self, job: Job, service_time: Span) -> Option<JobResult> {
         // A background job only models the time of its accesses, so it cannot fail.
         let fails = matches!(job.work, JobWork::Request(_)) && self.disk_fails(&job);
         let Job { from, op, attempt, work } = job;
@@ -123,7 +123,7 @@ impl Context<'_> {
     /// Builds this replica's reply to a coordinator's read. The reply carries no versions if the disk fails, or if this
     /// node has restarted and still waits for its hints.
     #[inline(always)]
-    pub fn build_read_reply(
+    pub(crate) fn build_read_reply(
         &mut self,
         coordinator: NodeId,
         (op, attempt): (OpId, u16),
@@ -152,7 +152,7 @@ impl Context<'_> {
     /// Builds this replica's reply to a coordinator's write. `stored` is whether the write succeeded here, and `owner`
     /// is the node that this node stands in for, if any.
     #[inline(always)]
-    pub fn build_write_ack(
+    pub(crate) fn build_write_ack(
         &mut self,
         coordinator: NodeId,
         (op, attempt): (OpId, u16),
@@ -195,7 +195,7 @@ impl Context<'_> {
 
     /// Stores a coordinator's write in the table, or as a hint if this node stands in for `owner`. Returns `false` if
     /// the hint store dropped the write.
-    pub fn store_write(&mut self, key: KeyId, owner: Option<NodeId>, durable: bool, version: &Version) -> bool {
+    pub(crate) fn store_write(&mut self, key: KeyId, owner: Option<NodeId>, durable: bool, version: &Version) -> bool {
         self.stats.writes += 1;
         match self.hint_owner(owner) {
             Some(owner) => {
@@ -222,13 +222,13 @@ impl Context<'_> {
 
     /// Returns `owner` if a write meant for that node must be stored here as a hint. Returns `None` if the write
     /// belongs in this node's own table.
-    pub fn hint_owner(&self, owner: Option<NodeId>) -> Option<NodeId> {
+    pub(crate) fn hint_owner(&self, owner: Option<NodeId>) -> Option<NodeId> {
         owner.filter(|&owner| owner != self.id && self.shared.config.hints.is_some())
     }
 
     /// Stores a version that arrived by hinted handoff, read repair, anti-entropy or a range transfer. Returns whether
     /// the version was new to this replica.
-    pub fn apply_from(&mut self, key: KeyId, version: &Version, by: AppliedBy) -> bool {
+    pub(crate) fn apply_from(&mut self, key: KeyId, version: &Version, by: AppliedBy) -> bool {
         // A hint is a delayed write from a coordinator. All other mechanisms copy versions that a replica had stored.
         let scope = if by == AppliedBy::Hint { ClockScope::Write } else { ClockScope::Stored };
         // An expired tombstone still removes the versions that it supersedes, but is otherwise not stored again.
@@ -251,7 +251,7 @@ impl Context<'_> {
 
     /// Merges `version` into the table. Also updates the Merkle hashes, the record of unflushed writes that a crash may
     /// undo, and the expiry times of tombstones. A `durable` write bypasses the write buffer.
-    pub fn apply(&mut self, key: KeyId, version: &Version, scope: ClockScope, durable: bool) -> Applied {
+    pub(crate) fn apply(&mut self, key: KeyId, version: &Version, scope: ClockScope, durable: bool) -> Applied {
         let storage = &self.shared.config.storage;
         let flushes_later = matches!(storage.flush, Flush::Every(_)) || mutant::is(Mutant::ACKS_WITHOUT_FLUSH);
         let mut leaves_buffer = false;
@@ -315,7 +315,7 @@ pub(super) fn respond(
 }
 
 /// Flushes the disk, which makes all writes on it durable, and schedules the next flush.
-pub fn on_flush_timer(cx: &mut Context) {
+pub(crate) fn on_flush_timer(cx: &mut Context) {
     cx.out.record_change(|| NodeEvent::Flushed { keys: cx.disk.unflushed.sorted_keys() });
     cx.disk.unflushed.clear();
     let Flush::Every(period) = cx.shared.config.storage.flush else {

@@ -26,7 +26,7 @@ fn lifetime(shared: &Shared) -> Option<Span> {
 
 impl Context<'_> {
     /// Whether `version` is a tombstone that has expired by this node's clock.
-    pub fn is_expired_tombstone(&self, version: &Version) -> bool {
+    pub(crate) fn is_expired_tombstone(&self, version: &Version) -> bool {
         version.is_tombstone()
             && match self.shared.config.deletes {
                 Deletes::Remove => true,
@@ -37,7 +37,7 @@ impl Context<'_> {
     }
 
     /// Sets the timer for the next expiry of a tombstone, unless a timer is already set to fire by then.
-    pub fn schedule_tombstone_expiry(&mut self) {
+    pub(crate) fn schedule_tombstone_expiry(&mut self) {
         let (Some(keep), Some(&(deleted_at, _))) = (lifetime(self.shared), self.disk.tombstones.first()) else {
             return;
         };
@@ -49,7 +49,7 @@ impl Context<'_> {
     }
 
     /// Removes the expired tombstones of `key`. Returns whether there were any.
-    pub fn reap(&mut self, key: KeyId) -> bool {
+    pub(crate) fn reap(&mut self, key: KeyId) -> bool {
         let versions = self.disk.table.get(key);
         let retained: Vec<Version> =
             versions.iter().filter(|version| !self.is_expired_tombstone(version)).cloned().collect();
@@ -68,7 +68,7 @@ impl Context<'_> {
 }
 
 /// Schedules the removal of `tombstones`, which a read has found at all owners of `key` (Riak).
-pub fn on_reap_request(cx: &mut Context, key: KeyId, tombstones: Siblings) {
+pub(crate) fn on_reap_request(cx: &mut Context, key: KeyId, tombstones: Siblings) {
     let Deletes::Tombstone { keep: Some(keep), .. } = cx.shared.config.deletes else {
         unreachable!("reaping is ordered only if tombstones expire")
     };
@@ -77,7 +77,7 @@ pub fn on_reap_request(cx: &mut Context, key: KeyId, tombstones: Siblings) {
 }
 
 /// Removes all expired tombstones. Called when the expiry timer fires, or when the node's clock has been set.
-pub fn on_timer(cx: &mut Context) {
+pub(crate) fn on_timer(cx: &mut Context) {
     while cx.memory.reap_queue.front().is_some_and(|(due_at, ..)| *due_at <= cx.now)
         && let Some((_, key, tombstones)) = cx.memory.reap_queue.pop_front()
     {
@@ -129,7 +129,7 @@ fn drop_expired_hints(cx: &mut Context, key: KeyId) {
 
 impl Disk {
     /// Adds the tombstones among `versions` to the index by deletion time, so that they are removed when they expire.
-    pub fn record_tombstones(&mut self, shared: &Shared, key: KeyId, versions: &[Version]) {
+    pub(crate) fn record_tombstones(&mut self, shared: &Shared, key: KeyId, versions: &[Version]) {
         if lifetime(shared).is_some() {
             let tombstones = versions.iter().filter(|version| version.is_tombstone());
             self.tombstones.extend(tombstones.map(|tombstone| (tombstone.deleted_at(), key)));

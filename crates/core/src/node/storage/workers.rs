@@ -34,7 +34,7 @@ struct Service {
 impl Context<'_> {
     /// Submits a job to storage. A job that takes no time is done immediately. Returns a result only if the job has
     /// already ended and the result is for this node itself.
-    pub fn submit(&mut self, mut job: Job) -> Option<JobResult> {
+    pub(crate) fn submit(&mut self, mut job: Job) -> Option<JobResult> {
         if self.out.interest.steps
             && job.from == self.id
             && let JobWork::Request(message) = &job.work
@@ -99,7 +99,7 @@ impl Context<'_> {
 
     /// Starts waiting jobs on any free storage workers.
     #[inline(always)]
-    pub fn start_jobs(&mut self) {
+    pub(crate) fn start_jobs(&mut self) {
         if self.memory.storage.has_waiting() {
             self.start_waiting_jobs();
         }
@@ -174,7 +174,7 @@ impl Context<'_> {
 
     /// Ends the storage access in `slot`, and executes the job if this was its last access. The caller must handle
     /// the result and then call `start_jobs`.
-    pub fn on_storage_done(&mut self, slot: u32) -> Option<JobResult> {
+    pub(crate) fn on_storage_done(&mut self, slot: u32) -> Option<JobResult> {
         let finished = self.memory.storage.finish(self.now, slot);
         // Only background jobs have more than one access.
         let background = finished.as_ref().is_none_or(|finished| finished.job.work.is_background());

@@ -72,7 +72,7 @@ pub(crate) struct Leftovers {
 }
 
 impl Leftovers {
-    pub fn add(&mut self, segment: SegmentId, now: SimTime) {
+    pub(crate) fn add(&mut self, segment: SegmentId, now: SimTime) {
         self.segments.entry(segment).or_insert_with(|| Leftover { lost_at: now, retry_at: now, ..Leftover::default() });
     }
 }
@@ -80,7 +80,7 @@ impl Leftovers {
 impl Source {
     /// Reviews the segments that this node no longer owns: drops the keys that were handed over, and sends the
     /// owners the hashes of the rest.
-    pub fn review_leftovers(&mut self, cx: &mut Context) {
+    pub(super) fn review_leftovers(&mut self, cx: &mut Context) {
         if cx.shared.config.transfer.leftovers == config::LeftoverPolicy::Kept {
             cx.memory.ranges.leftovers.segments.clear();
         } else if !cx.disk.surplus_segments.is_empty() {
@@ -165,7 +165,7 @@ impl Source {
 
     /// Records that `owner` holds all leftover keys listed in `round`. Once every owner does, drops those keys from
     /// this node.
-    pub fn on_owner_confirmed(&mut self, cx: &mut Context, owner: NodeId, segment: SegmentId, round: u32) {
+    pub(super) fn on_owner_confirmed(&mut self, cx: &mut Context, owner: NodeId, segment: SegmentId, round: u32) {
         let placement = cx.placement();
         let must_keep = placement.ring.holds(cx.id, segment) || may_gain(cx, &placement, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
@@ -199,7 +199,7 @@ fn may_gain(cx: &Context, placement: &Placement, segment: SegmentId) -> bool {
 impl Context<'_> {
     /// Deletes the keys that this node neither owns nor is receiving, without checking that their owners have them, as
     /// `nodetool cleanup` does.
-    pub fn clean_up(&mut self) {
+    pub(crate) fn clean_up(&mut self) {
         self.disk.surplus_segments.clear();
         let placement = self.placement();
         for key in self.disk.table.keys_sorted() {

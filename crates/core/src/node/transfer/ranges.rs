@@ -28,13 +28,13 @@ impl RangeOwnership {
     /// Returns whether this node takes responsibility for writes to `segment`: it owns the segment by its current ring,
     /// or it still hands the segment's data over to the owners.
     #[inline]
-    pub fn is_responsible_for(&self, me: NodeId, segment: SegmentId) -> bool {
+    pub(crate) fn is_responsible_for(&self, me: NodeId, segment: SegmentId) -> bool {
         // A process that has just started has no ring yet, and will scan all its keys for leftovers when it gets one.
         self.ring.as_ref().is_none_or(|ring| ring.holds(me, segment)) || self.leftovers.segments.contains_key(&segment)
     }
 
     /// Returns whether this node knows a ring, and is not an owner of `segment` in that ring.
-    pub fn is_owned_elsewhere(&self, me: NodeId, segment: SegmentId) -> bool {
+    pub(crate) fn is_owned_elsewhere(&self, me: NodeId, segment: SegmentId) -> bool {
         self.ring.as_ref().is_some_and(|ring| !ring.holds(me, segment))
     }
 }
@@ -107,7 +107,7 @@ impl Context<'_> {
     /// Returns whether this node has given up the range of `key`. The node may have dropped its copy, so its reply must
     /// not count as an owner's.
     #[inline(always)]
-    pub fn has_released_range(&mut self, key: KeyId) -> bool {
+    pub(crate) fn has_released_range(&mut self, key: KeyId) -> bool {
         !self.disk.former_segments.is_empty() && self.is_former_owner(self.shared.keys.segment(key))
     }
 
@@ -123,7 +123,7 @@ impl Context<'_> {
 
     /// Records on disk that this node has received all ranges that it gains by `step`. Called just before the node
     /// announces that it is ready.
-    pub fn persist_ready(&mut self, step: &RingTransition) {
+    pub(crate) fn persist_ready(&mut self, step: &RingTransition) {
         let placement = self.placement();
         for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&self.id)) {
             self.disk.former_segments.insert(moved.segment);
@@ -147,7 +147,7 @@ impl Context<'_> {
     /// Schedules a handover to the current owners if this node has stored a write for a range that it no longer owns. A
     /// coordinator with an old ring may send such a write.
     #[inline(always)]
-    pub fn schedule_handover_if_lost(&mut self, key: KeyId, stands_in_for: Option<NodeId>) {
+    pub(crate) fn schedule_handover_if_lost(&mut self, key: KeyId, stands_in_for: Option<NodeId>) {
         if stands_in_for.is_none() && !self.memory.ranges.is_responsible_for(self.id, self.shared.keys.segment(key)) {
             self.schedule_handover_if_unowned(key);
         }
@@ -155,7 +155,7 @@ impl Context<'_> {
 
     /// Schedules a handover of the segment of `key` if this node holds data there without owning it. A hint can arrive
     /// long after the node has lost the range.
-    pub fn schedule_handover_if_unowned(&mut self, key: KeyId) {
+    pub(crate) fn schedule_handover_if_unowned(&mut self, key: KeyId) {
         let segment = self.shared.keys.segment(key);
         if !self.placement().ring.holds(self.id, segment) && self.disk.roots(self.shared).root(segment) != 0 {
             self.memory.ranges.leftovers.add(segment, self.now);
@@ -164,7 +164,7 @@ impl Context<'_> {
     }
 
     /// Sets the timer for the next review of transfers, unless it is already set.
-    pub fn schedule_review(&mut self) {
+    pub(crate) fn schedule_review(&mut self) {
         if !std::mem::replace(&mut self.memory.ranges.is_review_scheduled, true) {
             self.out.set_background_timer(REVIEW_EVERY, BackgroundTimer::Transfer);
         }

@@ -101,7 +101,7 @@ pub(super) struct Receiver {
 
 impl Receiver {
     /// Discards the progress of all incoming segments, because their membership change is no longer the current one.
-    pub fn reset(&mut self, now: SimTime) {
+    pub(super) fn reset(&mut self, now: SimTime) {
         self.incoming.clear();
         self.missing = 0;
         self.started_at = now;
@@ -109,7 +109,7 @@ impl Receiver {
     }
 
     /// Starts waiting for the segments that this node gains by `step`.
-    pub fn begin(&mut self, cx: &Context, step: &RingTransition) {
+    pub(super) fn begin(&mut self, cx: &Context, step: &RingTransition) {
         let schedule = cx.shared.config.membership.handoff_ticks.map(|ticks| HandoffSchedule::new(ticks, step));
         self.last_tick = schedule.as_ref().map(|schedule| cx.now + schedule.last_offset());
         self.missing += u32::from(self.last_tick.is_some());
@@ -127,7 +127,7 @@ impl Receiver {
     }
 
     /// Returns whether the last tick has just passed, and nothing else is missing.
-    pub fn complete_on_last_tick(&mut self, now: SimTime) -> bool {
+    pub(super) fn complete_on_last_tick(&mut self, now: SimTime) -> bool {
         let has_passed = self.last_tick.take_if(|time| *time <= now).is_some();
         self.missing -= u32::from(has_passed);
         has_passed && self.missing == 0
@@ -135,7 +135,7 @@ impl Receiver {
 
     /// Restarts the timeouts of the segments that come from the source `from`, because their transfer is making
     /// progress. Segments without a confirmed source are included, since any node may be streaming those unasked.
-    pub fn on_progress(&mut self, now: SimTime, from: NodeId) {
+    pub(super) fn on_progress(&mut self, now: SimTime, from: NodeId) {
         self.heard_at.insert(from, now);
         for incoming in
             self.incoming.values_mut().filter(|incoming| incoming.source.is_none_or(|source| source == from))
@@ -160,7 +160,13 @@ impl Receiver {
         self.pending_segment(segment).filter(|_| is_owner)
     }
 
-    pub fn on_offer(&mut self, cx: &mut Context, step: &RingTransition, from: NodeId, segments: &[(SegmentId, bool)]) {
+    pub(super) fn on_offer(
+        &mut self,
+        cx: &mut Context,
+        step: &RingTransition,
+        from: NodeId,
+        segments: &[(SegmentId, bool)],
+    ) {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
         for &(segment, loses_segment) in segments {
@@ -183,7 +189,7 @@ impl Receiver {
         self.confirm(cx, step);
     }
 
-    pub fn on_still_streaming(
+    pub(super) fn on_still_streaming(
         &mut self,
         cx: &mut Context,
         step: &RingTransition,
@@ -234,18 +240,18 @@ impl Receiver {
     }
 
     /// Returns the index of the next batch that this node expects in the given stream of the source `from`.
-    pub fn next_batch_index(&self, from: NodeId, stream: u32) -> u32 {
+    pub(super) fn next_batch_index(&self, from: NodeId, stream: u32) -> u32 {
         self.expected.get(&(from, stream)).copied().unwrap_or(0)
     }
 
     /// Records the arrival of the next expected batch of a stream.
-    pub fn on_batch(&mut self, now: SimTime, batch: &Batch) {
+    pub(super) fn on_batch(&mut self, now: SimTime, batch: &Batch) {
         self.expected.insert((batch.from, batch.stream), batch.index + 1);
         self.on_progress(now, batch.from);
     }
 
     /// Records that a batch for `step` has been stored. Returns whether the batch completed the last missing segment.
-    pub fn on_stored(&mut self, cx: &mut Context, step: &RingTransition, batch: &Batch) -> bool {
+    pub(super) fn on_stored(&mut self, cx: &mut Context, step: &RingTransition, batch: &Batch) -> bool {
         for (key, siblings) in &batch.keys {
             // A node that had announced its readiness before a restart tracks no incoming segments.
             if let Some(incoming) = self.incoming.get_mut(&cx.shared.keys.segment(*key)) {
@@ -332,7 +338,7 @@ impl Receiver {
     /// Stops waiting for a segment if one source has sent it and the remaining sources are silent, or if all its owners
     /// are silent and being removed. If such a node comes back, it hands over its keys as leftovers. Returns whether
     /// this ended the wait for the last missing segment.
-    pub fn abandon_silent_sources(&mut self, cx: &Context, step: &RingTransition) -> bool {
+    pub(super) fn abandon_silent_sources(&mut self, cx: &Context, step: &RingTransition) -> bool {
         // The first members of a ring have no sources to wait for.
         let Some(before) = &step.before else { return false };
         let is_gone =
@@ -357,7 +363,7 @@ impl Receiver {
 
     /// Replaces sources that have timed out. The sources in `being_stored` are exempt, because this node is still
     /// storing their batches.
-    pub fn replace_sources(&mut self, cx: &mut Context, step: &RingTransition, being_stored: BTreeSet<NodeId>) {
+    pub(super) fn replace_sources(&mut self, cx: &mut Context, step: &RingTransition, being_stored: BTreeSet<NodeId>) {
         for from in being_stored {
             self.on_progress(cx.now, from);
         }

@@ -192,21 +192,21 @@ fn rate(cx: &Context) -> Option<f64> {
 }
 
 impl Source {
-    pub fn is_idle(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.streams.is_empty()
     }
 
-    pub fn receivers(&self) -> impl Iterator<Item = NodeId> + '_ {
+    pub(super) fn receivers(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.streams.values().map(|stream| stream.receiver)
     }
 
     /// Abandons all outgoing streams, because their membership change is no longer the current one.
-    pub fn abort_streams(&mut self) {
+    pub(super) fn abort_streams(&mut self) {
         self.streams.clear();
     }
 
     /// Restarts the resend timeout of the batch `op`, which its receiver is still storing.
-    pub fn on_progress(&mut self, now: SimTime, op: OpId) {
+    pub(super) fn on_progress(&mut self, now: SimTime, op: OpId) {
         let flights = self.streams.values_mut().filter_map(|stream| stream.flight.as_mut());
         for flight in flights.filter(|flight| flight.op == op) {
             flight.last_activity_at = now;
@@ -215,7 +215,7 @@ impl Source {
 
     /// Offers each pending replica the segments that are not being streamed to it, and reports the others as still on
     /// their way.
-    pub fn offer(&self, cx: &mut Context, step: &RingTransition) {
+    pub(super) fn offer(&self, cx: &mut Context, step: &RingTransition) {
         let to = step.to;
         for (receiver, mut segments) in offers(cx, step) {
             let streams = self.streams.values().filter(|stream| stream.receiver == receiver);
@@ -233,7 +233,7 @@ impl Source {
 
     /// Sends a progress report to each receiver whose stream waits for the throttle, so that the receiver does not
     /// replace this source. If transfers are confirmed, `offer` does this instead.
-    pub fn report_throttled_streams(&self, cx: &mut Context) {
+    pub(super) fn report_throttled_streams(&self, cx: &mut Context) {
         for (&stream_id, stream) in &self.streams {
             if stream.reading.is_none() && stream.flight.is_none() {
                 cx.report_progress(stream.receiver, OpId::background(cx.id, stream_id));
@@ -243,7 +243,7 @@ impl Source {
 
     /// Opens a stream of `segments` to `receiver`, unless one exists for that request. Returns the storage task that
     /// reads the first batch, if the throttle allows it.
-    pub fn open_stream(
+    pub(super) fn open_stream(
         &mut self,
         cx: &mut Context,
         step: &RingTransition,
@@ -280,7 +280,7 @@ impl Source {
 
     /// Returns the storage task that reads the next batch of stream `stream_id`. Returns `None` if the stream is busy,
     /// or must wait for the throttle, in which case a timer is set.
-    pub fn resume(&mut self, cx: &mut Context, stream_id: u32) -> Option<Task> {
+    pub(super) fn resume(&mut self, cx: &mut Context, stream_id: u32) -> Option<Task> {
         // The stream may have been dropped while it waited for the throttle.
         let stream = self.streams.get_mut(&stream_id)?;
         if stream.reading.is_some() || stream.flight.is_some() {
@@ -303,7 +303,7 @@ impl Source {
 
     /// Returns the storage task that reads the next leftover keys that an owner has requested, if the throttle allows
     /// it.
-    pub fn next_leftover_task(&mut self, cx: &mut Context) -> Option<Task> {
+    pub(super) fn next_leftover_task(&mut self, cx: &mut Context) -> Option<Task> {
         let next = self.requested_leftovers.first_entry()?;
         if self.leftover_timer.is_some() {
             return None;
@@ -327,7 +327,7 @@ impl Source {
 
     /// Sends a batch that storage has finished reading. The batch carries the keys' current versions, which may have
     /// changed since the keys were chosen.
-    pub fn on_read(&mut self, cx: &mut Context, stream_id: u32, plan: BatchPlan) {
+    pub(super) fn on_read(&mut self, cx: &mut Context, stream_id: u32, plan: BatchPlan) {
         let op = cx.next_background_op();
         // A new request or another membership change may have dropped the stream during the read.
         let Some(stream) = self.streams.get_mut(&stream_id) else { return };
@@ -372,7 +372,7 @@ impl Source {
     }
 
     /// Resends batches that were not acknowledged in time. A stream is abandoned after `SENDS_MAX` sends of one batch.
-    pub fn resend(&mut self, cx: &mut Context) {
+    pub(super) fn resend(&mut self, cx: &mut Context) {
         let mut late = Vec::new();
         self.streams.retain(|&stream_id, stream| {
             let is_late = stream.is_late(cx.now);
@@ -388,7 +388,7 @@ impl Source {
 
     /// Handles a receiver's acknowledgement of a batch, and records its keys as handed over. Returns the storage task
     /// that reads the next batch, if one may start.
-    pub fn on_ack(
+    pub(super) fn on_ack(
         &mut self,
         cx: &mut Context,
         step: &RingTransition,

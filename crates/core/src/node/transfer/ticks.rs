@@ -15,7 +15,7 @@ pub(super) struct HandoffSchedule<'a> {
 }
 
 impl HandoffSchedule<'_> {
-    pub fn new(ticks: HandoffTicks, step: &RingTransition) -> HandoffSchedule<'_> {
+    pub(super) fn new(ticks: HandoffTicks, step: &RingTransition) -> HandoffSchedule<'_> {
         let handoffs = match step.before.as_ref().zip(step.after.as_ref()).filter(|(ring, _)| ring.has_vnodes()) {
             Some((before, after)) => {
                 let owners =
@@ -28,7 +28,7 @@ impl HandoffSchedule<'_> {
     }
 
     /// Returns the time from the start of the change until the handoff of `segment` to `receiver` begins.
-    pub fn start_offset(&self, segment: SegmentId, receiver: NodeId) -> Span {
+    pub(super) fn start_offset(&self, segment: SegmentId, receiver: NodeId) -> Span {
         let partition = self.step.after.as_ref().filter(|ring| ring.has_vnodes()).and_then(|ring| {
             let distance = ring.vnode_owners(segment).position(|owner| owner == receiver)?;
             Some(SegmentId((segment.0 + distance as u32) % ring.segments()))
@@ -36,7 +36,7 @@ impl HandoffSchedule<'_> {
         self.ticks.time_for(self.handoffs.partition_point(|other| *other <= partition.unwrap_or(segment)))
     }
 
-    pub fn last_offset(&self) -> Span {
+    pub(super) fn last_offset(&self) -> Span {
         self.ticks.time_for(self.handoffs.len())
     }
 }

@@ -159,7 +159,7 @@ pub(crate) enum Stage {
 }
 
 impl Stage {
-    pub const ALL: [Stage; 3] = [Stage::Reads, Stage::Writes, Stage::Tasks];
+    pub(crate) const ALL: [Stage; 3] = [Stage::Reads, Stage::Writes, Stage::Tasks];
 }
 
 impl Storage {

@@ -32,7 +32,7 @@ pub(super) struct ColumnRole {
 }
 
 impl ColumnRole {
-    pub fn from_heading(heading: &Heading) -> ColumnRole {
+    pub(super) fn from_heading(heading: &Heading) -> ColumnRole {
         let words = split_words(&heading.text);
         let has = |word_list: &str| words.iter().any(|word| is_one_of(word, word_list));
         let percentile = (0..words.len()).find_map(|index| percentile(&words, index));

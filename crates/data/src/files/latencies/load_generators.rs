@@ -31,7 +31,7 @@ pub(super) enum LoadGenerator {
 pub const K6_METRIC: &str = "http_req_duration";
 
 impl LoadGenerator {
-    pub fn detect(headings: &[Heading]) -> Option<LoadGenerator> {
+    pub(super) fn detect(headings: &[Heading]) -> Option<LoadGenerator> {
         const SIGNATURES: [(LoadGenerator, [&str; 3]); 7] = [
             (LoadGenerator::JMeter, ["timeStamp", "elapsed", "label"]),
             (LoadGenerator::GoYcsb, ["operation", "timestamp_us", "latency_us"]),
@@ -46,7 +46,7 @@ impl LoadGenerator {
     }
 
     /// Returns the unit of the tool's latencies, for headings that state none.
-    pub fn default_unit(self) -> Option<Span> {
+    pub(super) fn default_unit(self) -> Option<Span> {
         match self {
             LoadGenerator::Hey => Some(Span::from_secs(1)),
             LoadGenerator::JMeter | LoadGenerator::Locust | LoadGenerator::K6 => Some(Span::from_us(1_000)),
@@ -56,7 +56,7 @@ impl LoadGenerator {
     }
 
     /// Returns the end-to-end latency column, for tools that also report request phases.
-    pub fn latency_column(self) -> Option<&'static str> {
+    pub(super) fn latency_column(self) -> Option<&'static str> {
         match self {
             LoadGenerator::JMeter => Some("elapsed"),
             LoadGenerator::K6 => Some("metric_value"),

@@ -2,17 +2,17 @@
 
 use crate::kernel::time::Span;
 use crate::protocol::config::Hedge;
-use crate::scenario::spec::{Action, Arrival, ClientGroup, DistSpec, Mix, Spec, TraceContents};
-use crate::scenario::spec::{DriverKind, FailuresKnown};
+use crate::spec::{Action, Arrival, ClientGroup, DistSpec, Mix, Spec, TraceContents};
+use crate::spec::{DriverKind, FailuresKnown};
 use crate::workload::config::ContextRule;
 
 impl ClientGroup {
-    pub(crate) fn detects_failures_immediately(&self) -> bool {
+    pub fn detects_failures_immediately(&self) -> bool {
         self.failures_known == FailuresKnown::AtOnce
     }
 
     /// Returns the fraction of each kind of operation.
-    pub(crate) fn normalized_mix(&self) -> Mix {
+    pub fn normalized_mix(&self) -> Mix {
         const ANY: Mix = Mix { get: 1.0, update: 1.0, remove: 1.0, put: 1.0, delete: 1.0, write_then_read: 0.0 };
         let weights = if self.is_trace() { self.trace().map_or(&ANY, |trace| &trace.operations) } else { &self.mix };
         let Mix { get, update, remove, put, delete, write_then_read } = *weights;
@@ -22,31 +22,31 @@ impl ClientGroup {
         Mix { get, update, remove, put, delete, write_then_read }
     }
 
-    pub(crate) fn is_trace(&self) -> bool {
+    pub fn is_trace(&self) -> bool {
         matches!(self.arrival, Arrival::Trace(_))
     }
 
     /// Returns the summary of the group's trace, or `None` if it has no trace or the trace has not been loaded.
-    pub(crate) fn trace(&self) -> Option<&TraceContents> {
+    pub fn trace(&self) -> Option<&TraceContents> {
         if self.is_trace() { self.trace_contents.as_deref() } else { None }
     }
 
-    pub(crate) fn reads(&self) -> bool {
+    pub fn reads(&self) -> bool {
         let mix = self.normalized_mix();
         mix.get + mix.write_then_read > 0.0 || self.updates()
     }
 
-    pub(crate) fn writes(&self) -> bool {
+    pub fn writes(&self) -> bool {
         self.has_standalone_writes() || self.updates()
     }
 
     /// Returns whether the group performs read-modify-write operations.
-    pub(crate) fn updates(&self) -> bool {
+    pub fn updates(&self) -> bool {
         let mix = self.normalized_mix();
         mix.update + mix.remove > 0.0
     }
 
-    pub(crate) fn deletes(&self) -> bool {
+    pub fn deletes(&self) -> bool {
         self.normalized_mix().delete > 0.0
     }
 
@@ -58,13 +58,13 @@ impl ClientGroup {
 
     /// Returns the causal context of the group's standalone writes, or `None` if it has no such writes. Rows of a trace
     /// without a client column belong to no session, and so carry no context.
-    pub(crate) fn write_context(&self) -> Option<ContextRule> {
+    pub fn write_context(&self) -> Option<ContextRule> {
         let is_anonymous = self.is_trace() && !self.trace().is_some_and(|trace| trace.has_client_ids);
         self.has_standalone_writes().then_some(if is_anonymous { ContextRule::None } else { self.context })
     }
 
     /// Returns whether a session may start an operation before its previous one has ended.
-    pub(crate) fn may_overlap(&self) -> bool {
+    pub fn may_overlap(&self) -> bool {
         !self.one_at_a_time && !matches!(self.arrival, Arrival::Closed(_)) && !self.serializes_trace_rows()
     }
 
@@ -110,7 +110,7 @@ impl ClientGroup {
     }
 
     /// Returns the mean number of operations per arrival, counting each get of a multi-get.
-    pub(crate) fn operations_per_arrival(&self) -> f64 {
+    pub fn operations_per_arrival(&self) -> f64 {
         self.fan_out.map_or(1.0, |keys| 1.0 + self.normalized_mix().get * (f64::from(keys) - 1.0))
     }
 
@@ -165,7 +165,7 @@ pub(super) fn duration_bounds(dist: &DistSpec<Span>) -> [u64; 2] {
 
 /// Returns one entry each for N, R and W: the names of the client groups that override the value, and whether the
 /// cluster's own value is unused because every group that needs it overrides it.
-pub(crate) fn quorum_overrides(spec: &Spec) -> [(Vec<&str>, bool); 3] {
+pub fn quorum_overrides(spec: &Spec) -> [(Vec<&str>, bool); 3] {
     std::array::from_fn(|index| {
         let users = || spec.clients.iter().filter(|group| uses_quorums(group)[index]);
         let names: Vec<&str> =

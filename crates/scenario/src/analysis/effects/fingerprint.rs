@@ -6,15 +6,15 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::timeline::{Anchor, StepTime, Timeline};
-use crate::scenario::decode::Decode;
-use crate::scenario::name_table::{NameTable, step_indices};
-use crate::scenario::spec::{Action, Spec, Step};
+use crate::decode::Decode;
+use crate::name_table::{NameTable, step_indices};
+use crate::spec::{Action, Spec, Step};
 
 /// A step with more repetitions than this is not expanded into single events.
 const MAX_EXPANDED_REPETITIONS: u32 = 10_000;
 
 /// The behaviour of a script, as sorted hashes of its individual events.
-pub(crate) struct Fingerprint {
+pub struct Fingerprint {
     /// The faults with their selectors as written, such as `rack:r1`, so that the same experiment matches in a cluster
     /// of another size.
     faults: Vec<u64>,

@@ -2,23 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::spec::{ClientGroup, KeyChoice, Spec};
+use crate::spec::{ClientGroup, KeyChoice, Spec};
 
 /// A set of clients that share keys, directly or transitively.
 #[derive(Clone, Default)]
-pub(in crate::scenario) struct KeySharingClients<'a> {
+pub(crate) struct KeySharingClients<'a> {
     pub groups: Vec<&'a ClientGroup>,
     /// Whether the script's operations belong to this set.
     pub has_script: bool,
 }
 
 impl<'a> KeySharingClients<'a> {
-    pub fn all(spec: &'a Spec) -> KeySharingClients<'a> {
+    pub(crate) fn all(spec: &'a Spec) -> KeySharingClients<'a> {
         KeySharingClients { groups: spec.clients.iter().collect(), has_script: true }
     }
 
     /// Partitions the clients of a scenario into sets with disjoint keys. There is at least one set.
-    pub fn partition(spec: &'a Spec) -> Vec<KeySharingClients<'a>> {
+    pub(crate) fn partition(spec: &'a Spec) -> Vec<KeySharingClients<'a>> {
         let scripted: Vec<_> =
             spec.script.iter().filter_map(|step| Some(step.action.operation()?.key.as_str())).collect();
         let may_use_any_key = |group: &ClientGroup| group.is_trace() && named_keys(group).is_none();
@@ -49,7 +49,7 @@ impl<'a> KeySharingClients<'a> {
 
 impl Spec {
     /// Partitions the client groups into sets that have no key in common.
-    pub(crate) fn groups_by_shared_keys(&self) -> Vec<Vec<&ClientGroup>> {
+    pub fn groups_by_shared_keys(&self) -> Vec<Vec<&ClientGroup>> {
         KeySharingClients::partition(self).into_iter().map(|set| set.groups).collect()
     }
 }

@@ -10,7 +10,7 @@ pub(crate) mod key_sharing;
 mod timeline;
 mod timing;
 
-pub(crate) use clients::quorum_overrides;
-pub(crate) use fingerprint::Fingerprint;
-pub(crate) use timeline::Timeline;
-pub(crate) use timing::{Timing, detection_time};
+pub use clients::quorum_overrides;
+pub use fingerprint::Fingerprint;
+pub use timeline::Timeline;
+pub use timing::{Timing, detection_time};

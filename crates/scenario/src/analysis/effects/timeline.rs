@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::clients::duration_bounds;
 use crate::kernel::time::Span;
-use crate::scenario::name_table::{NameTable, step_indices};
-use crate::scenario::spec::{Action, Spec, Step, TurnBy, any_fault};
-use crate::scenario::values::names::{Select, Selector};
+use crate::name_table::{NameTable, step_indices};
+use crate::spec::{Action, Spec, Step, TurnBy, any_fault};
+use crate::values::names::{Select, Selector};
 
 const UNKNOWN: u64 = u64::MAX;
 /// The timeout of a scripted client, unless its step sets one.
@@ -21,7 +21,7 @@ const MAX_RESTARTS_EXAMINED: usize = 8;
 
 /// Bounds on a point in time during the run, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct StepTime {
+pub struct StepTime {
     pub earliest: u64,
     pub latest: u64,
     /// If the time varies between runs, the event that it follows at a fixed offset.
@@ -64,7 +64,7 @@ fn must_end(step: &Step) -> bool {
 }
 
 /// The start and end times of all steps of a script.
-pub(crate) struct Timeline<'a> {
+pub struct Timeline<'a> {
     pub(super) spec: &'a Spec,
     pub(super) name_table: &'a NameTable,
     /// For each step, the index of the step that it waits for, if any.

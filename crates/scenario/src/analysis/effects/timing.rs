@@ -4,14 +4,14 @@
 //! decides how it affects timing. Queueing delay has no bound here. Instead, the run itself checks whether its queues
 //! have drained by the end, and is inconclusive if they have not.
 
+use crate::decode::defaults;
+use crate::distributions::delay_for_leg;
 use crate::kernel::math::ln;
 use crate::kernel::time::Span;
 use crate::network::{Connections, Leg};
 use crate::protocol::config::{self, HeartbeatMode, WriteCoordinator};
-use crate::scenario::decode::defaults;
-use crate::scenario::distributions::delay_for_leg;
-use crate::scenario::spec::admission::AdmissionLimits;
-use crate::scenario::spec::*;
+use crate::spec::admission::AdmissionLimits;
+use crate::spec::*;
 
 /// The quantile of a delay that is treated as its minimum: one message in 10,000 is faster. That is rare enough,
 /// because two timestamps tie only if two messages in a row are that fast.
@@ -28,7 +28,7 @@ const MEASURED_DELAY_NS: [f64; 2] = [1e3, 2e8];
 const SPREADING_PERIODS: u64 = 3;
 
 /// The timing bounds of a scenario. Plain numbers are in nanoseconds, and infinite where there is no bound.
-pub(crate) struct Timing<'a> {
+pub struct Timing<'a> {
     messages: NetworkTiming<'a>,
     disk: DiskTiming<'a>,
     requests: RequestLimits,
@@ -313,7 +313,7 @@ impl<'a> Timing<'a> {
 }
 
 /// Estimates how long peers take to suspect an unresponsive node. Request-based detectors take almost no time.
-pub(crate) fn detection_time(detector: Detector) -> Span {
+pub fn detection_time(detector: Detector) -> Span {
     match detector {
         Detector::Phi { threshold, heartbeat_every, .. } => {
             Span((threshold * ln(10.0) * heartbeat_every.0 as f64) as u64)
@@ -326,7 +326,7 @@ pub(crate) fn detection_time(detector: Detector) -> Span {
 impl Spec {
     /// Returns a copy of this scenario whose timing cannot violate any property's preconditions: nodes process and
     /// exchange messages instantly, and each message to or from a client takes one second.
-    pub(crate) fn with_ideal_timing(&self) -> Spec {
+    pub fn with_ideal_timing(&self) -> Spec {
         let mut ideal = self.clone();
         let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);
         ideal.network = Network { within_region: instant, client: Some(far), ..defaults() };
@@ -336,7 +336,7 @@ impl Spec {
     }
 
     /// Returns this scenario with the machine and network speeds of `other`. Its protocol and faults are unchanged.
-    pub(crate) fn with_timing_from(&self, other: &Spec) -> Spec {
+    pub fn with_timing_from(&self, other: &Spec) -> Spec {
         let mut spec = self.clone();
         let network = &self.network;
         let faults = network.links.iter().map(|link| Link { delay: None, bandwidth: None, ..link.clone() });

@@ -1,9 +1,9 @@
 //! Determines which kinds of faults and membership changes a scenario can contain.
 
 use super::KeySetFacts;
+use crate::name_table::{NodeInfo, any_action};
 use crate::protocol::config::Flush;
-use crate::scenario::name_table::{NodeInfo, any_action};
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 impl KeySetFacts<'_> {
     /// Returns whether a script step satisfies `in_script`, or the chaos section satisfies `in_chaos`.

@@ -4,7 +4,7 @@ use super::KeySetFacts;
 use crate::check::assumptions::ViolatedPrecondition;
 use crate::cluster::DRAIN_LIMIT;
 use crate::kernel::time::Span;
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 impl KeySetFacts<'_> {
     /// Returns whether something with this lifetime can expire before the run ends.

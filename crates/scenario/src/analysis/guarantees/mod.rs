@@ -17,9 +17,9 @@ use super::effects::{Timeline, Timing};
 use super::quorums::{QuorumRequirement, QuorumRequirements};
 use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
 use crate::check::properties::Property;
+use crate::name_table::{NameTable, any_action};
 use crate::protocol::config::{Quorum, RepairMode, WriteCoordinator};
-use crate::scenario::name_table::{NameTable, any_action};
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 /// Returns the smallest R, the smallest W and the largest N among the scenario's operations, and whether all of them
 /// use strict quorums.
@@ -33,7 +33,7 @@ pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
 }
 
 /// Returns whether any client may write.
-pub(crate) fn has_writes(spec: &Spec) -> bool {
+pub fn has_writes(spec: &Spec) -> bool {
     spec.clients.iter().any(ClientGroup::writes) || any_action(spec, is_write)
 }
 
@@ -184,25 +184,25 @@ impl Spec {
     }
 
     /// Like [`Spec::guarantee`], but returns a closure, so that the configuration is analyzed only once.
-    pub(crate) fn guarantees(&self) -> impl Fn(Property) -> Guarantee {
+    pub fn guarantees(&self) -> impl Fn(Property) -> Guarantee {
         let threats = self.threats();
         move |property| property.standing_under(|threat| threats.has(threat))
     }
 
     /// Returns whether a property is guaranteed for the named client group. `None` or an unknown name means all
     /// clients.
-    pub(crate) fn is_guaranteed_for(&self, group: Option<&str>, property: Property) -> bool {
+    pub fn is_guaranteed_for(&self, group: Option<&str>, property: Property) -> bool {
         let threats = self.threats();
         !property.threats().any(|threat| threats.affects_group(group, threat))
     }
 
-    pub(crate) fn threats(&self) -> Threats<'_> {
+    pub fn threats(&self) -> Threats<'_> {
         Threats(KeySetFacts::per_key_set(self))
     }
 }
 
 /// The property preconditions that a scenario violates.
-pub(crate) struct Threats<'a>(Vec<KeySetFacts<'a>>);
+pub struct Threats<'a>(Vec<KeySetFacts<'a>>);
 
 impl Threats<'_> {
     /// Also includes violations that would take longer than the run to occur.

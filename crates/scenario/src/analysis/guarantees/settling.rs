@@ -5,16 +5,16 @@ use crate::check::Property;
 use crate::check::assumptions::ViolatedPrecondition;
 use crate::kernel::time::Span;
 use crate::measure::checker_metrics::REPAIR_SETTLE_TIME;
+use crate::name_table::NameTable;
 use crate::network::Leg;
 use crate::node::EXCHANGE_TIMEOUT;
 use crate::protocol::config::{Pairs, REPAIR_ROUNDS, TombstoneTtlStart};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 impl Spec {
     /// Returns a `settle` time in which anti-entropy reaches every range: the first multiple of `REPAIR_SETTLE_TIME`
     /// that suffices, or the current `settle` if that is longer. If no candidate suffices, returns the shortest.
-    pub(crate) fn min_settle_for_repair(&self) -> Span {
+    pub fn min_settle_for_repair(&self) -> Span {
         let mut spec = self.clone();
         for factor in [1, 3, 6, 12, 24, 48] {
             spec.settle = self.settle.max(REPAIR_SETTLE_TIME * factor);
@@ -28,7 +28,7 @@ impl Spec {
     }
 
     /// Returns the `settle` after which replicas that still differ count as a harm, or `None` if it is out of reach.
-    pub(crate) fn conclusive_settle(&self) -> Option<Span> {
+    pub fn conclusive_settle(&self) -> Option<Span> {
         let exchanges = self
             .cluster
             .anti_entropy

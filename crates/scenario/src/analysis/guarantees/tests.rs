@@ -1,6 +1,6 @@
 use super::*;
-use crate::scenario::load;
-use crate::scenario::source::Memory;
+use crate::load;
+use crate::source::Memory;
 
 fn guarantee(property: Property, cluster: &str) -> Guarantee {
     let text = format!(

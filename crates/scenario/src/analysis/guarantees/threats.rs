@@ -2,10 +2,12 @@
 
 use super::KeySetFacts;
 use super::writers::context_rules;
+use crate::analysis::quorums::{QuorumRequirement, ReplicationFactors};
 use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
 use crate::check::properties::Property;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
+use crate::name_table::any_action;
 use crate::network::Leg;
 use crate::protocol::config::GOSSIP_ROUNDS;
 use crate::protocol::config::{
@@ -13,9 +15,7 @@ use crate::protocol::config::{
 };
 use crate::protocol::level::Scope;
 use crate::ring::{Assignment, Spread};
-use crate::scenario::analysis::quorums::{QuorumRequirement, ReplicationFactors};
-use crate::scenario::name_table::any_action;
-use crate::scenario::spec::*;
+use crate::spec::*;
 use crate::version::NextCounter;
 use crate::workload::config::ContextRule;
 

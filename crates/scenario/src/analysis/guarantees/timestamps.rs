@@ -5,7 +5,7 @@ use super::KeySetFacts;
 use crate::network::Leg;
 use crate::protocol::config::StampClock;
 use crate::protocol::operation::Outcome;
-use crate::scenario::spec::*;
+use crate::spec::*;
 
 impl KeySetFacts<'_> {
     fn last_write_wins(&self) -> Option<&LastWriteWins> {

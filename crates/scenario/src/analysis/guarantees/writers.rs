@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{KeySetFacts, is_write};
+use crate::analysis::effects::Timeline;
+use crate::analysis::effects::Timing;
 use crate::kernel::time::Span;
-use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::analysis::effects::Timing;
-use crate::scenario::spec::*;
+use crate::spec::*;
 use crate::version::MergeRule;
 use crate::workload::config::ContextRule;
 
@@ -42,7 +42,7 @@ pub(super) fn has_overlapping_writes(spec: &Spec, timeline: &Timeline<'_>) -> bo
 
 impl Spec {
     /// Returns the key that `step` takes its context from, if that differs from the key that it writes.
-    pub(in crate::scenario) fn foreign_context_key(&self, step: &Step) -> Option<&str> {
+    pub(crate) fn foreign_context_key(&self, step: &Step) -> Option<&str> {
         let write = step.action.operation()?;
         let PutContext::Step(name) = write.context? else { return None };
         let source = self.script.iter().find(|other| other.name.as_ref() == Some(name))?.action.operation()?;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::client_region;
+use crate::name_table::NameTable;
 use crate::protocol::config::WriteCoordinator;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Among, ClientGroup, Reach, Routing, Spec};
+use crate::spec::{Among, ClientGroup, Reach, Routing, Spec};
 
 /// Returns the regions of a group's coordinators unless its clients fail over, or `None` if they may be anywhere.
-pub(crate) fn coordinator_regions(
+pub fn coordinator_regions(
     spec: &Spec,
     name_table: &NameTable,
     group: &ClientGroup,

@@ -1,17 +1,17 @@
 //! Computes the quorums that a scenario's operations wait for, and whether read and write quorums intersect.
 
-pub(crate) mod coordinators;
-pub(crate) mod overlap;
-pub(crate) mod write_spread;
+pub mod coordinators;
+pub mod overlap;
+pub mod write_spread;
 
 use serde_json::Value as Json;
 
 use super::effects::key_sharing::KeySharingClients;
+use crate::decode::Decode;
+use crate::name_table::NameTable;
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::protocol::level::{Count, Need, Quota, ReplicaCounts, Scope, required_in_region, required_responses};
-use crate::scenario::decode::Decode;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::*;
+use crate::spec::*;
 use crate::workload::config::Failover;
 
 /// The N, R and W that a client group or a step overrides. Unset values are the cluster's.
@@ -300,7 +300,7 @@ impl<'a> QuorumRequirements<'a> {
     }
 
     /// Returns the replica quotas that a requirement imposes, for each region that its coordinator may be in.
-    pub(crate) fn quotas(&self, requirement: &QuorumRequirement) -> Vec<Vec<Quota>> {
+    pub fn quotas(&self, requirement: &QuorumRequirement) -> Vec<Vec<Quota>> {
         let Some(level) = requirement.responses.level else {
             return vec![vec![Quota { count: requirement.responses.count, region: None, scope: Scope::Any }]];
         };

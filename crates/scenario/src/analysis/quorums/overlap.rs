@@ -3,12 +3,12 @@
 //! Clients are assumed to use coordinators in their own region, so an overlap here is weaker than a guarantee.
 
 use super::{QuorumOverride, QuorumRequirement, QuorumRequirements, ReplicationFactors, client_region};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{ClientGroup, Spec};
+use crate::name_table::NameTable;
+use crate::spec::{ClientGroup, Spec};
 
 /// When read and write quorums are certain to intersect, ordered from weakest to strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Overlap {
+pub enum Overlap {
     None,
     /// Only if the reader and the writer are in the same region.
     WithinRegion,
@@ -17,7 +17,7 @@ pub(crate) enum Overlap {
 
 /// The quorums of one client group. Groups with equal values have the same overlaps.
 #[derive(PartialEq, Eq)]
-pub(crate) struct GroupQuorums {
+pub struct GroupQuorums {
     reads: Vec<QuorumRequirement>,
     writes: Vec<QuorumRequirement>,
     /// An index into [`Quorums::key_sets`].
@@ -31,7 +31,7 @@ impl GroupQuorums {
 }
 
 /// The quorums of a scenario's client groups.
-pub(crate) struct Quorums<'a> {
+pub struct Quorums<'a> {
     spec: &'a Spec,
     names: NameTable,
     /// The sets of groups that share keys.

@@ -11,10 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::coordinators::coordinator_regions;
 use super::{QuorumOverride, ReplicationFactors};
 use crate::encoding::record;
+use crate::name_table::NameTable;
 use crate::protocol::level::{Quota, Scope, required_in_region, required_responses};
 use crate::ring::{Layout, Spread};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Among, ClientGroup, Routing, Spec};
+use crate::spec::{Action, Among, ClientGroup, Routing, Spec};
 use crate::workload::config::Failover;
 
 /// No further ring is examined after this many ranges. Rings of other seeds would repeat the same patterns.
@@ -23,7 +23,7 @@ const ENOUGH_RANGES: usize = 10_000;
 record! {
     /// The least that is certain to hold an acknowledged write of some clients, if it is coordinated in one region.
     #[derive(Clone, PartialEq, Eq, Debug)]
-    pub(crate) struct WriteSpread {
+    pub struct WriteSpread {
         /// The client group; missing for the script's writes.
         pub clients: Option<String> [Sparse],
         /// The coordinator's region.
@@ -40,7 +40,7 @@ record! {
 record! {
     /// A number of failure domains of each size.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    pub(crate) struct DomainCounts {
+    pub struct DomainCounts {
         pub nodes: u32,
         pub racks: u32,
         pub regions: u32,
@@ -73,7 +73,7 @@ impl DomainCounts {
 ///
 /// `layouts` are the scenario's placements for one or more seeds, or none if the placement is unknown. They are built
 /// only if they matter.
-pub(crate) fn write_spreads(spec: &Spec, layouts: &mut dyn Iterator<Item = Layout>) -> Vec<WriteSpread> {
+pub fn write_spreads(spec: &Spec, layouts: &mut dyn Iterator<Item = Layout>) -> Vec<WriteSpread> {
     let names = NameTable::of(spec);
     let factors = ReplicationFactors::new(spec, &names);
     let mut writes = scripted_writes(spec, &names);

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::{changes_membership, real_keys_per_declared_key};
+use crate::files::Files;
 use crate::kernel::weights::Stratum;
-use crate::scenario::files::Files;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice, Spec};
+use crate::name_table::NameTable;
+use crate::spec::{Arrival, ClientGroup, KeyChoice, Spec};
 use crate::workload::{SCRAMBLED_RANKS, zipf_sum};
 
 /// The minimum number of simulated keys of a client group, in total and on each node. With fewer, the fraction of the
@@ -133,7 +133,7 @@ impl SamplingParams {
 }
 
 impl KeySample {
-    pub fn from_spec(spec: &Spec, files: &Files, sample: u32) -> KeySample {
+    pub(super) fn from_spec(spec: &Spec, files: &Files, sample: u32) -> KeySample {
         let sizes = SamplingParams::from_spec(spec, sample);
         let mut keys = KeySample { strata: Vec::new(), groups: vec![None; spec.clients.len()] };
         let mut remaining: Vec<Group<'_>> = spec.clients.iter().enumerate().filter_map(Group::from_spec).collect();

@@ -6,21 +6,21 @@ mod changes;
 use std::collections::BTreeSet;
 
 use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
+use crate::analysis::effects::Timeline;
+use crate::analysis::quorums::QuorumRequirements;
 use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
+use crate::decode::Decode;
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Metric, RunMetrics, Scope};
+use crate::name_table::{NameTable, NodeInfo, any_action};
 use crate::network::PartitionSpec;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{Deletes, Hedge, JoinMode};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::level::Scope as LevelScope;
-use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::analysis::quorums::QuorumRequirements;
-use crate::scenario::decode::Decode;
-use crate::scenario::name_table::{NameTable, NodeInfo, any_action};
-use crate::scenario::spec::{Action, Failures, PutContext, Ring, Spec, TokenChoice, Versioning};
-use crate::scenario::values::names::Select;
+use crate::spec::{Action, Failures, PutContext, Ring, Spec, TokenChoice, Versioning};
+use crate::values::names::Select;
 use crate::workload::config::ContextRule;
 
 /// How to detect that a gap affects a scenario or a run.
@@ -551,7 +551,7 @@ fn has_blind_deletes(spec: &Spec) -> bool {
 }
 
 impl Store {
-    pub(crate) fn name(self) -> String {
+    pub fn name(self) -> String {
         self.encode().as_str().expect("a store is a word").to_string()
     }
 
@@ -576,7 +576,7 @@ impl Store {
     }
 
     /// Returns a notice for each gap that affects a run, or none if the run models no store.
-    pub(crate) fn run_gap_notices(config: &RunConfig, run: &RunMetrics) -> Vec<String> {
+    pub fn run_gap_notices(config: &RunConfig, run: &RunMetrics) -> Vec<String> {
         let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
         let applies = |trigger: &Trigger| matches!(trigger, Trigger::Run(applies) if applies(config, run));
         store.map_or_else(Vec::new, |store| store.notices(applies))

@@ -5,12 +5,12 @@
 
 mod gaps;
 
+use crate::decode::{Decode, Definitions, words};
+use crate::errors::Errors;
 use crate::kernel::time::Span;
 use crate::protocol::config::Hedge;
-use crate::scenario::decode::{Decode, Definitions, words};
-use crate::scenario::errors::Errors;
-use crate::scenario::spec::DriverKind;
-use crate::scenario::syntax::json::{Entry, Node, Value};
+use crate::spec::DriverKind;
+use crate::syntax::json::{Entry, Node, Value};
 
 words! {
     /// A real store whose default settings the scenario uses.

@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::syntax::json::{Node, Origin, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// Examples for types that have no fields, or whose required fields alone would not be useful.
 const TYPE_EXAMPLES: &[(&str, &str)] = &[
@@ -159,8 +159,8 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::scenario::schema;
-    use crate::scenario::shorthand::normalize;
+    use crate::schema;
+    use crate::shorthand::normalize;
 
     #[test]
     fn every_field_example_decodes() {

@@ -1,8 +1,8 @@
 //! Searches the schema for "did you mean" suggestions for an unknown field name.
 
-use crate::scenario::errors::nearest;
-use crate::scenario::metrics::synonyms::synonyms;
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::errors::nearest;
+use crate::metrics::synonyms::synonyms;
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// Placeholder path segment for a new list item or, under `clients`, the first client group.
 pub(super) const LIST_ITEM: &str = "#";

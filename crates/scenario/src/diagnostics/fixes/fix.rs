@@ -4,11 +4,11 @@ use serde_json::Value as Json;
 
 use super::examples;
 use super::field_suggestions::LIST_ITEM;
-use crate::scenario::display::pretty_print::format_inline;
-use crate::scenario::errors::{DecodeError, DecodeErrorKind};
-use crate::scenario::shorthand::normalize::normalize_at;
-use crate::scenario::syntax::json::{Node, Origin, Value, child, find_item};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::display::pretty_print::format_inline;
+use crate::errors::{DecodeError, DecodeErrorKind};
+use crate::shorthand::normalize::normalize_at;
+use crate::syntax::json::{Node, Origin, Value, child, find_item};
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// The maximum length of a fragment in a message. Longer ones are shown without their nested values.
 pub(super) const MAX_FRAGMENT_LEN: usize = 240;
@@ -21,13 +21,13 @@ pub(super) struct Fix {
 }
 
 impl Fix {
-    pub fn replace(path: &[String], value: Node) -> Fix {
+    pub(super) fn replace(path: &[String], value: Node) -> Fix {
         Fix { from: path.into(), to: path.into(), value }
     }
 
     /// Returns an equivalent fix whose target is a field of an object that exists in `tree`. The missing intermediate
     /// objects are added to the value, with examples for their required fields.
-    pub fn with_missing_parents(mut self, tree: &Node, root: &SchemaCursor<'_>) -> Fix {
+    pub(super) fn with_missing_parents(mut self, tree: &Node, root: &SchemaCursor<'_>) -> Fix {
         if let [list, group, ..] = &mut self.to[..]
             && (list.as_str(), group.as_str()) == ("clients", LIST_ITEM)
             && tree.get(list).and_then(|groups| child(groups, "0")).is_some()
@@ -50,7 +50,7 @@ impl Fix {
     }
 
     /// Returns the fixed tree, or `None` if the fix would overwrite something that the user wrote.
-    pub fn apply(&self, tree: &Node, schema: &Json) -> Option<Node> {
+    pub(super) fn apply(&self, tree: &Node, schema: &Json) -> Option<Node> {
         let mut tree = tree.clone();
         let mut value = self.value.clone();
         if self.from == self.to {
@@ -63,7 +63,7 @@ impl Fix {
         merge(node_at_mut(&mut tree, parent)?, value.wrap_in(name)).then_some(tree)
     }
 
-    pub fn message(&self, error: &DecodeError, tree: &Node) -> String {
+    pub(super) fn message(&self, error: &DecodeError, tree: &Node) -> String {
         let advice = self.advice(&error.problem.origin, tree);
         if error.kind != DecodeErrorKind::UnknownField {
             // The advice replaces the decoder's own hint.
@@ -82,7 +82,7 @@ impl Fix {
     }
 
     /// Describes what to write, in the syntax of the error's origin: a file, a command-line option or an axis.
-    pub fn advice(&self, origin: &Origin, tree: &Node) -> String {
+    pub(super) fn advice(&self, origin: &Origin, tree: &Node) -> String {
         let Some((name, parent)) = self.to.split_last() else {
             return format!("write `{}`", format_fragment(&self.value));
         };

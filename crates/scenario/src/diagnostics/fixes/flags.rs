@@ -3,19 +3,19 @@
 use serde_json::Value as Json;
 
 use super::{examples, field_suggestions, reshape};
-use crate::scenario::shorthand::short_forms::expand_path;
-use crate::scenario::source::Memory;
-use crate::scenario::syntax::json::{Node, Origin};
-use crate::scenario::syntax::path_lookup::is_field;
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
-use crate::scenario::{Draft, parse_override_value, shared_schema};
+use crate::shorthand::short_forms::expand_path;
+use crate::source::Memory;
+use crate::syntax::json::{Node, Origin};
+use crate::syntax::path_lookup::is_field;
+use crate::syntax::schema_cursor::SchemaCursor;
+use crate::{Draft, parse_override_value, shared_schema};
 
 /// The scenario on which suggestions are tried. The user's own is unknown while the arguments are parsed.
 const TRIAL_SCENARIO: &str =
     r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "1/s" }] }"#;
 
 /// What to do instead of passing an unknown flag.
-pub(crate) enum FlagReplacement {
+pub enum FlagReplacement {
     /// Pass `--set` or `--axis` with this argument.
     Override(&'static str, String),
     /// Add these JSON values to the scenario's expectations. An override would replace those that it has.
@@ -23,7 +23,7 @@ pub(crate) enum FlagReplacement {
 }
 
 /// Returns the replacement for the flag `name`, if it names a field. `values` has one entry for each use of the flag.
-pub(crate) fn suggest_override(name: &str, values: &[&str], allows_axis: bool) -> Option<FlagReplacement> {
+pub fn suggest_override(name: &str, values: &[&str], allows_axis: bool) -> Option<FlagReplacement> {
     let schema = shared_schema();
     let root = SchemaCursor::new(&schema, [&*schema]);
     let path = if is_field(&schema, &expand_path(name)) {

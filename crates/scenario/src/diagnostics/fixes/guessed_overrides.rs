@@ -5,11 +5,11 @@
 
 use super::fix::node_at;
 use super::{Fixer, decode_errors, field_suggestions, reshape};
-use crate::scenario::errors::{DecodeError, DecodeErrorKind};
-use crate::scenario::overrides::paths;
-use crate::scenario::parse_override_value;
-use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::syntax::path_lookup::{canonical_path, is_field};
+use crate::errors::{DecodeError, DecodeErrorKind};
+use crate::overrides::paths;
+use crate::parse_override_value;
+use crate::syntax::json::{Node, Origin, Value};
+use crate::syntax::path_lookup::{canonical_path, is_field};
 
 struct Mechanism {
     /// The names that users try, separated by spaces.

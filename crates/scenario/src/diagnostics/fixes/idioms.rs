@@ -46,8 +46,8 @@ pub(super) fn advice_for(word: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use crate::load;
+    use crate::source::Memory;
 
     #[test]
     fn each_idiom_loads() {

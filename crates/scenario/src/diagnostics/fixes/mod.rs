@@ -7,8 +7,7 @@
 mod examples;
 mod field_suggestions;
 mod fix;
-#[cfg(feature = "cli")]
-pub(crate) mod flags;
+pub mod flags;
 mod guessed_overrides;
 mod idioms;
 mod node_numbers;
@@ -20,17 +19,17 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
+use crate::decode::Decode;
+use crate::decode::unsupported_features::unsupported_feature_message;
+use crate::defaults::with_defaults;
+use crate::errors::{DecodeError, DecodeErrorKind, Errors, SHOWN_AT_MOST};
 use crate::measure::humanize::capitalize;
-use crate::scenario::decode::Decode;
-use crate::scenario::decode::unsupported_features::unsupported_feature_message;
-use crate::scenario::defaults::with_defaults;
-use crate::scenario::errors::{DecodeError, DecodeErrorKind, Errors, SHOWN_AT_MOST};
-use crate::scenario::metrics::requirement;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::shorthand::normalize;
-use crate::scenario::spec::Spec;
-use crate::scenario::syntax::json::{Node, Origin, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::metrics::requirement;
+use crate::name_table::NameTable;
+use crate::shorthand::normalize;
+use crate::spec::Spec;
+use crate::syntax::json::{Node, Origin, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
 use fix::{Fix, format_fields, node_at};
 
 /// The budget for trying out fixes in one scenario, in decoded JSON values. Each trial decodes the whole tree, so
@@ -106,7 +105,7 @@ pub(crate) struct SweepErrors(BTreeSet<(String, String)>);
 
 impl SweepErrors {
     /// Records the errors of a combination that does not decode, unless all of them occurred in earlier combinations.
-    pub fn report(&mut self, tree: &Node, schema: &Json, cx: &mut Errors) {
+    pub(crate) fn report(&mut self, tree: &Node, schema: &Json, cx: &mut Errors) {
         let seen_before = self.0.len();
         self.0.extend(decode_errors(tree).into_iter().map(|error| (error.problem.path, error.problem.message)));
         match self.0.len() - seen_before {
@@ -116,7 +115,7 @@ impl SweepErrors {
         }
     }
 
-    pub fn has_errors(&self) -> bool {
+    pub(crate) fn has_errors(&self) -> bool {
         !self.0.is_empty()
     }
 }
@@ -374,7 +373,7 @@ impl Fixer<'_> {
             ["expect", _, "window"] => Some(format!("{}; {WINDOW_HINT}", error.problem.message)),
             ["chaos", "faults"] => {
                 let Value::Map(chaos) = &self.tree.get("chaos")?.value else { return None };
-                Some(match crate::scenario::shorthand::short_forms::unlisted_class(chaos) {
+                Some(match crate::shorthand::short_forms::unlisted_class(chaos) {
                     Some(class) => format!(
                         "does not list {class:?}, although that fault class is configured; add it to the list or \
                          remove its configuration"

@@ -4,10 +4,10 @@ use serde_json::Value as Json;
 
 use super::Fixer;
 use super::fix::{Fix, MAX_FRAGMENT_LEN, node_at};
+use crate::display::pretty_print::format_inline;
+use crate::errors::DecodeError;
 use crate::measure::humanize::truncated_list;
-use crate::scenario::display::pretty_print::format_inline;
-use crate::scenario::errors::DecodeError;
-use crate::scenario::syntax::json::{Node, Value};
+use crate::syntax::json::{Node, Value};
 
 /// The fields, other than selectors, whose names refer to nodes.
 const NODE_FIELDS: [&str; 7] = ["sets", "owners", "seeds", "via", "node", "with", "first"];

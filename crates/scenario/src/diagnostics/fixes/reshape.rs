@@ -5,11 +5,11 @@ use serde_json::{Value as Json, json};
 use super::fix::Fix;
 use super::guessed_overrides::parse_on_off;
 use super::{examples, field_suggestions};
-use crate::scenario::errors::nearest;
-use crate::scenario::metrics::synonyms::synonyms;
-use crate::scenario::shorthand::short_forms::expand_path;
-use crate::scenario::syntax::json::{Entry, Node, Origin, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
+use crate::errors::nearest;
+use crate::metrics::synonyms::synonyms;
+use crate::shorthand::short_forms::expand_path;
+use crate::syntax::json::{Entry, Node, Origin, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
 
 /// The fields that select a variant in other formats, as in `{ "type": "crash", … }`.
 const TAG_FIELDS: [&str; 7] = ["type", "kind", "action", "fault", "event", "distribution", "dist"];

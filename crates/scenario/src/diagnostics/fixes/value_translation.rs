@@ -5,12 +5,12 @@ use serde_json::{Value as Json, json};
 
 use super::field_suggestions;
 use super::fix::Fix;
-use crate::scenario::decode::Decode;
-use crate::scenario::errors::Errors;
-use crate::scenario::spec::levels::QuorumSizeRepr;
-use crate::scenario::syntax::json::{Node, Value};
-use crate::scenario::syntax::schema_cursor::SchemaCursor;
-use crate::scenario::values::numbers::parse_number;
+use crate::decode::Decode;
+use crate::errors::Errors;
+use crate::spec::levels::QuorumSizeRepr;
+use crate::syntax::json::{Node, Value};
+use crate::syntax::schema_cursor::SchemaCursor;
+use crate::values::numbers::parse_number;
 
 /// Each entry has the names of a boolean switch, the equivalent field, and that field's values for `true` and `false`.
 const SWITCHES: [(&str, &str, [&str; 2]); 7] = [

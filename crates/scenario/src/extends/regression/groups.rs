@@ -6,14 +6,14 @@ use serde_json::{Value as Json, json};
 
 use super::FIELD;
 use super::requests::RequestAdapter;
+use crate::decode::{Decode, decoded};
+use crate::defaults::with_defaults;
+use crate::input_error::InputError;
 use crate::measure::humanize::truncated_list;
-use crate::scenario::decode::{Decode, decoded};
-use crate::scenario::defaults::with_defaults;
-use crate::scenario::input_error::InputError;
-use crate::scenario::shared_schema;
-use crate::scenario::shorthand::normalize;
-use crate::scenario::spec::{ClientGroup, Update};
-use crate::scenario::syntax::json::{Node, Origin, Value};
+use crate::shared_schema;
+use crate::shorthand::normalize;
+use crate::spec::{ClientGroup, Update};
+use crate::syntax::json::{Node, Origin, Value};
 
 /// The fields that each kind of scripted operation inherits from a group.
 const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
@@ -79,7 +79,7 @@ fn decode_base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
 
 /// Removes from `test` the settings that its clients can inherit from `base`, and records each client's group.
 /// `source_group` returns the group that a scripted client was derived from.
-pub(crate) fn extract(test: &mut Json, base: &Json, source_group: &dyn Fn(&str) -> Option<String>) {
+pub fn extract(test: &mut Json, base: &Json, source_group: &dyn Fn(&str) -> Option<String>) {
     let groups = decode_base_groups(&normalize_base(&Node::from_json(base, &Origin::Nowhere))).unwrap_or_default();
     let mut links = serde_json::Map::new();
 
@@ -122,7 +122,7 @@ fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
 
 /// Fills in the settings that each client of `test` leaves unset with the current values of its group in `base`.
 /// Returns a notice for each kind of request that had to be replaced.
-pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<String>, InputError> {
+pub(crate) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<String>, InputError> {
     let Some(links) = test.get(FIELD).and_then(|marker| marker.get_non_null("groups")).cloned() else {
         return Ok(Vec::new());
     };

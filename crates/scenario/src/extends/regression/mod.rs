@@ -1,16 +1,16 @@
 //! Handles the `regression` field, which marks a generated test and limits what it inherits from its base scenario.
 
-pub(crate) mod groups;
+pub mod groups;
 mod requests;
 
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::scenario::decode::Decode;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Digest, Spec};
+use crate::decode::Decode;
+use crate::name_table::NameTable;
+use crate::spec::{Digest, Spec};
 
-pub(crate) const FIELD: &str = "regression";
+pub const FIELD: &str = "regression";
 
 /// The fields that describe the system under test. All others describe the base's own experiment.
 pub(crate) const INHERITED_FIELDS: [&str; 6] = ["version", "store", "cluster", "network", "addresses", "untested"];
@@ -21,7 +21,7 @@ pub(crate) const DELAY_FIELDS: [&str; 6] =
 
 /// Returns the fields that a regression test inherits from `base`. `target` is the complete scenario that the test
 /// should produce once it is merged with `base`.
-pub(crate) fn inherited_fields(base: &Json, target: &Json) -> Json {
+pub fn inherited_fields(base: &Json, target: &Json) -> Json {
     let mut fields = base.as_object().cloned().unwrap_or_default();
     fields.retain(|name, _| INHERITED_FIELDS.contains(&name.as_str()));
 
@@ -35,7 +35,7 @@ pub(crate) fn inherited_fields(base: &Json, target: &Json) -> Json {
 
 impl Spec {
     /// Hashes the member nodes and the settings that place them on the ring. The result is stored in users' tests.
-    pub(crate) fn ring_digest(&self) -> Digest {
+    pub fn ring_digest(&self) -> Digest {
         let mut parts = vec![self.cluster.ring.encode(), self.cluster.placement.encode()];
         for node in NameTable::of(self).nodes.iter().filter(|node| node.member) {
             parts.push(json!([node.name, node.region, node.rack, node.capacity]));
@@ -44,7 +44,7 @@ impl Spec {
     }
 
     /// Returns whether this is a regression test that needs a different ring to reproduce its failure.
-    pub(crate) fn requires_different_ring(&self) -> bool {
+    pub fn requires_different_ring(&self) -> bool {
         let required_ring = self.regression.as_ref().and_then(|test| test.ring);
         required_ring.is_some_and(|digest| digest != self.ring_digest())
     }

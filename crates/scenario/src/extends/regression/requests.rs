@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use crate::scenario::analysis::quorums::home_region;
-use crate::scenario::decode::decoded;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{ClientGroup, Spec};
-use crate::scenario::syntax::json::{Node, Value};
+use crate::analysis::quorums::home_region;
+use crate::decode::decoded;
+use crate::name_table::NameTable;
+use crate::spec::{ClientGroup, Spec};
+use crate::syntax::json::{Node, Value};
 
 /// Rewrites scripted requests into ones that the clients of the base scenario can send.
 pub(super) struct RequestAdapter {
@@ -25,7 +25,7 @@ pub(super) struct RequestAdapter {
 impl RequestAdapter {
     /// Creates an adapter. `base` must include the store's defaults. If its cluster is invalid, no coordinator is
     /// replaced.
-    pub fn new(base: &Json, groups: &[&ClientGroup], test: &Node) -> RequestAdapter {
+    pub(super) fn new(base: &Json, groups: &[&ClientGroup], test: &Node) -> RequestAdapter {
         let mut unused_writes = Vec::new();
         if !groups.iter().any(|group| group.updates()) {
             unused_writes.push("update");
@@ -43,7 +43,7 @@ impl RequestAdapter {
     }
 
     /// Rewrites the operation in `step` if a client of `group` would not send it.
-    pub fn adapt(&mut self, step: &mut Node, group: &ClientGroup) {
+    pub(super) fn adapt(&mut self, step: &mut Node, group: &ClientGroup) {
         let Value::Map(entries) = &mut step.value else { return };
         let is_operation = |name: &str| ["get", "put", "delete", "update"].contains(&name);
         let Some(entry) = entries.iter_mut().find(|entry| is_operation(&entry.name)) else { return };

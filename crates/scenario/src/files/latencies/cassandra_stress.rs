@@ -6,10 +6,10 @@ use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;
 use super::report::{Report, content_lines, failure_fraction, parse_latency};
 use super::{Resolution, parse_op_kind};
+use crate::files::FileErrors;
+use crate::files::quantile_labels::parse_named_quantile;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantile_labels::parse_named_quantile;
-use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
 
 /// cassandra-stress prints milliseconds with one decimal.

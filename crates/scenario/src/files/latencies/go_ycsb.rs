@@ -9,11 +9,11 @@ use super::columns::{QuantileRow, RawSeries};
 use super::keywords::{strip_failure_suffix, ycsb_operation};
 use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
 use super::ycsb::{BUCKET_WIDTH, add_read_modify_write_failures, centre_in_buckets};
+use crate::files::FileErrors;
+use crate::files::quantile_labels::parse_named_quantile;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantile_labels::parse_named_quantile;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::{contains, excerpt};
+use crate::text::{contains, excerpt};
 
 const SUMMARY_MARKER: &str = "- Takes(s):";
 

@@ -4,9 +4,9 @@
 use super::Resolution;
 use super::keywords::is_success_status;
 use super::report::{Report, failure_fraction, parse_count};
+use crate::files::FileErrors;
 use crate::kernel::time::Span;
-use crate::scenario::files::FileErrors;
-use crate::scenario::text::contains;
+use crate::text::contains;
 
 /// The maximum number of responses that hey records.
 const MAX_RESPONSES: u64 = 1_000_000;

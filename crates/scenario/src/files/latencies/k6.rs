@@ -3,9 +3,9 @@
 use dynamo_sim_data::files::latencies::load_generators::K6_METRIC;
 
 use super::report::{Report, parse_count, parse_percentage, parse_span};
-use crate::scenario::files::FileErrors;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::contains;
+use crate::files::FileErrors;
+use crate::input_error::InputError;
+use crate::text::contains;
 
 /// The tag of the line for successful requests.
 const SUCCESS_TAG: &str = "expected_response:true";

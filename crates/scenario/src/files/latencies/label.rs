@@ -2,9 +2,9 @@
 
 use super::MeasurementSetup;
 use super::keywords::{normalize_level, parse_op_kind};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::scalars::{parse_duration, parse_rate};
+use crate::values::scalars::{parse_duration, parse_rate};
 use crate::workload::OpKind;
 
 pub(super) const REPEAT_FILE_HINT: &str = "to use both, pass the file twice, once with each label";

@@ -4,10 +4,10 @@ use super::columns::QuantileRow;
 use super::keywords::normalize_level;
 use super::parse_op_kind;
 use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
-use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantile_labels::parse_named_quantile;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::{contains, excerpt};
+use crate::files::FileErrors;
+use crate::files::quantile_labels::parse_named_quantile;
+use crate::input_error::InputError;
+use crate::text::{contains, excerpt};
 
 const FUNCTION_TITLE_PREFIX: &str = "CYCLE LATENCY for ";
 

@@ -27,10 +27,10 @@ use report::Report;
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
+use crate::files::nodetool::{HistogramKind, Histograms, read_histograms};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::files::nodetool::{HistogramKind, Histograms, read_histograms};
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::{ascii_lowercase, excerpt, normalize_text};
+use crate::text::{ascii_lowercase, excerpt, normalize_text};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.

@@ -3,9 +3,9 @@
 
 use super::USABLE_QUANTILES;
 use super::columns::{QuantileRow, RawSeries};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::humanize::{pluralize, truncated_list};
-use crate::scenario::input_error::InputError;
 
 pub(super) const NO_LATENCY: &str = "no quantile from P1 to P99.9 has a latency above 0";
 

@@ -4,14 +4,14 @@ use std::borrow::Cow;
 
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;
+use crate::files::FileErrors;
+use crate::files::pasted_text::strip_decorations;
+use crate::files::quantile_labels::{parse_named_quantile, parse_quantile};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
-use crate::scenario::files::FileErrors;
-use crate::scenario::files::pasted_text::strip_decorations;
-use crate::scenario::files::quantile_labels::{parse_named_quantile, parse_quantile};
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::excerpt;
-use crate::scenario::values::quantity::{self, DecimalMark, Dimension, ParseContext};
+use crate::text::excerpt;
+use crate::values::quantity::{self, DecimalMark, Dimension, ParseContext};
 
 const MAX_OPERATIONS: usize = 256;
 
@@ -34,7 +34,7 @@ pub(super) struct Report {
 
 impl Report {
     /// Builds a report by calling `parse_line` with the number and the words of each line.
-    pub fn from_lines(
+    pub(super) fn from_lines(
         text: &str,
         mut parse_line: impl FnMut(&mut Report, u32, &[&str]) -> Result<(), InputError>,
     ) -> Result<Report, FileErrors> {
@@ -48,7 +48,12 @@ impl Report {
     }
 
     /// Adds the mean, or a quantile such as `99.9` or `median`, from a value with a unit.
-    pub fn add_statistic(&mut self, name: &str, (rank, value): (&str, &str), line: u32) -> Result<(), InputError> {
+    pub(super) fn add_statistic(
+        &mut self,
+        name: &str,
+        (rank, value): (&str, &str),
+        line: u32,
+    ) -> Result<(), InputError> {
         if ["mean", "avg"].contains(&rank) {
             return self.set_mean(name, parse_span(value), line);
         }
@@ -61,7 +66,7 @@ impl Report {
     }
 
     /// Sets a mean. An invalid one causes only a notice, since the percentiles are sufficient.
-    pub fn set_mean(&mut self, name: &str, mean: Result<Span, InputError>, line: u32) -> Result<(), InputError> {
+    pub(super) fn set_mean(&mut self, name: &str, mean: Result<Span, InputError>, line: u32) -> Result<(), InputError> {
         match mean {
             Ok(mean) => self.series_mut(name)?.mean = Some(mean),
             Err(_) => self.unparsed_lines.push(line),
@@ -70,7 +75,7 @@ impl Report {
     }
 
     /// Takes the consistency level from `option` in a pasted command line. A level printed in the report overrides it.
-    pub fn parse_level_option(&mut self, words: &[&str], option: &str, line: u32) {
+    pub(super) fn parse_level_option(&mut self, words: &[&str], option: &str, line: u32) {
         let mut parts = words.iter().flat_map(|word| word.split('='));
         if parts.any(|part| part == option || part.strip_prefix('-') == Some(option)) {
             self.level = parts.next().and_then(|word| normalize_level(word.trim_matches(['"', '\''])));
@@ -81,7 +86,7 @@ impl Report {
     }
 
     /// Warns that up to `fraction` of the requests may have failed.
-    pub fn warn_possible_failures(&mut self, fraction: f64, reason: &str) {
+    pub(super) fn warn_possible_failures(&mut self, fraction: f64, reason: &str) {
         let percent = (100.0 * fraction).clamp(0.01, 100.0);
         for (_, series) in &mut self.operations {
             series.failure_warnings.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
@@ -89,7 +94,7 @@ impl Report {
     }
 
     /// Sets the request count and the failure rate of all operations.
-    pub fn with_requests(mut self, count: Option<u64>, failure_rate: f64) -> Report {
+    pub(super) fn with_requests(mut self, count: Option<u64>, failure_rate: f64) -> Report {
         for (_, series) in &mut self.operations {
             series.count = count;
             series.failure_rate = failure_rate;
@@ -97,7 +102,7 @@ impl Report {
         self
     }
 
-    pub fn series_mut(&mut self, name: &str) -> Result<&mut RawSeries, InputError> {
+    pub(super) fn series_mut(&mut self, name: &str) -> Result<&mut RawSeries, InputError> {
         let index = self.operations.iter().position(|(existing, _)| existing == name).unwrap_or(self.operations.len());
         if index == MAX_OPERATIONS {
             return Err(InputError::over_limit(MAX_OPERATIONS, "operations"));
@@ -108,7 +113,7 @@ impl Report {
     }
 
     /// Adds a quantile. Fails if the operation already has it, since a run reports each only once.
-    pub fn add_quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut RawSeries, InputError> {
+    pub(super) fn add_quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut RawSeries, InputError> {
         const MAX_QUANTILES: usize = 1_000;
         let series = self.series_mut(name)?;
         if let Some(earlier) = series.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
@@ -123,7 +128,7 @@ impl Report {
     }
 
     /// Returns all notices about the report. The notice about the load is omitted if the label gives a rate.
-    pub fn notes(&self, has_rate: bool) -> Vec<String> {
+    pub(super) fn notes(&self, has_rate: bool) -> Vec<String> {
         let lines: Vec<String> = self.unparsed_lines.iter().map(u32::to_string).collect();
         let unread = format!("ignoring unrecognised lines: {}", truncated_list(lines.iter().map(String::as_str), 8));
         let unused_load = if !has_rate { self.load_line } else { None };

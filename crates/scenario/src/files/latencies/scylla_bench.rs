@@ -2,9 +2,9 @@
 
 use super::keywords::{normalize_level, parse_op_kind};
 use super::report::{Report, failure_fraction, parse_count};
-use crate::scenario::files::FileErrors;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::contains;
+use crate::files::FileErrors;
+use crate::input_error::InputError;
+use crate::text::contains;
 use crate::workload::OpKind;
 
 /// Parses a report, or returns `None` if the text is not from scylla-bench. Sections are named as in its histogram

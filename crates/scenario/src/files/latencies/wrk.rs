@@ -2,11 +2,11 @@
 
 use super::USABLE_QUANTILES;
 use super::report::{Report, parse_count};
+use crate::files::FileErrors;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::files::FileErrors;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::contains;
-use crate::scenario::values::quantity::{Dimension, ParseContext};
+use crate::text::contains;
+use crate::values::quantity::{Dimension, ParseContext};
 
 /// The shortest timeout that wrk2 accepts.
 const MIN_TIMEOUT_NS: f64 = 1e9;

@@ -9,11 +9,11 @@ use super::Resolution;
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::{normalize_level, strip_failure_suffix, ycsb_operation};
 use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
+use crate::files::FileErrors;
+use crate::files::quantile_labels::parse_named_quantile;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantile_labels::parse_named_quantile;
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::contains;
+use crate::text::contains;
 use crate::workload::OpKind;
 
 const RAW_DATA_MARKER: &str = " latency raw data:";

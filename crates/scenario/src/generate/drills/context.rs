@@ -3,17 +3,17 @@
 use serde_json::{Value as Json, json};
 
 use crate::cluster::config::RunConfig;
+use crate::files::Files;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
+use crate::name_table::{NameTable, NodeInfo};
 use crate::network::{ClientSite, NodePlace};
 use crate::ring::shares_any;
-use crate::scenario::files::Files;
-use crate::scenario::name_table::{NameTable, NodeInfo};
-use crate::scenario::spec::Spec;
+use crate::spec::Spec;
 
 /// A cluster under its steady load, with the node that a drill targets.
 #[derive(Clone)]
-pub(crate) struct DrillContext<'a> {
+pub struct DrillContext<'a> {
     pub(super) spec: &'a Spec,
     pub(super) files: &'a Files,
     pub(super) config: &'a RunConfig,
@@ -105,9 +105,8 @@ impl<'a> DrillContext<'a> {
 
     /// Returns `shorthand`, a rack or region selector, if it selects exactly `nodes`, or else a list of their names.
     pub(super) fn selector_for(&self, shorthand: String, nodes: &[&NodeInfo]) -> Json {
-        let term = crate::scenario::values::names::parse_select(&shorthand).ok();
-        let selected =
-            term.and_then(|term| self.name_table.nodes_of(&crate::scenario::values::names::Selector(vec![term])));
+        let term = crate::values::names::parse_select(&shorthand).ok();
+        let selected = term.and_then(|term| self.name_table.nodes_of(&crate::values::names::Selector(vec![term])));
         if selected.is_some_and(|selected| selected.len() == nodes.len()) {
             json!(shorthand)
         } else {
@@ -116,6 +115,6 @@ impl<'a> DrillContext<'a> {
     }
 
     pub(super) fn detection_time(&self) -> Span {
-        crate::scenario::analysis::effects::detection_time(self.config.node.detector)
+        crate::analysis::effects::detection_time(self.config.node.detector)
     }
 }

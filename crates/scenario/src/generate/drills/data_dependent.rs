@@ -6,12 +6,12 @@ use serde_json::{Value as Json, json};
 use super::full_load::crash_action;
 use super::spare::spare_node_overrides;
 use super::{DrillCase, DrillContext, START, duration_json, until_recovered};
+use crate::build::sample::{mean_value_size, write_fraction};
 use crate::cluster::config::StreamingConfig;
 use crate::kernel::time::Span;
 use crate::measure::humanize::round_significant;
-use crate::scenario::build::sample::{mean_value_size, write_fraction};
-use crate::scenario::rules::key_sampling_error;
-use crate::scenario::spec::{Arrival, ClientGroup, Ring};
+use crate::rules::key_sampling_error;
+use crate::spec::{Arrival, ClientGroup, Ring};
 
 /// The number of keys that a sampled drill aims to simulate. With this many, a node's share of the keys is accurate to
 /// a few percent.

@@ -4,9 +4,9 @@ use serde_json::{Value as Json, json};
 
 use super::{DrillCase, DrillContext, LOAD_AFTER_RECOVERY, START, duration_json, until_recovered};
 use crate::kernel::time::Span;
+use crate::name_table::NodeInfo;
 use crate::protocol::config::{CrashVisibility, Flush};
-use crate::scenario::name_table::NodeInfo;
-use crate::scenario::spec::{Arrival, KeyChoice};
+use crate::spec::{Arrival, KeyChoice};
 
 /// The maximum time that the load waits for recovery.
 const MAX_RECOVERY_WAIT: Span = Span::from_secs(600);

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use super::DrillContext;
 use super::context::loads_by_region;
 use crate::kernel::ids::{NodeId, SegmentId};
+use crate::name_table::NameTable;
 use crate::network::ClientSite;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Spec};
+use crate::spec::{Action, Spec};
 use crate::workload::config::Routing;
 
 /// Shares and loads that differ by less than this fraction count as equal. Random tokens alone cause such differences.
@@ -152,7 +152,7 @@ pub(super) struct Locations<'s, 'a> {
 }
 
 impl<'s, 'a> Locations<'s, 'a> {
-    pub fn new(subject: &'s DrillContext<'a>) -> Locations<'s, 'a> {
+    pub(super) fn new(subject: &'s DrillContext<'a>) -> Locations<'s, 'a> {
         let network = &subject.config.network;
         let mut regions: Vec<RegionSignature> =
             (0..network.regions).filter_map(|region| RegionSignature::new(subject, region)).collect();
@@ -170,7 +170,7 @@ impl<'s, 'a> Locations<'s, 'a> {
     }
 
     /// Returns the locations at which to run a drill with this target.
-    pub fn for_target(&self, target: Target) -> Vec<Location<'a>> {
+    pub(super) fn for_target(&self, target: Target) -> Vec<Location<'a>> {
         let region_victims = self.regions.iter().map(|region| region.signature.largest_owner);
         let victims: Vec<(NodeId, f64)> = match target {
             Target::Cluster => region_victims.take(1).collect(),
@@ -217,7 +217,7 @@ impl<'s, 'a> Locations<'s, 'a> {
 }
 
 /// Returns the region that a generated drill affects, based on its first step, or `None` unless it is a single region.
-pub(crate) fn target_region(drill: &Spec) -> Option<String> {
+pub fn target_region(drill: &Spec) -> Option<String> {
     let names = NameTable::of(drill);
     let only_region = |nodes: BTreeSet<usize>| {
         let region = &names.nodes[*nodes.first()?].region;

@@ -9,20 +9,20 @@ mod spare;
 
 use serde_json::{Value as Json, json};
 
-pub(crate) use context::DrillContext;
-pub(crate) use locations::target_region;
+pub use context::DrillContext;
+pub use locations::target_region;
 use locations::{Locations, Target};
 
+use crate::errors::suggestion;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
-use crate::scenario::errors::suggestion;
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::scalars::{duration_text, parse_duration};
+use crate::values::scalars::{duration_text, parse_duration};
 
 /// The name of the sweep axis whose points are the drills.
 const AXIS_NAME: &str = "drill";
 /// The name of the baseline drill, in which nothing happens.
-pub(crate) const BASELINE: &str = "none";
+pub const BASELINE: &str = "none";
 
 const WARMUP: Span = Span::from_secs(10);
 /// The time at which a drill starts, after the warm-up and a fault-free period.
@@ -43,7 +43,7 @@ const GOSSIP_COST_PER_SECOND: f64 = 0.1;
 const SAMPLED_GOSSIP_DURATION: Span = Span::from_secs(600);
 
 /// The fields of a scenario that drills replace.
-pub(crate) const REPLACED_FIELDS: [&str; 8] =
+pub const REPLACED_FIELDS: [&str; 8] =
     ["warmup", "duration", "script", "chaos", "failures", "windows", "sample", "sweep"];
 
 /// A drill, expressed as the overrides of its sweep point.
@@ -90,7 +90,7 @@ const DRILLS: [(&str, Inclusion, Target, DrillGenerator); 15] = [
 ];
 
 /// Returns the names of all drills, in the order in which they run.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> + Clone {
+pub fn names() -> impl Iterator<Item = &'static str> + Clone {
     DRILLS.iter().map(|(name, ..)| *name)
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> + Clone {
 pub(crate) type DrillRequest = (&'static str, Option<Span>);
 
 /// Parses drill requests of the form `NAME` or `NAME=LENGTH`. Each name may appear only once.
-pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<DrillRequest>, InputError> {
+pub fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<DrillRequest>, InputError> {
     let mut requested: Vec<DrillRequest> = Vec::new();
     for text in texts {
         let (name, length) = text.split_once('=').map_or((text, None), |(name, length)| (name, Some(length)));
@@ -122,7 +122,7 @@ pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<
 }
 
 /// A generated scenario whose sweep runs the drills.
-pub(crate) struct DrillSweep {
+pub struct DrillSweep {
     pub text: String,
     /// The expected number of simulated operations for one seed of all drills.
     pub operations: f64,
@@ -132,7 +132,7 @@ pub(crate) struct DrillSweep {
 
 /// Builds the drill sweep from `file`, which is the JSON of the scenario that `subject` describes. `keep_expectations`
 /// has one flag for each of the file's expectations; those that are kept must hold in every drill.
-pub(crate) fn build_sweep(
+pub fn build_sweep(
     subject: &DrillContext<'_>,
     mut file: Json,
     keep_expectations: &[bool],
@@ -195,15 +195,11 @@ pub(crate) fn build_sweep(
     file["about"] = json!(not_run);
     file["settle"] = duration_json(subject.spec.settle.max(MIN_SETTLE));
     file["sweep"] = json!({ "axes": [{ "name": AXIS_NAME, "cases": true, "points": points }] });
-    Ok(DrillSweep {
-        text: crate::scenario::display::pretty_print::format_pretty(&file),
-        operations,
-        rate: subject.total_rate(),
-    })
+    Ok(DrillSweep { text: crate::display::pretty_print::format_pretty(&file), operations, rate: subject.total_rate() })
 }
 
 /// Reduces a scenario file to the cluster under its steady load, and to the expectations in `keep_expectations`.
-pub(crate) fn remove_faults(file: &mut Json, keep_expectations: &[bool]) {
+pub fn remove_faults(file: &mut Json, keep_expectations: &[bool]) {
     remove_fields(
         file,
         &[&REPLACED_FIELDS[..], &["name", "claims", "digest", "regression", "series", "show"]].concat(),

@@ -3,8 +3,8 @@
 use serde_json::{Value as Json, json};
 
 use super::DrillContext;
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::{Name, NodeEntry, NodeSpec, Nodes, Ring};
+use crate::decode::Decode;
+use crate::spec::{Name, NodeEntry, NodeSpec, Nodes, Ring};
 
 /// Returns the overrides that add a spare node like the victim, and the new node's name. `joins` is true if the spare
 /// will join the ring rather than replace a node. On a ring with explicit tokens, it then gets tokens that are

@@ -3,15 +3,15 @@
 
 use super::Swarm;
 use super::sampler::FieldSampler;
+use crate::Draft;
+use crate::decode::Decode;
 use crate::kernel::time::Span;
-use crate::scenario::Draft;
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, FaultSearch, Fraction, Mechanism, ShapeWeights, Spec};
-use crate::scenario::syntax::json::Node;
+use crate::spec::{Chaos, DiskWeights, DistSpec, FaultSearch, Fraction, Mechanism, ShapeWeights, Spec};
+use crate::syntax::json::Node;
 
 /// Disk weights that make half of the crashes power failures, which lose unflushed writes. A mere process crash loses
 /// no write that has reached the operating system, so without power failures a store that never flushes would pass.
-pub(crate) const CRASH_DISK_WEIGHTS: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
+pub const CRASH_DISK_WEIGHTS: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
 /// The sampled value of one `chaos` field. It can be written into a file or applied to an already decoded scenario.
 pub(super) enum ChaosValue {
@@ -112,7 +112,7 @@ impl Swarm<'_> {
 }
 
 impl ChaosValue {
-    pub fn path(&self) -> String {
+    pub(super) fn path(&self) -> String {
         match self {
             ChaosValue::Interval(class, _) => format!("chaos.{class}.every"),
             ChaosValue::Duration(class, _) => format!("chaos.{class}.for"),
@@ -126,7 +126,7 @@ impl ChaosValue {
         }
     }
 
-    pub fn encode(&self) -> Node {
+    pub(super) fn encode(&self) -> Node {
         match self {
             ChaosValue::Interval(_, time) | ChaosValue::Duration(_, time) => time.encode_node(),
             ChaosValue::DiskWeights => CRASH_DISK_WEIGHTS.encode_node(),
@@ -138,7 +138,7 @@ impl ChaosValue {
         }
     }
 
-    pub fn apply(&self, chaos: &mut Chaos) {
+    pub(super) fn apply(&self, chaos: &mut Chaos) {
         macro_rules! set {
             ($class:ident.$field:ident = $value:expr) => {
                 if let Mechanism::On(class) = &mut chaos.$class {

@@ -3,14 +3,14 @@
 use super::Swarm;
 use super::chaos::CRASH_DISK_WEIGHTS;
 use crate::cluster::config::Fault;
+use crate::decode::Decode;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::{Chaos, CrashScope, Select};
+use crate::spec::{Chaos, CrashScope, Select};
 
 /// A kind of fault that a check may try.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum FaultKind {
+pub enum FaultKind {
     Crash,
     PowerFailure,
     Pause,
@@ -97,7 +97,7 @@ impl FaultKind {
 
 /// Advice on how to make a check exercise a kind of fault.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Remedy {
+pub enum Remedy {
     /// The scenario can generate the fault, but these seeds did not.
     MoreSeeds,
     /// Run the check without `--as-is`.
@@ -123,7 +123,7 @@ pub(crate) enum Remedy {
 
 impl Swarm<'_> {
     /// Suggests how to add a kind of fault that occurred in no run.
-    pub(crate) fn remedy(&self, kind: FaultKind) -> Remedy {
+    pub fn remedy(&self, kind: FaultKind) -> Remedy {
         let is_default = matches!(kind, Crash | PowerFailure | Pause | Slow | Cut | Link);
         if matches!(kind, Cut | Link) && self.members.len() < 2 {
             return Remedy::MoreNodes;
@@ -168,7 +168,7 @@ impl Swarm<'_> {
     }
 
     /// Suggests how to take down all nodes of a rack, a region or the cluster together.
-    pub(crate) fn remedy_for_outage(&self, scope: CrashScope) -> Remedy {
+    pub fn remedy_for_outage(&self, scope: CrashScope) -> Remedy {
         let chaos = self.chaos.as_ref().filter(|chaos| chaos.down_at_once > 0 && chaos.present.0 > 0.0);
         let crash = chaos.and_then(|chaos| chaos.crash.as_on()).filter(|crash| crash.among.0 == [Select::All]);
         match (crash.filter(|_| self.chaos_duration > Span::ZERO), scope) {
@@ -181,7 +181,7 @@ impl Swarm<'_> {
     }
 
     /// Suggests how to make network partitions last until the failure detector notices them.
-    pub(crate) fn remedy_for_long_cut(&self, detection: Span) -> Remedy {
+    pub fn remedy_for_long_cut(&self, detection: Span) -> Remedy {
         let seconds = (1.5 * detection.as_secs()) as u64 + 1;
         let is_short = self.chaos_duration < Span::from_secs(2 * seconds);
         let extension = (self.chaos_start.as_secs() as u64 + 3 * seconds, is_short);
@@ -193,7 +193,7 @@ impl Swarm<'_> {
     }
 
     /// Suggests how to make faults occur while a client group is active.
-    pub(crate) fn remedy_for_time(&self, start: Span, stop: Option<Span>) -> Remedy {
+    pub fn remedy_for_time(&self, start: Span, stop: Option<Span>) -> Remedy {
         let text = |span: Span| span.encode_node().as_text().unwrap_or_default().to_string();
         let to = stop.into_iter().chain(self.duration).min().filter(|to| self.chaos.is_some() && *to > start);
         to.map_or(Remedy::CustomSteps, |to| Remedy::ChaosInterval(text(start), text(to)))

@@ -18,18 +18,18 @@ use std::borrow::Cow;
 
 use crate::check::Property;
 use crate::check::assumptions::ViolatedPrecondition;
+use crate::decode::{Decode, defaults};
+use crate::errors::Errors;
 use crate::kernel::time::Span;
-use crate::scenario::decode::{Decode, defaults};
-use crate::scenario::errors::Errors;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::shorthand::short_forms::expand_path;
-use crate::scenario::source::{Memory, Source};
-use crate::scenario::spec::{Chaos, Expectation, FaultSearch, Spec};
-use crate::scenario::syntax::json::Node;
-use crate::scenario::{Draft, Loaded};
-pub(crate) use chaos::CRASH_DISK_WEIGHTS;
-pub(crate) use fault_kinds::{FaultKind, Remedy};
-pub(crate) use pinned::PinnedField;
+use crate::name_table::NameTable;
+use crate::shorthand::short_forms::expand_path;
+use crate::source::Source;
+use crate::spec::{Chaos, Expectation, FaultSearch, Spec};
+use crate::syntax::json::Node;
+use crate::{Draft, Loaded};
+pub use chaos::CRASH_DISK_WEIGHTS;
+pub use fault_kinds::{FaultKind, Remedy};
+pub use pinned::PinnedField;
 use sampler::FieldSampler;
 
 /// The name that selects the built-in profile in place of a file name.
@@ -38,11 +38,6 @@ pub const BUILT_IN: &str = "@check";
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
 const DEFAULT_SETTLE: Span = crate::measure::checker_metrics::REPAIR_SETTLE_TIME;
-
-/// Returns the source of the built-in profile.
-pub fn built_in() -> Memory {
-    Memory::new(BUILT_IN, include_str!("../../../../scenarios/check.json"))
-}
 
 /// The additions that `check` makes to a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,7 +51,7 @@ pub enum Additions {
 
 /// The rules by which a release generates the runs of `check`. Earlier ones remain so that stored runs can be repeated.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Generator {
+pub enum Generator {
     /// Before 0.15, all faults are independent.
     IndependentFaults,
     /// In 0.15, a file with its own faults gets no cool-down, and no client is cut off.
@@ -124,7 +119,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Like [`Swarm::read`], with the rules of any release.
-    pub(crate) fn read_for(
+    pub fn read_for(
         generator: Generator,
         source: &'a dyn Source,
         overrides: &[(String, String)],
@@ -195,7 +190,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Implements [`load`].
-    pub(crate) fn load_seed(&self, seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
+    pub fn load_seed(&self, seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
         let seed = seed.unwrap_or(self.own_seed);
         let mut loaded = self.loaded(seed)?;
         loaded.has_chaos_flag = true;
@@ -203,23 +198,23 @@ impl<'a> Swarm<'a> {
     }
 
     /// Returns whether `check` added the expectation `all` because the file expects no property.
-    pub(crate) fn has_added_properties(&self) -> bool {
+    pub fn has_added_properties(&self) -> bool {
         self.properties_added
     }
 
     /// Returns whether `check` replaced an explicit `settle` of zero.
-    pub(crate) fn has_replaced_settle(&self) -> bool {
+    pub fn has_replaced_settle(&self) -> bool {
         self.settle_replaced
     }
 
     /// Returns whether the scenario has clients, but no random faults because it has faults of its own.
-    pub(crate) fn has_only_own_faults(&self) -> bool {
+    pub fn has_only_own_faults(&self) -> bool {
         self.additions == Additions::Chaos && self.has_clients && self.chaos.is_none()
     }
 
     /// Returns the notice that fault classes which the file does not mention are on by default. It must be computed
     /// before sampling, which adds fields for every enabled class.
-    pub(crate) fn unnamed_classes_notice(&self) -> Option<String> {
+    pub fn unnamed_classes_notice(&self) -> Option<String> {
         let notice = Chaos::implicit_classes_notice(&self.draft.tree)?;
         if self.additions != Additions::Chaos {
             return None;
@@ -316,12 +311,12 @@ impl<'a> Swarm<'a> {
     /// Returns whether the scenario must be decoded again for each seed, with [`Swarm::loaded`]. That is so for the
     /// built-in profile, which also samples the cluster, and if a sweep axis sets `chaos`, which must happen after
     /// sampling. Otherwise [`Swarm::resample`] suffices, and all seeds have the same guarantees.
-    pub(crate) fn decodes_each_seed(&self) -> bool {
+    pub fn decodes_each_seed(&self) -> bool {
         self.is_built_in || self.sweeps_chaos && self.additions == Additions::Chaos
     }
 
     /// Applies the values sampled for `seed` to a setting that was decoded for another seed.
-    pub(crate) fn resample<'s>(&self, decoded: &'s Spec, seed: u64) -> Cow<'s, Spec> {
+    pub fn resample<'s>(&self, decoded: &'s Spec, seed: u64) -> Cow<'s, Spec> {
         let mut spec = Cow::Borrowed(decoded);
         if let Some(base_chaos) = self.chaos.as_ref()
             && self.additions == Additions::Chaos
@@ -336,7 +331,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Returns the scenario with the crash disk weights that all seeds share, but without any seed-dependent values.
-    pub(crate) fn base_draft(&self) -> Result<Draft<'a>, Errors> {
+    pub fn base_draft(&self) -> Result<Draft<'a>, Errors> {
         let mut draft = self.draft.clone();
         if self.chooses_disk_weights() && self.chaos.as_ref().is_some_and(|chaos| chaos.crash.as_on().is_some()) {
             draft.set_encoded(&chaos::ChaosValue::DiskWeights.path(), &CRASH_DISK_WEIGHTS.encode_node(), "added")?;
@@ -424,7 +419,8 @@ fn is_fault_free(base: &Spec) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::values::containers::Mechanism;
+    use crate::source::Memory;
+    use crate::values::containers::Mechanism;
 
     const FILE: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
       "clients": [ { "name": "users", "arrival": "closed" } ] CHAOS }"#;
@@ -504,7 +500,7 @@ mod tests {
     #[ignore = "slow"]
     fn built_in_profile_asserts_each_property_in_5_percent_of_seeds() {
         const SEEDS: u64 = 600;
-        let source = built_in();
+        let source = Memory::new(BUILT_IN, include_str!("../../../../../scenarios/check.json"));
         let swarm = read_swarm(&source);
         let mut asserted = vec![0u64; Property::ALL.len()];
         let mut linearizable_count = 0;
@@ -530,11 +526,11 @@ mod tests {
 
     #[test]
     fn built_in_profile_is_valid_and_respects_overrides() {
-        let source = built_in();
+        let source = Memory::new(BUILT_IN, include_str!("../../../../../scenarios/check.json"));
         let swarm = read_swarm(&source);
         for seed in 1..=50 {
             let loaded = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}"));
-            let built = crate::scenario::build::run_config(&loaded.settings[0].spec, seed, &loaded.files);
+            let built = crate::build::run_config(&loaded.settings[0].spec, seed, &loaded.files);
             built.unwrap_or_else(|error| panic!("seed {seed}: {error:?}"));
         }
         let set = [("cluster.replication.quorum", "strict"), ("chaos.crash", "off"), ("cluster.nodes", "9")];
@@ -548,6 +544,6 @@ mod tests {
             |path: &str| set.iter().any(|(set, _)| path.starts_with(set.as_str()) || set.starts_with(path));
         assert!(drawn.iter().all(|(path, _)| !is_overridden(path)), "{drawn:?}");
         let base = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}")).base;
-        assert_eq!(crate::scenario::name_table::NameTable::of(&base).holders(), 9);
+        assert_eq!(crate::name_table::NameTable::of(&base).holders(), 9);
     }
 }

@@ -5,12 +5,12 @@
 use super::chaos::ChaosValue;
 use super::sampler::FieldSampler;
 use super::{Additions, FaultKind, Swarm};
-use crate::scenario::spec::Chaos;
-use crate::scenario::values::names::Select;
+use crate::spec::Chaos;
+use crate::values::names::Select;
 
 /// A field that `check` does not vary, because the scenario sets it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct PinnedField {
+pub struct PinnedField {
     pub path: String,
     /// What `check` would try without the field.
     pub untried: &'static str,
@@ -27,7 +27,7 @@ impl PinnedField {
 
 impl Swarm<'_> {
     /// Returns the fields with which the scenario narrows the search.
-    pub(crate) fn pinned_fields(&self) -> Vec<PinnedField> {
+    pub fn pinned_fields(&self) -> Vec<PinnedField> {
         let Some(chaos) = &self.chaos else { return Vec::new() };
         if self.additions != Additions::Chaos || self.is_built_in {
             return Vec::new();

@@ -2,6 +2,7 @@
 
 use super::sampler::{FieldSampler, exponential};
 use super::stores::{is_enabled, set_json};
+use crate::decode::defaults;
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
 use crate::protocol::config::HeartbeatMode;
@@ -9,9 +10,8 @@ use crate::protocol::config::{
     Conflicts, Counting, Deliver, Flush, GossipMode, Pairs, Quorum, RepairMode, StampClock, StandIns, Unavailable,
     WriteCoordinator,
 };
-use crate::scenario::decode::defaults;
-use crate::scenario::spec::*;
-use crate::scenario::syntax::json::Node;
+use crate::spec::*;
+use crate::syntax::json::Node;
 use crate::version::{MergeRule, NextCounter};
 use crate::workload::config::{ContextRule, LoadBalancingStrategy};
 

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use super::sampler::FieldSampler;
 use super::stores::{is_enabled, set_json};
 use crate::kernel::time::Span;
-use crate::scenario::syntax::json::Node;
+use crate::syntax::json::Node;
 
 /// Sets a path to one of `values` in `percent` per cent of the seeds. Returns whether it did.
 fn vary(sampler: &mut FieldSampler, percent: u64, path: &str, values: Json) -> bool {

@@ -6,8 +6,8 @@ use serde_json::{Value as Json, json};
 use super::sampler::FieldSampler;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Detector, Fanout, Quorum};
-use crate::scenario::spec::{Map, Mechanism, Store};
-use crate::scenario::syntax::json::{Node, Origin};
+use crate::spec::{Map, Mechanism, Store};
+use crate::syntax::json::{Node, Origin};
 
 /// The fraction of seeds that sample any of the store mechanisms in this module.
 const SEED_FRACTION: f64 = 0.4;

@@ -7,8 +7,8 @@ use crate::protocol::admin::Task;
 use crate::protocol::config::{Deliver, Fanout, Flush};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::membership_rules::Command;
-use crate::scenario::rules::RuleChecker;
-use crate::scenario::spec::*;
+use crate::rules::RuleChecker;
+use crate::spec::*;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;

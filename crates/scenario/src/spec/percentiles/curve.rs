@@ -5,8 +5,8 @@
 
 use super::Percentiles;
 use crate::kernel::math::{exp, ln, normal_cdf, normal_quantile, sqrt};
-use crate::scenario::spec::distribution::{QuantilePoint, Quantity};
-use crate::scenario::values::numbers::Fraction;
+use crate::spec::distribution::{QuantilePoint, Quantity};
+use crate::values::numbers::Fraction;
 
 /// The curve is flat below `MIN_SCORE` and above `MAX_SCORE`. That affects one sample in 30,000 at the lower end, and
 /// one in 50 million at the upper end.

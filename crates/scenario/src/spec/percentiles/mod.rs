@@ -8,13 +8,13 @@ use serde_json::{Value as Json, json};
 
 use super::distribution::{DistSpec, QuantilePoint, Quantiles, Quantity};
 use crate::cluster::notice::NoticeKind;
+use crate::decode::{Decode, Definitions, wrong};
+use crate::errors::Errors;
 use crate::kernel::time::Span;
 use crate::measure::humanize::precise_percent;
-use crate::scenario::decode::{Decode, Definitions, wrong};
-use crate::scenario::errors::Errors;
-use crate::scenario::syntax::json::{Entry, Node, Value};
-use crate::scenario::values::numbers::Fraction;
-pub(in crate::scenario) use sparse_quantiles::sparse_quantiles_warning;
+use crate::syntax::json::{Entry, Node, Value};
+use crate::values::numbers::Fraction;
+pub(crate) use sparse_quantiles::sparse_quantiles_warning;
 
 const MAX_FIELDS: usize = 200;
 
@@ -22,7 +22,7 @@ const MAX_FIELDS: usize = 200;
 const FRACTION_RANGE: std::ops::RangeInclusive<f64> = 0.0001..=0.999_999;
 
 #[derive(PartialEq)]
-pub(in crate::scenario) struct Percentiles<T> {
+pub struct Percentiles<T> {
     /// At least two points, in ascending order, with positive values.
     points: Vec<QuantilePoint<T>>,
     min: T,
@@ -44,7 +44,7 @@ fn to_percent(fraction: f64) -> f64 {
 
 /// Returns the canonical spelling of a field name, such as `p999` for `p99.9`. It has no dot, because dots separate the
 /// segments of a path. Unknown names are returned unchanged.
-pub(in crate::scenario) fn canonical_field_name(name: &str) -> String {
+pub(crate) fn canonical_field_name(name: &str) -> String {
     match parse_field_name(name) {
         None => name.into(),
         Some(0.0) => "min".into(),
@@ -119,7 +119,7 @@ impl<T: Quantity> Percentiles<T> {
 }
 
 /// Adds a notice about the default `max` of the percentiles at `path`, unless they set one.
-pub(in crate::scenario) fn warn_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Errors) {
+pub(crate) fn warn_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Errors) {
     let (None, Some(percentiles)) = (node.get_non_null("max"), Percentiles::<T>::decode(node, &mut Errors::default()))
     else {
         return;

@@ -3,10 +3,10 @@
 use serde_json::json;
 
 use super::{MAX_FIELDS, Percentiles, to_percent};
+use crate::decode::Decode;
 use crate::kernel::math::normal_quantile;
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::distribution::{QuantilePoint, Quantity, check_points};
-use crate::scenario::values::numbers::Fraction;
+use crate::spec::distribution::{QuantilePoint, Quantity, check_points};
+use crate::values::numbers::Fraction;
 
 /// A warning is given if linear interpolation, halfway between two quantiles, exceeds lognormal interpolation by more
 /// than this factor.
@@ -24,7 +24,7 @@ fn is_wide_segment(from: f64, to: f64) -> bool {
 
 /// Returns a warning about the first segment that linear interpolation greatly overestimates, with the `percentiles` to
 /// use instead.
-pub(in crate::scenario) fn sparse_quantiles_warning<T: Quantity>(points: &[QuantilePoint<T>]) -> Option<String> {
+pub(crate) fn sparse_quantiles_warning<T: Quantity>(points: &[QuantilePoint<T>]) -> Option<String> {
     if points.len() > MAX_FIELDS || check_points(points).is_err() {
         return None;
     }

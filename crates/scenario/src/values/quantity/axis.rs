@@ -1,7 +1,7 @@
 //! Interprets the labels of a sweep axis as quantities: `2500/s` is a rate, `20ms` a duration and `4kB` a size.
 
-use crate::scenario::values::numbers::parse_number;
-use crate::scenario::values::scalars::{parse_duration, parse_rate, parse_size, parse_throughput};
+use crate::values::numbers::parse_number;
+use crate::values::scalars::{parse_duration, parse_rate, parse_size, parse_throughput};
 
 /// The unit of an axis's numeric values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,4 +3,4 @@
 mod axis;
 
 pub use axis::{AxisUnit, find_label, same_label};
-pub(crate) use dynamo_sim_data::quantity::*;
+pub use dynamo_sim_data::quantity::*;

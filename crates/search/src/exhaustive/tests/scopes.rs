@@ -1,7 +1,7 @@
 //! Checks the cases and goals of a search against counts by hand.
 
 use super::{Scope, scope_of};
-use crate::check::Property;
+use dynamo_sim_core::check::Property;
 
 const ANY_NODE: &str = r#""load_balancer""#;
 const CRASHES: &str = r#"["crash"]"#;

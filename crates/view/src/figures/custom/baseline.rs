@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use super::Subject;
-use crate::check::expectation::Query;
+use crate::figures::common::{distinct, format_list, lowercase_first, value_label};
+use crate::figures::settings::Settings;
 use crate::results::lookup::{Cell, MetricSlice, MissingReason, Statistic, ZeroMeaning};
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity};
 use crate::scenario::sweep::find_axis;
 use crate::scenario::sweep::original_axis_name;
 use crate::scenario::values::quantity::find_label;
-use crate::view::figures::common::{distinct, format_list, lowercase_first, value_label};
-use crate::view::figures::settings::Settings;
+use dynamo_sim_core::check::expectation::Query;
 
 pub(super) struct Baseline<'a> {
     pub label: String,
@@ -22,7 +22,7 @@ pub(super) struct Baseline<'a> {
 }
 
 impl<'a> Baseline<'a> {
-    pub fn new(
+    pub(super) fn new(
         assignments: &[(String, String)],
         settings: Option<&'a Settings<'a>>,
     ) -> Result<Baseline<'a>, InputError> {
@@ -61,7 +61,7 @@ impl<'a> Baseline<'a> {
     }
 
     /// Returns a metric's ratio for each subject. Adds notes on those that lack a value or an interval.
-    pub fn ratios(
+    pub(super) fn ratios(
         &self,
         metric: &PlottedQuantity,
         subjects: &[Subject],
@@ -120,7 +120,7 @@ impl<'a> Baseline<'a> {
     }
 
     /// Describes the ratios and their intervals.
-    pub fn description(&self, ratios: &[Vec<Cell>]) -> String {
+    pub(super) fn description(&self, ratios: &[Vec<Cell>]) -> String {
         let known =
             || ratios.iter().flatten().filter(|ratio| ratio.value.is_ok() && self.settings.seed_count_range.1 > 1);
         let (medians, others): (Vec<_>, Vec<_>) = known().partition(|ratio| ratio.statistic == Statistic::Median);

@@ -1,12 +1,16 @@
 //! Formats the values of a custom figure as heat map or table cells.
 
-use crate::view::cell::{NO_DATA, cell_text};
+use crate::cell::{NO_DATA, cell_text};
+use crate::figures::metric_labels::QuantityLabels;
 use std::collections::BTreeMap;
 
 use super::Subject;
 use super::values::Values;
+use crate::figures::common::{distinct, not_drawn_note, value_label};
+use crate::figures::metric_labels::RELATIVE_TO;
 use crate::measure::humanize::with_unit;
 use crate::measure::metrics::Unit;
+use crate::numbers::displayed_high;
 use crate::plot::APPROXIMATE_MARK;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::legend::LegendSymbol;
@@ -14,9 +18,6 @@ use crate::plot::table::{Column, Table, TableRow};
 use crate::results::lookup::Cell;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
-use crate::view::figures::common::{distinct, not_drawn_note, value_label};
-use crate::view::figures::metric_labels::RELATIVE_TO;
-use crate::view::numbers::displayed_high;
 
 /// The largest number of grids in a heat map.
 const GRIDS_MAX: usize = 36;

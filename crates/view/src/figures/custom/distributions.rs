@@ -1,14 +1,15 @@
 //! Plots a distribution pooled over all runs, as a CDF or as its tail on a logarithmic axis.
 
 use super::{Content, Subject, Trace};
+use crate::figures::common::format_list;
+use crate::figures::metric_labels::QuantityLabels;
+use crate::figures::metric_labels::shared_label;
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{Distribution, Unit};
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
 use crate::results::lookup::MIN_SLOWER_OPERATIONS;
 use crate::results::lookup::{LookupError, MetricReader, Samples};
 use crate::scenario::show::custom_figure::{CustomFigure, DataSource};
-use crate::view::figures::common::format_list;
-use crate::view::figures::metric_labels::shared_label;
 
 /// The number of evenly spaced quantiles on a line. The tail also gets `POINTS_PER_DECADE` points for each factor of
 /// 10, as between P90 and P99.

@@ -14,7 +14,7 @@ mod values;
 mod zeros;
 
 use super::common::{distinct, format_list, lowercase_first, run_subtitle, sanitize_file_name};
-use crate::check::expectation::QueryFilter;
+use dynamo_sim_core::check::expectation::QueryFilter;
 use panels::Layout;
 use values::Values;
 
@@ -22,6 +22,7 @@ use super::metric_labels::RELATIVE_TO;
 use super::request::Request;
 use super::settings::{Settings, qualified_axis_name};
 use super::styles::Styles;
+use crate::figures::metric_labels::QuantityLabels;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
 use crate::plot::grids::Grids;
@@ -87,7 +88,7 @@ impl Subject<'_> {
 }
 
 /// Builds a custom figure, and returns it with its warnings.
-pub(crate) fn custom_figure(
+pub fn custom_figure(
     results: &Results,
     request: &Request,
     options: &FigureOptions,

@@ -1,14 +1,15 @@
 //! Builds a figure's notes on values that cannot be plotted or could mislead.
 
+use crate::cell::{cell_text, outlier_seed_range};
+use crate::figures::common::{distinct, format_list, unfinished_note_prefix};
+use crate::figures::metric_labels::QuantityLabels;
 use crate::measure::humanize::{pluralize, with_unit};
 use crate::measure::metrics::Distribution;
 use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic};
 use crate::scenario::show::custom_figure::PlottedQuantity;
-use crate::view::cell::{cell_text, outlier_seed_range};
-use crate::view::figures::common::{distinct, format_list, unfinished_note_prefix};
 
 /// Returns the notes on a metric, given its cell for each labelled point.
-pub(in crate::view::figures) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)]) -> Vec<String> {
+pub(in crate::figures) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)]) -> Vec<String> {
     let name = quantity.metric().map_or(quantity.column.clone(), ToString::to_string);
     let has_failures =
         quantity.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::includes_failures);

@@ -1,6 +1,7 @@
 //! Plots time series: one line per setting, with a band over its seeds and its faults shaded.
 
 use super::{Content, Subject, Trace, outages};
+use crate::figures::common::{axis, distinct, format_list, unfinished_note_prefix};
 use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::{GaugeStat, Kind, Metric, OpClass};
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle, Shade};
@@ -8,7 +9,6 @@ use crate::results::lookup::MIN_REPORTED_FAILURE_RATE;
 use crate::results::lookup::series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
 use crate::results::lookup::{Cell, FaultSpan, LookupError, MetricReader, MissingReason, ResultFiles, Statistic};
 use crate::scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
-use crate::view::figures::common::{axis, distinct, format_list, unfinished_note_prefix};
 
 /// Time axis units with their length in milliseconds. The first that fits five times into the runs is used.
 const TIME_UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];

@@ -3,15 +3,16 @@
 use super::cells::grid_cell;
 use super::values::{Values, is_pooled_column};
 use super::{Content, Subject, Trace};
+use crate::figures::common::{ValueWithInterval, axis, distinct, unfinished_estimate};
+use crate::figures::metric::{choose_scale, choose_sweep_axis_scale};
+use crate::figures::metric_labels::QuantityLabels;
+use crate::figures::numeric_axis::NumericAxis;
 use crate::measure::humanize::round_significant;
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle};
 use crate::results::lookup::Cell;
 use crate::results::lookup::MissingReason;
 use crate::scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, XAxis};
 use crate::scenario::show::options::FigureKind;
-use crate::view::figures::common::{ValueWithInterval, axis, distinct, unfinished_estimate};
-use crate::view::figures::metric::{choose_scale, choose_sweep_axis_scale};
-use crate::view::figures::numeric_axis::NumericAxis;
 
 /// Returns a cell's estimate. A metric requested by the name of a pooled column is rounded to that column's precision.
 fn estimate(metric: &PlottedQuantity, value: &Cell) -> Option<ValueWithInterval> {

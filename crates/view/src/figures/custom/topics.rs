@@ -2,7 +2,10 @@
 
 use super::Subject;
 use super::values::Values;
-use crate::check::expectation::QueryFilter;
+use crate::figures::common::{format_list, sanitize_file_name};
+use crate::figures::criteria::{bar_scale_max, metric_bar};
+use crate::figures::scorecard::ROWS_MAX;
+use crate::figures::settings::Settings;
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize};
 use crate::measure::metrics::{Kind as MetricKind, Topic};
@@ -12,11 +15,8 @@ use crate::results::settings_table::{Column as StoredColumn, hide_idle};
 use crate::scenario::show::custom_figure::{CustomFigure, XAxis, parse_topic};
 use crate::scenario::show::entry::collect_successes;
 use crate::scenario::show::options::{FigureKind, FigureOptions};
-use crate::view::figures::common::{format_list, sanitize_file_name};
-use crate::view::figures::criteria::{bar_scale_max, metric_bar};
-use crate::view::figures::scorecard::ROWS_MAX;
-use crate::view::figures::settings::Settings;
-use crate::view::scope_labels::{describe_filters, hidden_zero_labels};
+use crate::scope_labels::{describe_filters, hidden_zero_labels};
+use dynamo_sim_core::check::expectation::QueryFilter;
 
 /// Removes from `figure` the metrics of each topic that the results lack or that are uninformative. Returns a column
 /// for every topic metric that the results have, including the uninformative ones.

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use super::baseline::Baseline;
 use super::{Subject, zeros};
-use crate::check::expectation::Query;
+use crate::figures::common::{distinct, format_list, lowercase_first};
+use crate::figures::settings::Settings;
 use crate::results::lookup::{Cell, LookupError, MetricReader, MetricSlice, MissingReason, Statistic};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom_figure::{CustomFigure, DataSource, POOLED_PREFIX, PlottedQuantity};
 use crate::scenario::show::options::FigureKind;
-use crate::view::figures::common::{distinct, format_list, lowercase_first};
-use crate::view::figures::settings::Settings;
-use crate::view::scope_labels::settle_note;
+use crate::scope_labels::settle_note;
+use dynamo_sim_core::check::expectation::Query;
 
 pub(super) struct Values {
     /// The values, indexed by metric and then by subject.
@@ -68,7 +68,7 @@ fn unfinished_note(metric: &PlottedQuantity, subjects: &[Subject], values: &[Cel
 }
 
 impl Values {
-    pub fn new(
+    pub(super) fn new(
         numbers: &MetricReader,
         figure: &CustomFigure,
         subjects: &[Subject],
@@ -125,7 +125,7 @@ impl Values {
     }
 
     /// Returns the plotted values of the metric at index `y`: its ratios if there is a baseline.
-    pub fn plotted(&self, y: usize) -> &[Cell] {
+    pub(super) fn plotted(&self, y: usize) -> &[Cell] {
         self.relative.as_ref().map_or(&self.absolute[y], |(_, ratios)| &ratios[y])
     }
 }

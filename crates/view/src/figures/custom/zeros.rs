@@ -1,16 +1,16 @@
 //! Distinguishes a harm's two kinds of zero in a custom figure: unobserved and guaranteed.
 
 use super::Subject;
-use crate::check::expectation::QueryFilter;
+use crate::cell::{ZERO_LABELS, unseen_zeros_note, zero_label_index};
+use crate::figures::common::{distinct, format_list};
+use crate::figures::harms::{guarantee_assumptions, harm_kind_for_column};
+use crate::figures::settings::Settings;
 use crate::plot::Drawing;
 use crate::plot::facets::LabelPlacement;
 use crate::results::lookup::{Cell, ZeroMeaning};
 use crate::scenario::show::custom_figure::{CustomFigure, PlottedQuantity, XAxis};
 use crate::scenario::show::options::FigureKind;
-use crate::view::cell::{ZERO_LABELS, unseen_zeros_note, zero_label_index};
-use crate::view::figures::common::{distinct, format_list};
-use crate::view::figures::harms::{guarantee_assumptions, harm_kind_for_column};
-use crate::view::figures::settings::Settings;
+use dynamo_sim_core::check::expectation::QueryFilter;
 
 /// Returns the notes on a figure's zeros. `cells_by_metric` has one cell per subject for each metric.
 pub(super) fn notes(

@@ -12,12 +12,12 @@ use crate::campaign::Status;
 use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::verdicts::decision::Decision;
-use crate::check::Verdict;
-use crate::check::expectation::Query;
 use crate::measure::humanize::pluralize;
+use crate::outcome_tables::selection::MAX_SHOWN_SETTINGS;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value};
-use crate::view::outcome_tables::selection::MAX_SHOWN_SETTINGS;
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::check::expectation::Query;
 use passed::{DisplayedMetrics, unguaranteed_note};
 use rows::ExpectationRow;
 
@@ -97,7 +97,7 @@ pub(super) fn write_for_sweep(
     verbosity: Verbosity,
     width: usize,
 ) {
-    let displayed = DisplayedMetrics { queries, is_declared: crate::view::metric_columns::has_custom_table(sweep) };
+    let displayed = DisplayedMetrics { queries, is_declared: crate::metric_columns::has_custom_table(sweep) };
     let notices = sweep.typed_notices();
     let mut entries = Vec::new();
     let mut omitted_count = 0;

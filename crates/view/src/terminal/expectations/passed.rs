@@ -4,11 +4,11 @@
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::guarantees::PropertyGuarantee;
 use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
-use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::expectation_text::ExpectationText;
 use crate::scenario::expectations::NOT_GUARANTEED;
+use dynamo_sim_core::check::expectation::Query;
 
 /// The metrics that the output already shows.
 pub(super) struct DisplayedMetrics<'a> {
@@ -21,7 +21,7 @@ impl DisplayedMetrics<'_> {
     /// Returns whether a passed expectation needs no line of its own. That is so if it asserts a single property. For
     /// an expectation on a metric, it is so if the output already shows or implies the value, or if the scenario
     /// selects its metrics with `show`.
-    pub fn covers(
+    pub(super) fn covers(
         &self,
         subject: Option<&ExpectationSubject>,
         words: Option<&ExpectationText>,

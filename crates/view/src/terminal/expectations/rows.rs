@@ -3,7 +3,6 @@
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
 use crate::campaign::verdicts::decision::Decision;
-use crate::check::Verdict;
 use crate::measure::humanize::{occurrences, pluralize, with_unit};
 use crate::measure::metrics::Unit;
 use crate::results::summary::expectation_kind::ExpectationKind;
@@ -12,6 +11,7 @@ use crate::results::summary::{
     PropertyOutcome, RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value,
 };
 use crate::scenario::sweep::original_axis_name;
+use dynamo_sim_core::check::Verdict;
 
 /// The maximum number of axis values that a row lists.
 const AXIS_VALUES_MAX: usize = 4;

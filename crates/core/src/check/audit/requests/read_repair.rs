@@ -29,12 +29,12 @@ pub(super) struct ReadRepairAudit {
 }
 
 impl ReadRepairAudit {
-    pub fn on_ack(&mut self, from: NodeId, version: &Version) {
+    pub(super) fn on_ack(&mut self, from: NodeId, version: &Version) {
         let index = self.unacknowledged.iter().position(|(node, sent)| *node == from && sent == version);
         index.map(|index| self.unacknowledged.swap_remove(index));
     }
 
-    pub fn is_awaiting_acks(&self) -> bool {
+    pub(super) fn is_awaiting_acks(&self) -> bool {
         !self.unacknowledged.is_empty()
     }
 }
@@ -198,7 +198,7 @@ impl InFlightRequest {
 
 impl SharedRequestState {
     /// Checks that the repair rate matches the configured probability.
-    pub fn check_read_repair_rate(&self, ctx: &AuditContext<'_>) {
+    pub(crate) fn check_read_repair_rate(&self, ctx: &AuditContext<'_>) {
         let Some(chance) = ctx.protocol().read_repair.map(|repair| repair.chance) else { return };
         let stale_reads = self.stale_reads;
         let repairing_reads = self.repairing_reads;

@@ -87,7 +87,12 @@ fn is_detector_fallible(step: &AuditedStep<'_>) -> bool {
 
 impl Targets {
     /// Plans the targets of a new request.
-    pub fn plan(step: &AuditedStep<'_>, (op, key): (OpId, KeyId), profile: &QuorumSettings, is_write: bool) -> Targets {
+    pub(super) fn plan(
+        step: &AuditedStep<'_>,
+        (op, key): (OpId, KeyId),
+        profile: &QuorumSettings,
+        is_write: bool,
+    ) -> Targets {
         let config = step.protocol();
         let segment = step.segment(key);
         let owners = step.placement.ring.replicas_of(segment, profile.n.into());
@@ -178,7 +183,7 @@ impl Targets {
     }
 
     /// Expects a stand-in for each owner whose last target is in this state.
-    pub fn expect_stand_ins(&mut self, step: &AuditedStep<'_>, state: TargetState) {
+    pub(super) fn expect_stand_ins(&mut self, step: &AuditedStep<'_>, state: TargetState) {
         let intended_owner = |target: &Target| target.owner.unwrap_or(target.node);
         let is_last = |index: usize| {
             self.list[index + 1..].iter().all(|later| later.owner != Some(intended_owner(&self.list[index])))
@@ -198,7 +203,12 @@ impl Targets {
     }
 
     /// Expects a new owner to be contacted instead of the former owner `from`. Returns whether one is available.
-    pub fn expect_redirect(&mut self, step: &AuditedStep<'_>, (from, vnode): (NodeId, u8), owners: &[NodeId]) -> bool {
+    pub(super) fn expect_redirect(
+        &mut self,
+        step: &AuditedStep<'_>,
+        (from, vnode): (NodeId, u8),
+        owners: &[NodeId],
+    ) -> bool {
         let Some(&new_owner) = owners.iter().find(|owner| self.may_replace(step, **owner, from)) else { return false };
         if self.record_response((from, vnode), TargetState::Replaced) {
             self.add(step, new_owner, None);
@@ -218,22 +228,22 @@ impl Targets {
         is_useful && !self.contains(node) && !is_planned && (step.trusts(node) || is_detector_fallible(step))
     }
 
-    pub fn iter(&self) -> std::slice::Iter<'_, Target> {
+    pub(super) fn iter(&self) -> std::slice::Iter<'_, Target> {
         self.list.iter()
     }
 
-    pub fn contains(&self, node: NodeId) -> bool {
+    pub(super) fn contains(&self, node: NodeId) -> bool {
         self.list.iter().any(|target| target.node == node)
     }
 
     /// Returns the nodes that are awaited because they are receiving the range.
-    pub fn pending_owners(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn pending_owners(&self) -> impl Iterator<Item = NodeId> {
         self.gaining.iter().map(|(node, _)| *node).filter(|node| self.awaits_pending && !self.owners.contains(node))
     }
 
     /// Returns whether a pending owner has been contacted. This step counts, since a coordinator that writes locally
     /// first contacts the others only when that write completes. Redirects from a former owner do not count.
-    pub fn has_contacted_pending_owner(&self, step: &AuditedStep<'_>, responder: NodeId) -> bool {
+    pub(super) fn has_contacted_pending_owner(&self, step: &AuditedStep<'_>, responder: NodeId) -> bool {
         self.count(TargetState::Replaced) == 0
             && !self.has_skipped_pending
             && self
@@ -242,7 +252,7 @@ impl Targets {
     }
 
     /// Records a replica's response. Returns whether the response was outstanding.
-    pub fn record_response(&mut self, (node, vnode): (NodeId, u8), state: TargetState) -> bool {
+    pub(super) fn record_response(&mut self, (node, vnode): (NodeId, u8), state: TargetState) -> bool {
         let is_match = |target: &&mut Target| {
             target.node == node
                 && target.vnode == vnode
@@ -252,7 +262,7 @@ impl Targets {
     }
 
     /// Marks targets whose peer timeout has passed, calling `on_timeout` for each.
-    pub fn mark_timed_out(&mut self, now: SimTime, timeout: Span, mut on_timeout: impl FnMut(NodeId)) {
+    pub(super) fn mark_timed_out(&mut self, now: SimTime, timeout: Span, mut on_timeout: impl FnMut(NodeId)) {
         for target in self
             .list
             .iter_mut()
@@ -264,7 +274,7 @@ impl Targets {
     }
 
     /// Resets the targets for a read's second round.
-    pub fn start_second_round(&mut self, now: SimTime) {
+    pub(super) fn start_second_round(&mut self, now: SimTime) {
         for target in
             self.list.iter_mut().filter(|target| !matches!(target.state, TargetState::Failed | TargetState::Replaced))
         {
@@ -274,7 +284,7 @@ impl Targets {
         }
     }
 
-    pub fn on_read(&mut self, step: &AuditedStep<'_>, (node, vnode): (NodeId, u8), as_owner: bool) {
+    pub(super) fn on_read(&mut self, step: &AuditedStep<'_>, (node, vnode): (NodeId, u8), as_owner: bool) {
         let votes = self.votes.iter().filter(|owner| **owner == node).count();
         let stands_in = !as_owner && (usize::from(vnode) >= votes || self.has_lost_key(step, node));
         let Some(target) = self.record_request(step, (node, vnode), stands_in.then_some(node)) else { return };
@@ -297,7 +307,7 @@ impl Targets {
         !step.placement.ring.replicas_of(step.segment(self.key), self.votes.len() as u32).contains(&node)
     }
 
-    pub fn on_write(
+    pub(super) fn on_write(
         &mut self,
         step: &AuditedStep<'_>,
         (node, vnode): (NodeId, u8),
@@ -374,7 +384,7 @@ impl Targets {
     }
 
     /// Checks that every expected replica request was sent.
-    pub fn check_all_contacted(&mut self, step: &AuditedStep<'_>, is_first_step: bool) {
+    pub(super) fn check_all_contacted(&mut self, step: &AuditedStep<'_>, is_first_step: bool) {
         let names = step.names();
         let not_contacted_message =
             |node| format!("did not send {} the expected request for {}", names.node(node), names.key(self.key));
@@ -432,19 +442,19 @@ impl Targets {
     }
 
     /// Returns whether an owner's response would count towards the consistency level.
-    pub fn counts_toward_level(&self, step: &AuditedStep<'_>, node: NodeId) -> bool {
+    pub(super) fn counts_toward_level(&self, step: &AuditedStep<'_>, node: NodeId) -> bool {
         let is_in_region =
             |quota: &Quota| quota.region.is_none_or(|region| step.geography.regions[node.index()] == region);
         (node != step.node_id || step.protocol().own_ack == Counting::Count) && self.quotas.iter().any(is_in_region)
     }
 
     /// Counts the targets in `state`.
-    pub fn count(&self, state: TargetState) -> usize {
+    pub(super) fn count(&self, state: TargetState) -> usize {
         self.list.iter().filter(|target| target.state == state).count()
     }
 
     /// Returns whether the targets in `states` meet the consistency level.
-    pub fn satisfy_level(&self, step: &AuditedStep<'_>, states: &[TargetState]) -> bool {
+    pub(super) fn satisfy_level(&self, step: &AuditedStep<'_>, states: &[TargetState]) -> bool {
         self.satisfy_quotas(step, self.list.iter().filter(|target| states.contains(&target.state)))
     }
 
@@ -463,24 +473,24 @@ impl Targets {
         })
     }
 
-    pub fn has_quorum(&self, step: &AuditedStep<'_>) -> bool {
+    pub(super) fn has_quorum(&self, step: &AuditedStep<'_>) -> bool {
         self.satisfy_level(step, &[TargetState::Responded])
     }
 
     /// Returns whether the contacted replicas can still form a quorum.
-    pub fn may_succeed(&self, step: &AuditedStep<'_>) -> bool {
+    pub(super) fn may_succeed(&self, step: &AuditedStep<'_>) -> bool {
         self.satisfy_level(step, &[TargetState::Responded, TargetState::Waiting, TargetState::TimedOut])
     }
 
     /// Returns whether a basic quorum request has enough replicas to start. Always true for other requests.
-    pub fn can_start(&self, step: &AuditedStep<'_>) -> bool {
+    pub(super) fn can_start(&self, step: &AuditedStep<'_>) -> bool {
         let tries_suspects = step.protocol().coordination.unavailable == Unavailable::Tried;
         !self.is_basic_quorum
             || self.satisfy_quotas(step, self.list.iter().filter(|target| tries_suspects || step.trusts(target.node)))
     }
 
     /// Returns whether there may be too few replicas. Requests other than basic quorums count only trusted replicas.
-    pub fn may_lack_replicas(&self, step: &AuditedStep<'_>) -> bool {
+    pub(super) fn may_lack_replicas(&self, step: &AuditedStep<'_>) -> bool {
         if self.is_basic_quorum {
             return !self.can_start(step);
         }

@@ -25,7 +25,7 @@ const MAX_DEFERRED_FREES: usize = 4096;
 
 /// What sweeps leave of the records that they remove.
 #[derive(Default)]
-pub struct SweptRecords {
+pub(crate) struct SweptRecords {
     /// Weak handles that pin the memory of dropped versions. Allocators are fastest when frees and allocations
     /// alternate, so one handle is freed per new version.
     handles: Vec<WeakVersion>,
@@ -48,13 +48,13 @@ impl SweptRecords {
     }
 
     /// Returns the puts that the record of `put` represents, or none if merges are not being kept.
-    pub fn represented_puts(&self, put: OpId) -> impl Iterator<Item = OpId> {
+    pub(crate) fn represented_puts(&self, put: OpId) -> impl Iterator<Item = OpId> {
         self.merged_puts.iter().flat_map(move |merged| merged.get(&put).into_iter().flatten().copied().chain([put]))
     }
 
     /// Frees one handle and prefetches the next, whose memory a new version will probably reuse.
     #[inline]
-    pub fn free_one(&mut self) {
+    pub(crate) fn free_one(&mut self) {
         self.handles.pop();
         if let Some(next) = self.handles.last() {
             next.address().prefetch();

@@ -10,18 +10,18 @@ use crate::version::Version;
 
 impl KeyGroundTruth {
     #[inline(always)]
-    pub fn may_have_lost_writes(&self) -> bool {
+    pub(crate) fn may_have_lost_writes(&self) -> bool {
         self.log.may_have_lost_writes
     }
 
-    pub fn record_early_loss(&mut self, version: &Version, early_loss: EarlyLoss) {
+    pub(crate) fn record_early_loss(&mut self, version: &Version, early_loss: EarlyLoss) {
         if let Some(put) = self.find(version).map(|write| write.put) {
             self.log.writes[record_index(put)].early_loss = Some(early_loss);
         }
     }
 
     /// Marks acknowledged writes that have a loss cause and are not in `present` as lost early.
-    pub fn record_missing_writes(
+    pub(crate) fn record_missing_writes(
         &mut self,
         present: &CoveredPuts,
         ignore_deleted: bool,
@@ -52,7 +52,7 @@ impl KeyGroundTruth {
     }
 
     /// Returns the acknowledged puts that were lost early, and how.
-    pub fn early_losses(&self) -> impl Iterator<Item = (&WriteRecord, EarlyLoss)> {
+    pub(crate) fn early_losses(&self) -> impl Iterator<Item = (&WriteRecord, EarlyLoss)> {
         self.log
             .writes
             .iter()

@@ -40,7 +40,7 @@ const RECENT_RECORDS: usize = 64;
 impl WriteLog {
     /// Returns the index of a version's record.
     #[inline(always)]
-    pub fn position(&self, version: &Version) -> Option<usize> {
+    pub(super) fn position(&self, version: &Version) -> Option<usize> {
         let index = version.index_hint();
         if self.writes.get(index).is_some_and(|write| write.matches_version(version)) {
             Some(index)
@@ -58,30 +58,30 @@ impl WriteLog {
     }
 
     #[inline(always)]
-    pub fn find(&self, version: &Version) -> Option<&WriteRecord> {
+    pub(super) fn find(&self, version: &Version) -> Option<&WriteRecord> {
         self.writes.get(self.position(version)?)
     }
 
     #[inline(always)]
-    pub fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
+    pub(super) fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
         self.position(version).and_then(|index| self.writes.get_mut(index))
     }
 
     /// Returns the next put's event index.
-    pub fn next_event(&self) -> EventIndex {
+    pub(super) fn next_event(&self) -> EventIndex {
         2 * self.writes.len() as EventIndex
     }
 
     /// Adds a record without a version, and returns its index.
     #[inline]
-    pub fn push(&mut self, op: OpId) -> usize {
+    pub(super) fn push(&mut self, op: OpId) -> usize {
         let index = self.writes.len();
         self.writes.push(WriteRecord::new(op, 2 * index as EventIndex));
         index
     }
 
     #[inline(always)]
-    pub fn set_version(&mut self, index: usize, version: &Version) -> &mut WriteRecord {
+    pub(super) fn set_version(&mut self, index: usize, version: &Version) -> &mut WriteRecord {
         let write = &mut self.writes[index];
         write.version = Some(version.weak());
         write.dot = version.dot();
@@ -91,7 +91,7 @@ impl WriteLog {
 
     /// Adds a record for an in-flight request.
     #[inline]
-    pub fn begin_request(&mut self, op: OpId) -> &mut WriteRecord {
+    pub(super) fn begin_request(&mut self, op: OpId) -> &mut WriteRecord {
         let index = self.push(op);
         self.writes[index].retained_until = u32::MAX;
         &mut self.writes[index]
@@ -99,7 +99,7 @@ impl WriteLog {
 
     /// Returns the index of an in-flight or recently completed request.
     #[inline(always)]
-    pub fn find_request(&mut self, op: OpId) -> Option<usize> {
+    pub(super) fn find_request(&mut self, op: OpId) -> Option<usize> {
         let recent_start = self.writes.len().saturating_sub(RECENT_RECORDS);
         let recent = self.writes[recent_start..]
             .iter()
@@ -119,7 +119,7 @@ impl WriteLog {
         indices.iter().copied().rfind(|&index| self.writes[index].op == op)
     }
 
-    pub fn oldest_request(&self) -> Option<&WriteRecord> {
+    pub(super) fn oldest_request(&self) -> Option<&WriteRecord> {
         let (indices, scanned) = self.old_requests.as_ref().map_or((&[][..], 0), |old| (&old.indices[..], old.scanned));
         indices
             .iter()
@@ -130,7 +130,7 @@ impl WriteLog {
 
     /// Marks an in-flight request as completed.
     #[inline]
-    pub fn end_request(&mut self, op: OpId) -> Option<&mut WriteRecord> {
+    pub(super) fn end_request(&mut self, op: OpId) -> Option<&mut WriteRecord> {
         let request = self.writes.iter_mut().rfind(|write| write.op == op && write.retained_until == u32::MAX)?;
         self.ended_count += 1;
         request.retained_until = self.ended_count + RETAINED_REQUESTS;
@@ -139,7 +139,7 @@ impl WriteLog {
 
     /// Prefetches the newest record and the next slot.
     #[inline(always)]
-    pub fn prefetch(&self) {
+    pub(super) fn prefetch(&self) {
         prefetch(self.writes.as_ptr_range().end.wrapping_sub(1).cast::<[WriteRecord; 2]>());
     }
 }

@@ -34,12 +34,12 @@ pub(super) struct LossCauses {
 }
 
 impl LossCauses {
-    pub fn sets_mut(&mut self) -> impl Iterator<Item = &mut EventSet> {
+    pub(super) fn sets_mut(&mut self) -> impl Iterator<Item = &mut EventSet> {
         self.by_cause.iter_mut().map(|(_, puts)| puts).chain([&mut self.overwritten])
     }
 
     /// Returns the puts with any loss cause.
-    pub fn at_risk(&self, memo: &SetOpCache) -> EventSet {
+    pub(super) fn at_risk(&self, memo: &SetOpCache) -> EventSet {
         let mut all = EventSet::default();
         for (_, puts) in &self.by_cause {
             all.union_with(puts, memo);
@@ -55,7 +55,7 @@ impl LossCauses {
 
 impl KeyGroundTruth {
     /// Returns the cause to report if `put` is lost.
-    pub fn loss_cause(&self, put: EventIndex) -> LossCause {
+    pub(crate) fn loss_cause(&self, put: EventIndex) -> LossCause {
         // Replicas may have rejected the put in favour of a version older than its observed overwriter.
         let cause_in = |causes: &LossCauses| {
             causes.primary_cause(put).or(causes.overwritten.contains(put).then_some(LossCause::LastWriteWins))
@@ -65,7 +65,7 @@ impl KeyGroundTruth {
 
     /// Returns whether `put` was superseded, in clock order, by a version that had not seen it.
     #[inline]
-    pub fn is_hidden(&self, put: EventIndex) -> bool {
+    pub(crate) fn is_hidden(&self, put: EventIndex) -> bool {
         use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
         self.loss_causes.as_ref().is_some_and(|causes| {
             causes.overwritten.contains(put)
@@ -74,7 +74,7 @@ impl KeyGroundTruth {
     }
 
     /// Records what happened to a copy of `version`, as a possible cause of its loss and of every write that it covers.
-    pub fn record_fate(&mut self, version: &Version, fate: Fate<'_>, fates: &mut Fates, memo: &SetOpCache) {
+    pub(crate) fn record_fate(&mut self, version: &Version, fate: Fate<'_>, fates: &mut Fates, memo: &SetOpCache) {
         let puts = match fate {
             Fate::Superseded(newer) => self.supersede(newer, version, memo),
             _ => self.puts_covered_by(version, memo),

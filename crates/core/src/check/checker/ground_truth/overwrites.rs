@@ -14,7 +14,7 @@ pub(super) const OPEN_BOUND: EventIndex = EventIndex::MAX;
 
 /// The puts covered by a set of versions.
 #[derive(Clone, Default, Debug)]
-pub struct CoveredPuts {
+pub(crate) struct CoveredPuts {
     /// The versions' own puts and those they had seen.
     pub seen: EventSet,
     /// All puts below this event are covered.
@@ -22,7 +22,7 @@ pub struct CoveredPuts {
 }
 
 impl CoveredPuts {
-    pub fn contains(&self, put: EventIndex) -> bool {
+    pub(crate) fn contains(&self, put: EventIndex) -> bool {
         put < self.overwrite_bound || self.seen.contains(put)
     }
 
@@ -35,7 +35,7 @@ impl CoveredPuts {
 
 impl KeyGroundTruth {
     /// Returns the puts covered by `stored` and, if `deletes_are_forgotten`, by discarded tombstones.
-    pub fn covered_puts<'a>(
+    pub(crate) fn covered_puts<'a>(
         &self,
         stored: impl Iterator<Item = &'a Version>,
         deletes_are_forgotten: bool,
@@ -56,7 +56,7 @@ impl KeyGroundTruth {
     }
 
     /// Closes the bound once `version` is acknowledged or read: writes that start later follow its put.
-    pub fn close_overwrite_bound(&mut self, version: &Version) {
+    pub(crate) fn close_overwrite_bound(&mut self, version: &Version) {
         let Some(put) = self.find(version).filter(|write| write.overwrite_bound() == OPEN_BOUND).map(|write| write.put)
         else {
             return;
@@ -72,7 +72,7 @@ impl KeyGroundTruth {
     }
 
     /// Records a discarded tombstone, which still counts as stored but hides no write that starts later.
-    pub fn on_tombstone_discarded(&mut self, tombstone: &Version, memo: &SetOpCache) {
+    pub(crate) fn on_tombstone_discarded(&mut self, tombstone: &Version, memo: &SetOpCache) {
         let next_event = self.log.next_event();
         let Some(write) = self.log.find_mut(tombstone) else { return };
         let Some(timing) = &mut write.timing else { return };

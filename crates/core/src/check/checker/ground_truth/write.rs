@@ -14,7 +14,7 @@ const NO_NODE: NodeId = NodeId(u32::MAX);
 
 /// A write's outcome as its client knows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum WriteStatus {
+pub(crate) enum WriteStatus {
     /// No response yet.
     Pending,
     /// The write was acknowledged.
@@ -26,7 +26,7 @@ pub enum WriteStatus {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum ContentKind {
+pub(crate) enum ContentKind {
     Value,
     /// A value that replaced or followed a tombstone.
     Recreation,
@@ -35,7 +35,7 @@ pub enum ContentKind {
 
 /// How a write was lost before the end of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum EarlyLoss {
+pub(crate) enum EarlyLoss {
     /// Lost by timestamp to a stored write that had ended before this one started.
     Shadowed,
     /// Shadowed outside the `all` window, such as during warm-up.
@@ -49,7 +49,7 @@ pub enum EarlyLoss {
 /// A put and its first version. Each additional version of the put has its own record. After compaction, one record may
 /// represent several indistinguishable puts.
 #[derive(Debug)]
-pub struct WriteRecord {
+pub(crate) struct WriteRecord {
     /// `None` before the version is created and after it is released.
     pub(super) version: Option<WeakVersion>,
     /// The valueless copy that sessions remember instead of the version; see
@@ -100,7 +100,7 @@ const _: () = assert!(size_of::<WriteRecord>() <= 112, "each key has several rec
 
 /// Rarely needed fields, boxed to keep [`WriteRecord`] small.
 #[derive(Default, Debug)]
-pub struct WriteExtras {
+pub(crate) struct WriteExtras {
     /// The session's previous acknowledged write and last read of the key, excluding versions this write had seen
     /// and supersedes. These are copies, since handles would transitively keep all earlier records alive.
     pub session_dependencies: [Vec<Version>; 2],
@@ -137,7 +137,7 @@ pub(super) struct LwwTiming {
 
 impl WriteRecord {
     /// Returns the set items and counter updates that the acknowledged puts of this record added.
-    pub fn acked_items(&self) -> u64 {
+    pub(crate) fn acked_items(&self) -> u64 {
         u64::from(self.acked_count) * u64::from(self.added_items())
     }
 
@@ -155,7 +155,7 @@ impl WriteRecord {
     }
 
     /// Returns the kinds of session dependency that were intact so far, and for which some version `is_violated`.
-    pub fn violated_dependencies(&self, is_violated: impl Fn(&Version) -> bool) -> SmallVec<usize, 2> {
+    pub(crate) fn violated_dependencies(&self, is_violated: impl Fn(&Version) -> bool) -> SmallVec<usize, 2> {
         let Some(extras) = &self.extras else { return SmallVec::new() };
         (0..2)
             .filter(|&kind| !extras.out_of_order[kind] && extras.session_dependencies[kind].iter().any(&is_violated))
@@ -194,7 +194,7 @@ impl WriteRecord {
     }
 
     #[inline(never)]
-    pub fn extras_mut(&mut self) -> &mut WriteExtras {
+    pub(crate) fn extras_mut(&mut self) -> &mut WriteExtras {
         self.extras.get_or_insert_default()
     }
 
@@ -252,13 +252,13 @@ impl WriteRecord {
 
     /// Returns the nodes that have ever stored the version durably as owners.
     #[inline(always)]
-    pub fn stored_by(&self) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn stored_by(&self) -> impl Iterator<Item = NodeId> {
         let overflow = self.extras.as_ref().map_or(&[][..], |extras| &extras.stored_by);
         self.stored_by.iter().filter(|node| **node != NO_NODE).chain(overflow).copied()
     }
 
     #[inline(always)]
-    pub fn add_holder(&mut self, node: NodeId) {
+    pub(crate) fn add_holder(&mut self, node: NodeId) {
         if let Some(slot) = self.stored_by.iter_mut().find(|slot| **slot == node || **slot == NO_NODE) {
             *slot = node;
         } else if !self.extras_mut().stored_by.contains(&node) {

@@ -75,7 +75,7 @@ pub(super) struct KeyHistory {
 }
 
 impl KeyHistory {
-    pub fn new(scheme: Scheme, initial: Option<WriteId>) -> KeyHistory {
+    pub(super) fn new(scheme: Scheme, initial: Option<WriteId>) -> KeyHistory {
         let model = match scheme {
             Scheme::LastWriteWins => Model::Register(RegisterStates::new(initial)),
             Scheme::VectorClock { .. } | Scheme::Dotted => Model::Siblings(SiblingStates::new(initial)),
@@ -93,13 +93,13 @@ impl KeyHistory {
         }
     }
 
-    pub fn verdict(&self) -> KeyVerdict {
+    pub(super) fn verdict(&self) -> KeyVerdict {
         self.failure.clone().unwrap_or(KeyVerdict::Legal)
     }
 
     /// Returns the number of requests and operations in memory.
     #[cfg(test)]
-    pub fn retained(&self) -> usize {
+    pub(super) fn retained(&self) -> usize {
         self.requests.len() + self.unobserved.len() + self.queued.len() + self.active.len()
     }
 
@@ -108,14 +108,14 @@ impl KeyHistory {
         self.clock
     }
 
-    pub fn on_started(&mut self, op: OpId, is_delete: bool) {
+    pub(super) fn on_started(&mut self, op: OpId, is_delete: bool) {
         if self.failure.is_none() {
             let invoked = self.tick();
             self.requests.push_back(Request { op, invoked, is_delete, max_wait: MAX_WAIT_FOR_RESPONSE });
         }
     }
 
-    pub fn on_version_created(
+    pub(super) fn on_version_created(
         &mut self,
         op: OpId,
         version: &Version,
@@ -143,7 +143,7 @@ impl KeyHistory {
         }
     }
 
-    pub fn on_finished(&mut self, op: OpId, response: Response<'_>, recorded: &mut RecordedWrites) {
+    pub(super) fn on_finished(&mut self, op: OpId, response: Response<'_>, recorded: &mut RecordedWrites) {
         if self.failure.is_some() {
             return;
         }
@@ -204,7 +204,7 @@ impl KeyHistory {
     }
 
     /// Checks the returns that no longer wait for a request.
-    pub fn check_ended_operations(&mut self, budget: u64) {
+    pub(super) fn check_ended_operations(&mut self, budget: u64) {
         while self.requests.front().is_some_and(|oldest| self.requests.len() > oldest.max_wait) {
             self.requests.pop_front();
         }
@@ -213,7 +213,7 @@ impl KeyHistory {
     }
 
     /// Checks all returns at the end of the run.
-    pub fn check_remaining_operations(&mut self, budget: u64) {
+    pub(super) fn check_remaining_operations(&mut self, budget: u64) {
         self.check_before(Tick::MAX, budget);
     }
 

@@ -72,21 +72,21 @@ pub(super) struct RegisterStates {
 }
 
 impl RegisterStates {
-    pub fn new(initial: Option<WriteId>) -> RegisterStates {
+    pub(super) fn new(initial: Option<WriteId>) -> RegisterStates {
         let state = State { value: initial, ..State::default() };
         RegisterStates { states: vec![state], last_invocations: Map::default(), open_deletes: 0 }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.states.is_empty()
     }
 
     /// Announces a put. This must precede the invocation of its reads, which may be earlier than its own.
-    pub fn expect_put(&mut self, id: WriteId, invoked: Tick) {
+    pub(super) fn expect_put(&mut self, id: WriteId, invoked: Tick) {
         self.last_invocations.insert(id, invoked);
     }
 
-    pub fn on_invoked(&mut self, operation: &Operation) {
+    pub(super) fn on_invoked(&mut self, operation: &Operation) {
         match &operation.call {
             Call::Read(values) => match values[..] {
                 [] => {}
@@ -103,7 +103,7 @@ impl RegisterStates {
     }
 
     /// Keeps the states in which `returning`, one of the `active` operations, has taken effect by `now`.
-    pub fn on_returned(
+    pub(super) fn on_returned(
         &mut self,
         now: Tick,
         returning: &Operation,

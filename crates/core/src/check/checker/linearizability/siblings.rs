@@ -133,16 +133,16 @@ pub(super) struct SiblingStates {
 }
 
 impl SiblingStates {
-    pub fn new(initial: Option<WriteId>) -> SiblingStates {
+    pub(super) fn new(initial: Option<WriteId>) -> SiblingStates {
         let state = State { visible: initial.into_iter().collect(), placed_reads: SmallVec::new() };
         SiblingStates { states: vec![state], open_deletes: Vec::new() }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.states.is_empty()
     }
 
-    pub fn on_invoked(&mut self, operation: &Operation) {
+    pub(super) fn on_invoked(&mut self, operation: &Operation) {
         if let Call::Delete { replaces, .. } = &operation.call
             && operation.returned.is_none()
             && !self.open_deletes.contains(replaces)
@@ -152,7 +152,7 @@ impl SiblingStates {
     }
 
     /// Keeps the states in which `returning`, one of the `active` operations, has taken effect by `now`.
-    pub fn on_returned(
+    pub(super) fn on_returned(
         &mut self,
         now: Tick,
         returning: &Operation,

@@ -7,7 +7,7 @@ pub(super) struct BudgetExceeded;
 pub(super) struct Budget(pub u64);
 
 impl Budget {
-    pub fn spend(&mut self, states: usize) -> Result<(), BudgetExceeded> {
+    pub(super) fn spend(&mut self, states: usize) -> Result<(), BudgetExceeded> {
         self.0 = self.0.checked_sub(states as u64).ok_or(BudgetExceeded)?;
         Ok(())
     }

@@ -10,7 +10,7 @@ use crate::kernel::map::Map;
 
 /// Sums, for each event, the weights of the sets containing it.
 #[derive(Default)]
-pub struct WeightAccumulator {
+pub(crate) struct WeightAccumulator {
     /// Keyed by position and hash, so the tallest trees sort last.
     pending: BTreeMap<(TreePosition, u64), (BitTree, u64)>,
 }
@@ -18,7 +18,7 @@ pub struct WeightAccumulator {
 impl WeightAccumulator {
     /// Calls `add` with event ranges and their weights, deferring some to [`WeightAccumulator::finish`].
     #[inline(always)]
-    pub fn add_set(&mut self, set: &EventSet, weight: u64, mut add: impl FnMut(Range<EventIndex>, u64)) {
+    pub(crate) fn add_set(&mut self, set: &EventSet, weight: u64, mut add: impl FnMut(Range<EventIndex>, u64)) {
         for_each_run(set.latest, set.latest_position(), |run| add(run, weight));
         if let Some(earlier) = &set.earlier {
             self.defer(&earlier.tree, earlier.position(), weight);
@@ -31,7 +31,7 @@ impl WeightAccumulator {
         *sum = sum.wrapping_add(weight);
     }
 
-    pub fn finish(mut self, mut add: impl FnMut(Range<EventIndex>, u64)) {
+    pub(crate) fn finish(mut self, mut add: impl FnMut(Range<EventIndex>, u64)) {
         while let Some(((position, _), (tree, weight))) = self.pending.pop_last() {
             match tree {
                 BitTree::Word(word) => for_each_run(word, position, |run| add(run, weight)),
@@ -44,7 +44,7 @@ impl WeightAccumulator {
 }
 
 /// Renumbers events after some were dropped.
-pub struct Renumbering<'a> {
+pub(crate) struct Renumbering<'a> {
     /// Number of surviving events before each event, and before the end.
     kept_before: &'a [EventIndex],
     memo: &'a SetOpCache,
@@ -55,11 +55,11 @@ pub struct Renumbering<'a> {
 }
 
 impl<'a> Renumbering<'a> {
-    pub fn new(kept_before: &'a [EventIndex], memo: &'a SetOpCache) -> Renumbering<'a> {
+    pub(crate) fn new(kept_before: &'a [EventIndex], memo: &'a SetOpCache) -> Renumbering<'a> {
         Renumbering { kept_before, memo, renumbered: Map::default(), interned: Map::default() }
     }
 
-    pub fn renumber(&mut self, set: &mut EventSet) {
+    pub(crate) fn renumber(&mut self, set: &mut EventSet) {
         let old = std::mem::take(set);
         if let Some(earlier) = &old.earlier {
             *set = self.renumber_tree(&earlier.tree, earlier.position());

@@ -29,7 +29,7 @@ pub(super) enum SetOp {
 }
 
 impl SetOp {
-    pub fn apply(self, word: u64, other: u64) -> u64 {
+    pub(super) fn apply(self, word: u64, other: u64) -> u64 {
         if self == SetOp::Union { word | other } else { word & !other }
     }
 }
@@ -42,7 +42,7 @@ pub(super) struct TreePosition {
 }
 
 impl TreePosition {
-    pub fn half(self, side: usize) -> TreePosition {
+    pub(super) fn half(self, side: usize) -> TreePosition {
         let height = self.height - 1;
         TreePosition { height, first_word: self.first_word + ((side as u32) << height) }
     }
@@ -59,17 +59,17 @@ type CacheSlot = Option<((SetOp, u64, u64), BitTree)>;
 
 /// Caches recent operations on large trees. Results depend only on the operands, so all keys of a run share one cache.
 #[derive(Default)]
-pub struct SetOpCache(RefCell<Vec<CacheSlot>>);
+pub(crate) struct SetOpCache(RefCell<Vec<CacheSlot>>);
 
 fn hash_pair(left: u64, right: u64) -> u64 {
     xxh3_64([left, right].map(u64::to_le_bytes).as_flattened())
 }
 
 impl BitTree {
-    pub const EMPTY: BitTree = BitTree::Word(0);
+    pub(super) const EMPTY: BitTree = BitTree::Word(0);
     const FULL: BitTree = BitTree::Word(u64::MAX);
 
-    pub fn from_halves(halves: [BitTree; 2]) -> BitTree {
+    pub(super) fn from_halves(halves: [BitTree; 2]) -> BitTree {
         match halves {
             [BitTree::Word(0), BitTree::Word(0)] => BitTree::EMPTY,
             [BitTree::Word(u64::MAX), BitTree::Word(u64::MAX)] => BitTree::FULL,
@@ -78,7 +78,7 @@ impl BitTree {
     }
 
     /// Returns a tree whose first `words` words are all ones.
-    pub fn filled(height: u32, words: u32) -> BitTree {
+    pub(super) fn filled(height: u32, words: u32) -> BitTree {
         match words {
             0 => BitTree::EMPTY,
             _ if words >= 1 << height => BitTree::FULL,
@@ -89,14 +89,14 @@ impl BitTree {
     }
 
     /// Returns the hash. Trees with equal hashes are treated as equal.
-    pub fn hash(&self) -> u64 {
+    pub(super) fn hash(&self) -> u64 {
         match self {
             BitTree::Word(word) => *word,
             BitTree::Split(split) => split.hash,
         }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         matches!(self, BitTree::Word(0))
     }
 
@@ -104,7 +104,7 @@ impl BitTree {
         if let BitTree::Split(split) = self { &split.halves[side] } else { self }
     }
 
-    pub fn word(&self, height: u32, index: u32) -> u64 {
+    pub(super) fn word(&self, height: u32, index: u32) -> u64 {
         match self {
             BitTree::Word(word) => *word,
             BitTree::Split(split) => split.halves[(index >> (height - 1) & 1) as usize].word(height - 1, index),
@@ -112,7 +112,7 @@ impl BitTree {
     }
 
     /// Applies `operation` with a possibly shorter tree at `position`. Returns `None` if nothing changes.
-    pub fn apply_at(
+    pub(super) fn apply_at(
         &self,
         height: u32,
         operation: SetOp,

@@ -15,7 +15,7 @@ impl Gossip {
     /// Handles an administrator's command at this node: "An administrator … issues the membership change" (Dynamo
     /// §4.8.1). A command that does not apply, such as the join of a member, is ignored. Returns whether the view has
     /// changed.
-    pub fn on_admin(&mut self, cx: &mut Context, command: Admin) -> bool {
+    pub(crate) fn on_admin(&mut self, cx: &mut Context, command: Admin) -> bool {
         let is_member = |node| matches!(cx.shared.changes.member_status(&cx.disk.view, node), MemberStatus::Member);
         let (kind, newcomer) = match command {
             Admin::Join(node) if !is_member(node) => (ChangeKind::Join(node), Some(node)),
@@ -42,7 +42,7 @@ impl Gossip {
     }
 
     /// Announces that this node, as a pending replica, has received all the ranges that a membership change gives it.
-    pub fn announce_ready(&mut self, cx: &mut Context, step: &RingTransition) {
+    pub(crate) fn announce_ready(&mut self, cx: &mut Context, step: &RingTransition) {
         match cx.shared.changes.ready_entry(step.to, cx.id) {
             // An earlier incarnation has made this announcement, so its entry is reused.
             Some(change_id) => {

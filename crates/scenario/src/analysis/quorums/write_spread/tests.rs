@@ -8,8 +8,8 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::ring::NodeSpec;
-use crate::scenario::source::Memory;
-use crate::scenario::{build, load};
+use crate::source::Memory;
+use crate::{build, load};
 
 const REGIONS: [&str; 3] = ["a", "b", "c"];
 

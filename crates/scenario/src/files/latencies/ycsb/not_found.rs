@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::ReturnCounts;
+use crate::files::latencies::columns::RawSeries;
+use crate::files::latencies::report::Report;
 use crate::kernel::time::Span;
-use crate::scenario::files::latencies::columns::RawSeries;
-use crate::scenario::files::latencies::report::Report;
 
 /// Merges the latencies of requests for missing keys into their operation, for example `READ-NOT_FOUND` into `READ`. A
 /// series that the user has selected by `tag` stays separate.

@@ -3,23 +3,24 @@
 use std::collections::BTreeSet;
 
 use crate::campaign::harms::CheckHarmKind;
-use crate::check::expectation::{Query, QueryFilter};
+use crate::cell::cells_agree;
+use crate::figures::common::{PANELS_MAX, SERIES_MAX, not_drawn_note, uppercase_first};
+use crate::figures::metric_labels::QuantityLabels;
+use crate::figures::settings::Settings;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::metric_columns::{do_failed_writes_explain_sync, second_table, unequal_runs_note};
+use crate::outcome_tables::by_setting::row_outcomes;
+use crate::outcome_tables::measure::{Measure, add_p90, all_measures, class_label};
+use crate::outcome_tables::selection::{MAX_SHOWN_SETTINGS, shown_settings};
+use crate::outcome_tables::{DetailLevel, run_harms};
+use crate::percentile::stat_label;
 use crate::plot::Style;
 use crate::results::lookup::{Cell, MissingReason, Statistic};
 use crate::results::outcomes::sample_size::needs_maximum;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
 use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity};
-use crate::view::cell::cells_agree;
-use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, not_drawn_note, uppercase_first};
-use crate::view::figures::settings::Settings;
-use crate::view::metric_columns::{do_failed_writes_explain_sync, second_table, unequal_runs_note};
-use crate::view::outcome_tables::by_setting::row_outcomes;
-use crate::view::outcome_tables::measure::{Measure, add_p90, all_measures, class_label};
-use crate::view::outcome_tables::selection::{MAX_SHOWN_SETTINGS, shown_settings};
-use crate::view::outcome_tables::{DetailLevel, run_harms};
-use crate::view::percentile::stat_label;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The style of a line that is alone in its panel: black and solid, with circles.
 const PLAIN_STYLE: Style = Style::new([6, 0, 0]);

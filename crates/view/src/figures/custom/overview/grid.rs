@@ -1,14 +1,15 @@
 //! Arranges the overview's curves in panels, with a row for each window.
 
 use super::curves::Curve;
+use crate::figures::common::{axis, uppercase_first};
+use crate::figures::metric::choose_scale;
+use crate::figures::metric_labels::QuantityLabels;
+use crate::outcome_tables::labels::window_label;
 use crate::plot::facets::{Dot, Facet, Line, PanelRow};
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::outcomes::{Window, windows};
 use crate::results::summary::SweepSummary;
-use crate::view::figures::common::{axis, uppercase_first};
-use crate::view::figures::metric::choose_scale;
-use crate::view::outcome_tables::labels::window_label;
 
 /// A linear axis ends at this multiple of the highest point, even if an interval is longer.
 const HEADROOM: f64 = 1.5;
@@ -31,13 +32,13 @@ fn find_or_push<T>(items: &mut Vec<T>, is_match: impl Fn(&T) -> bool, new: impl 
 }
 
 impl<'a> PanelGrid<'a> {
-    pub fn new(sweep: &'a SweepSummary) -> PanelGrid<'a> {
+    pub(super) fn new(sweep: &'a SweepSummary) -> PanelGrid<'a> {
         PanelGrid { sweep, has_phases: windows(&sweep.outcomes) != [Window::Whole], axes: Vec::new(), rows: Vec::new() }
     }
 
     /// Adds `points` to the line in the curve's panel that has the name of `line`. The panel is added even without
     /// points, so that all phases have the same columns.
-    pub fn add(&mut self, curve: &Curve, line: Line, points: &[Point]) {
+    pub(super) fn add(&mut self, curve: &Curve, line: Line, points: &[Point]) {
         let panel = self.panel(curve);
         if points.is_empty() {
             return;
@@ -77,7 +78,7 @@ impl<'a> PanelGrid<'a> {
     }
 
     /// Returns the vertical axes, with scales and limits that suit their points.
-    pub fn fitted_axes(&self) -> Vec<Axis> {
+    pub(super) fn fitted_axes(&self) -> Vec<Axis> {
         let mut axes = self.axes.clone();
         for (index, axis) in axes.iter_mut().enumerate() {
             let panels = self.panels().filter(|panel| panel.y_axis_index == index);
@@ -87,12 +88,12 @@ impl<'a> PanelGrid<'a> {
     }
 
     /// Explains the arrows of unfinished values, if there are any.
-    pub fn arrow_note(&self) -> Option<String> {
+    pub(super) fn arrow_note(&self) -> Option<String> {
         let has_unfinished = self.panels().flat_map(Facet::dots).any(|dot| dot.point.y.is_infinite());
         has_unfinished.then(|| "A thick arrow is an unfinished value, and starts at its lower bound.".into())
     }
 
-    pub fn legend(&self) -> Vec<LegendEntry> {
+    pub(super) fn legend(&self) -> Vec<LegendEntry> {
         let mut lines: Vec<&Line> = self.panels().flat_map(|panel| &panel.lines).collect();
         lines.retain(|line| !line.name.is_empty());
         lines.sort_by_key(|line| line.style);

@@ -6,21 +6,21 @@ mod grid;
 use super::notes::point_notes;
 use super::values::Values;
 use super::{Subject, points, zeros};
+use crate::cell::cells_agree;
+use crate::figures::common::{SERIES_MAX, distinct, lowercase_first};
+use crate::figures::metric::choose_sweep_axis_scale;
+use crate::figures::numeric_axis::NumericAxis;
+use crate::figures::settings::{Settings, qualified_axis_name};
 use crate::plot::facets::{Facets, LabelPlacement, Line, LineKind};
 use crate::plot::figure::{Axis, Scale};
 use crate::results::lookup::{Cell, Statistic};
 use crate::scenario::show::custom_figure::{CustomFigure, Dimension, Split, XAxis};
 use crate::scenario::show::options::FigureKind;
 use crate::scenario::values::quantity::AxisUnit;
-use crate::view::cell::cells_agree;
-use crate::view::figures::common::{SERIES_MAX, distinct, lowercase_first};
-use crate::view::figures::metric::choose_sweep_axis_scale;
-use crate::view::figures::numeric_axis::NumericAxis;
-use crate::view::figures::settings::{Settings, qualified_axis_name};
 use curves::Curve;
 use grid::PanelGrid;
 
-pub(crate) const NAME: &str = "overview";
+pub const NAME: &str = "overview";
 
 /// Returns the axis to plot against: the ordered one with the most values, or else the one with the most values.
 fn swept_axis<'a>(settings: &'a Settings) -> Option<&'a String> {
@@ -29,7 +29,7 @@ fn swept_axis<'a>(settings: &'a Settings) -> Option<&'a String> {
 }
 
 /// Returns whether the values of `axis` are numbers. Beside two or more, one may be a word such as `never`.
-pub(in crate::view::figures) fn is_ordered(settings: &Settings, axis: &str) -> bool {
+pub(in crate::figures) fn is_ordered(settings: &Settings, axis: &str) -> bool {
     let values = settings.values(axis);
     let mut numbers = values.clone();
     numbers.retain(|value| AxisUnit::detect(std::slice::from_ref(value)).is_some());
@@ -38,7 +38,7 @@ pub(in crate::view::figures) fn is_ordered(settings: &Settings, axis: &str) -> b
 }
 
 /// Returns `None` if no column differs between the settings, or if the other axes would need too many lines.
-pub(in crate::view::figures) fn figure(settings: &Settings) -> Option<Facets> {
+pub(in crate::figures) fn figure(settings: &Settings) -> Option<Facets> {
     let swept = swept_axis(settings)?;
     let x = Dimension::Axis(swept.clone());
     let no_split = Split::new();

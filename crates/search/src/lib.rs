@@ -1,0 +1,17 @@
+//! The searches and models behind `check`, `shrink`, `fit` and `predict`, and the diagnosis of violations.
+//!
+//! Results are plain data. Nothing here opens a file, prints or starts a thread, or knows how results are stored.
+
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
+
+pub mod check;
+pub mod diagnosis;
+pub mod exhaustive;
+pub mod fit;
+pub mod predict;
+pub mod shrink;
+
+use dynamo_sim_campaign as campaign;
+use dynamo_sim_core::{cluster, kernel, measure, network, node, protocol, version, workload};
+use dynamo_sim_scenario as scenario;
+use dynamo_sim_trace as trace;

@@ -25,10 +25,10 @@ if [[ $host == *linux-gnu ]]; then
   # cargo-zigbuild changes the names of functions, so a profile fits only if both builds use it. Zig cannot link the profiler.
   instrument+=$'\x1f-Clinker=cc'
 fi
-build() { CARGO_ENCODED_RUSTFLAGS=$1 "${cargo[@]}" --profile dist --target-dir "$work"; }
+build() { CARGO_ENCODED_RUSTFLAGS=$1 "${cargo[@]}" --profile fast --target-dir "$work"; }
 build "$instrument"
 play() {
-  "$work/$host/dist/dynamo-sim" "$@" --quiet --out "$work/out" >/dev/null
+  "$work/$host/fast/dynamo-sim" "$@" --quiet --out "$work/out" >/dev/null
   rm -rf "$work/out"
 }
 for judge in true false; do
@@ -37,7 +37,7 @@ done
 play run scenarios/quickstart.json
 play sweep scenarios/nrw-tradeoff.json --seeds 1
 play sweep benches/tiny.json --seeds 1..2000
-"$work/$host/dist/dynamo-sim" check --seeds 1..100 >/dev/null
+"$work/$host/fast/dynamo-sim" check --seeds 1..100 >/dev/null
 
 # One that is too old says so when it reads what the compiler's own LLVM wrote.
 for tool in "${tools[@]}"; do
@@ -46,5 +46,5 @@ for tool in "${tools[@]}"; do
 done
 [ -f target/dist/profile ]
 build "-Cprofile-use=$PWD/target/dist/profile"
-cp "$work/$host/dist/dynamo-sim" target/dist/
+cp "$work/$host/fast/dynamo-sim" target/dist/
 ls -l target/dist/dynamo-sim

@@ -13,13 +13,13 @@ fi
 host=$(rustc -vV | sed -n 's/^host: //p')
 program=dynamo-sim
 [[ $host != *windows* ]] || program+=.exe
-[ $# -gt 0 ] || cargo build --locked --profile dist
+[ $# -gt 0 ] || cargo build --locked --profile fast
 
 name=dynamo-sim-$version-$host
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p target/packed "$work/$name" "$work/empty"
-cp "${1:-target/dist/$program}" "$work/$name/$program"
+cp "${1:-target/fast/$program}" "$work/$name/$program"
 if [[ -n ${RELEASE_TAG:-} && $host == *linux-gnu ]]; then
   needed=$(readelf --version-info "$work/$name/$program" | grep -Eo 'GLIBC_[0-9.]+' | sort -V | tail -1)
   if ! printf '%s\n' "$needed" GLIBC_2.17 | sort -VC; then
@@ -27,7 +27,7 @@ if [[ -n ${RELEASE_TAG:-} && $host == *linux-gnu ]]; then
     exit 1
   fi
 fi
-cp README.md CHANGELOG.md LICENSE-* src/plot/DejaVuSans-LICENSE.txt "$work/$name/"
+cp README.md CHANGELOG.md LICENSE-* crates/plot/DejaVuSans-LICENSE.txt "$work/$name/"
 python3 scripts/licences.py "$host" "$work/$name/THIRD-PARTY-LICENSES.txt"
 tar -C "$work" -czf "$work/$name.tar.gz" "$name"
 

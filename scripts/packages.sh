@@ -12,14 +12,20 @@ cargo package --workspace --no-verify --allow-dirty --quiet
 rm -rf target/package/unpacked
 mkdir target/package/unpacked
 cd target/package/unpacked
-for crate in dynamo-sim dynamo-sim-core dynamo-sim-data dynamo-sim-plot; do
+crates=(dynamo-sim)
+patches=()
+for name in $(cd ../../../crates && echo *); do
+  crates+=("dynamo-sim-$name")
+  patches+=(--config "patch.crates-io.dynamo-sim-$name.path='dynamo-sim-$name'")
+done
+for crate in "${crates[@]}"; do
   mkdir $crate
   # Archives have a fixed modification time, with which cargo would reuse an earlier check.
-  tar -xmzf "../$crate-$version.crate" -C $crate --strip-components 1
-  for licence in LICENSE-MIT LICENSE-APACHE; do cmp "../../../$licence" $crate/$licence; done
-  echo "$crate: $(find $crate -type f | wc -l) files, $(($(wc -c <"../$crate-$version.crate") / 1000)) kB"
+  tar -xmzf "../$crate-$version.crate" -C "$crate" --strip-components 1
+  for licence in LICENSE-MIT LICENSE-APACHE; do cmp "../../../$licence" "$crate/$licence"; done
+  echo "$crate: $(find "$crate" -type f | wc -l) files, $(($(wc -c <"../$crate-$version.crate") / 1000)) kB"
 done
-cmp ../../../src/plot/DejaVuSans-LICENSE.txt dynamo-sim-plot/DejaVuSans-LICENSE.txt
+cmp ../../../crates/plot/DejaVuSans-LICENSE.txt dynamo-sim-plot/DejaVuSans-LICENSE.txt
 for folder in tests results python wasm; do
   if [ -e dynamo-sim/$folder ]; then
     echo "$folder/ does not belong in the crate: see \`include\` in Cargo.toml" >&2
@@ -27,7 +33,4 @@ for folder in tests results python wasm; do
   fi
 done
 
-cargo check --quiet --manifest-path dynamo-sim/Cargo.toml \
-  --config "patch.crates-io.dynamo-sim-core.path='dynamo-sim-core'" \
-  --config "patch.crates-io.dynamo-sim-data.path='dynamo-sim-data'" \
-  --config "patch.crates-io.dynamo-sim-plot.path='dynamo-sim-plot'"
+cargo check --quiet --manifest-path dynamo-sim/Cargo.toml "${patches[@]}"

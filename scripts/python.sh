@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Python package into an environment of its own, runs its tests and its notebooks. Usage: scripts/python.sh
-# The package reuses the build of the program. PYTHON_PROFILE=dist builds it as in a wheel.
+# The package reuses the build of the program. PYTHON_PROFILE=fast builds it as in a wheel.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cargo build --release --quiet

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints the labels that releases gave their metrics and that have changed since, for `plot --rename`.
 
-Usage: scripts/released_labels.py > src/view/figures/released_labels.tsv
+Usage: scripts/released_labels.py > crates/view/src/figures/released_labels.tsv
 """
 
 import re
@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-TABLE = "src/core/measure/metrics"
+TABLE = ":(glob)**/measure/metrics/*"
 # The releases whose table of metrics has labels.
 RELEASES = ["191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096", "8be3a20"]
 

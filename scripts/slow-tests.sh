@@ -1,19 +1,22 @@
 #!/usr/bin/env bash
 # Runs the tests that `cargo test` leaves out because of their time.
-#   scripts/slow-tests.sh              the slow tier, with small searches, which .ci/run runs too
+#   scripts/slow-tests.sh              the unit tests and the slow tier, with small searches, which .ci/run runs too
 #   scripts/slow-tests.sh --beyond-ci  the searches at their full size, and all that is too slow for .ci/run
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+crates=(--workspace --exclude dynamo-sim-python --exclude dynamo-sim-wasm)
+targets=("${crates[@]}" --lib --test suite)
+
 # Runs the tests that are ignored for a reason. The test harness selects only by name, so the names come from the source.
 run_ignored() {
   local names paths
-  mapfile -t names < <(grep -rh -A3 --include='*.rs' "#\[ignore = \"$1" src tests | sed -n 's/^ *fn \([a-z0-9_]*\)(.*/::\1: test/p')
+  mapfile -t names < <(grep -rh -A3 --include='*.rs' "#\[ignore = \"$1" src crates tests | sed -n 's/^ *fn \([a-z0-9_]*\)(.*/::\1: test/p')
   # Whole paths, because one name may be the start of another in a slower tier.
-  mapfile -t paths < <(cargo test --lib --test suite -- --ignored --list | grep -Ff <(printf '%s\n' "${names[@]}") | sed 's/: test$//')
+  mapfile -t paths < <(cargo test "${targets[@]}" -- --ignored --list | grep -Ff <(printf '%s\n' "${names[@]}") | sed 's/: test$//')
   [ ${#names[@]} -gt 0 ]
   [ ${#paths[@]} -gt 0 ]
-  cargo test --no-fail-fast --lib --test suite -- --ignored --exact "${paths[@]}"
+  cargo test --no-fail-fast "${targets[@]}" -- --ignored --exact "${paths[@]}"
 }
 
 # Lets the tests start the release program, which is faster.
@@ -24,6 +27,7 @@ with_release() {
 
 case ${1:-} in
   "")
+    cargo test "${crates[@]}" --lib
     # Debug assertions are among what a search may trip.
     run_ignored 'slow: a search"'
     with_release run_ignored 'slow"'

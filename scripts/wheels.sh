@@ -16,7 +16,7 @@ for target in "$(rustc -vV | sed -n 's/^host: //p')" aarch64-unknown-linux-gnu; 
   if rustup target list --installed | grep -qx "$target"; then
     [[ $target == *linux* ]] && zig=--zig || zig=
     python3 scripts/licences.py "$target" python/LICENSE-THIRD-PARTY.txt dynamo-sim-python
-    PATH=$bin:$PATH maturin build --profile dist --manifest-path python/Cargo.toml --target "$target" $zig --out "$folder"
+    PATH=$bin:$PATH maturin build --profile fast --manifest-path python/Cargo.toml --target "$target" $zig --out "$folder"
   elif [ "$(uname)" = Linux ]; then
     echo "SKIPPED: the wheel for $target, since that Rust target is not installed" >&2
   fi

@@ -34,7 +34,7 @@ jobs:
         if: steps.program.outputs.cache-hit != 'true'
         run: |
           rustup toolchain install stable --profile minimal
-          cargo +stable install --locked --profile fast --git "$DYNAMO_SIM_GIT" --rev "$DYNAMO_SIM_REV" dynamo-sim
+          cargo +stable install --locked --git "$DYNAMO_SIM_GIT" --rev "$DYNAMO_SIM_REV" dynamo-sim
   simulate:
     needs: build
     if: github.event_name == 'pull_request'

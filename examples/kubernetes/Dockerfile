@@ -2,8 +2,8 @@
 FROM rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN cargo build --profile fast --locked
+RUN cargo build --release --locked
 
 # The job needs a shell, and `kubectl cp` needs tar.
 FROM debian:bookworm-slim
-COPY --from=build /src/target/fast/dynamo-sim /usr/local/bin/
+COPY --from=build /src/target/release/dynamo-sim /usr/local/bin/

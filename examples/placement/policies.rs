@@ -45,7 +45,7 @@ fn mix(mut bits: u64) -> u64 {
 }
 
 /// Registers both policies.
-pub fn policies() -> Policies {
+pub(crate) fn policies() -> Policies {
     Policies::new("placement", include_str!("policies.rs"))
         .placement("copysets", |parameters| Copysets { permutations: parameters.count("permutations", 1) })
         .placement("rendezvous", |_| Rendezvous)

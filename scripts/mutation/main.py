@@ -21,8 +21,8 @@ from sites import RUNTIME, Site, mutated, sites_of
 WORK = Path("target/mutation")
 TREE = WORK / "tree"
 PROGRAM = WORK / "target/debug/dynamo-sim"
-CORE = "src/core/lib.rs"
-WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/checker", "measure")]
+CORE = "crates/core/src/lib.rs"
+WITHIN = [f"crates/core/src/{layer}" for layer in ("node", "ring", "version", "cluster", "check/checker", "measure")]
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
 TESTS = [f"protocol::{name}::" for name in ("mechanisms", "metamorphic", "script_steps", "load", "overload")]
 TESTS += ["protocol::in_flight_operations::", "protocol::rare_branches::", "checker::", "results::harms::"]

@@ -7,7 +7,7 @@ use dynamo_sim_core::cluster;
 use dynamo_sim_core::kernel::time::Span;
 use dynamo_sim_results::files::sorted_entries;
 use dynamo_sim_scenario::build::run_config;
-use dynamo_sim_scenario::{self, Setting, load};
+use dynamo_sim_scenario::{self, Setting};
 
 use crate::common::{PAIR, assert_command_refused, folder, json_files, load_file, root, run, status, text};
 
@@ -22,7 +22,7 @@ fn every_file_in_scenarios_is_a_built_in_example() {
     assert_eq!(built_in, on_disk, "add it to PURPOSES");
     for name in dynamo_sim::Scenario::examples() {
         let example = dynamo_sim::Scenario::example(name).expect("it is there");
-        load(&example, &[]).unwrap_or_else(|errors| panic!("{name} with the files that it names: {errors}"));
+        example.validate().unwrap_or_else(|errors| panic!("{name} with the files that it names: {errors}"));
     }
 }
 

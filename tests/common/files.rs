@@ -179,3 +179,13 @@ pub fn measurement_files() -> Folder {
 pub fn gate_scenarios() -> Folder {
     copy_fixtures(&["gates"])
 }
+
+/// Returns each Rust file of the program with its module path, such as `view/cell.rs` or `api/mod.rs`.
+pub fn source_files() -> Vec<(String, PathBuf)> {
+    let mut files = Vec::new();
+    for file in rust_files_below("src").into_iter().chain(rust_files_below("crates")) {
+        let path = file.strip_prefix(root()).unwrap().display().to_string().replace('\\', "/");
+        files.push((path.trim_start_matches("crates/").replacen("src/", "", 1), file));
+    }
+    files
+}

@@ -144,7 +144,7 @@ fn build_id_hashes_golden_runs_presets_and_metric_names() {
     let build_id = format!("{:012x}", xxh3_64(lines.join("\n").as_bytes()) >> 16);
     assert!(
         BUILD == build_id,
-        "runs or metrics have changed: set BUILD in src/results/provenance.rs to \"{build_id}\""
+        "runs or metrics have changed: set BUILD in crates/results/src/provenance.rs to \"{build_id}\""
     );
 }
 

@@ -20,6 +20,7 @@ use dynamo_sim_core::check::{Property, PropertyResult};
 use dynamo_sim_core::cluster::config::RunConfig;
 use dynamo_sim_core::kernel::mutant::{self, CaughtBy, Mutant};
 use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_scenario::source::Memory;
 
 use crate::common::{
     Folder, assert_one_with_terms, assert_terms, build_run_config, folder, load_text, search_size, text,

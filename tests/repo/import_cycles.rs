@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::common::{read, root, rust_files_below};
+use crate::common::{read, source_files};
 
-/// A module's path below `src/`.
+/// A module's path, starting with its crate unless that is the root crate.
 type Module = Vec<String>;
 type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
@@ -26,8 +26,9 @@ const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
     ("scenario", "spec", 5, "methods of a scenario resolve its names, levels and store"),
 ];
 
-/// The roots of the other crates below `src/`.
-const CRATES: [&str; 3] = ["core", "data", "plot"];
+/// The inner crates.
+const CRATES: [&str; 10] =
+    ["campaign", "core", "data", "import", "plot", "results", "scenario", "search", "trace", "view"];
 
 /// Expands a `use` tree into paths: `a::{b, c::d}` yields `a::b` and `a::c::d`.
 fn expand_use_tree(tree: &str) -> Vec<Module> {
@@ -73,12 +74,15 @@ fn referenced_paths(text: &str) -> Vec<Module> {
     paths
 }
 
+fn is_crate_root(module: &Module) -> bool {
+    matches!(&module[..], [name] if CRATES.contains(&name.as_str()))
+}
+
 /// Returns the imports of the modules whose path starts with `prefix`.
 fn import_graph(prefix: &[String]) -> Imports {
     let mut texts = BTreeMap::new();
-    for file in rust_files_below("src") {
-        let path = file.strip_prefix(root().join("src")).unwrap().with_extension("");
-        let mut module = Module::from_iter(path.iter().map(|segment| segment.display().to_string()));
+    for (path, file) in source_files() {
+        let mut module = Module::from_iter(path.trim_end_matches(".rs").split('/').map(String::from));
         module.retain(|segment| !["mod", "lib"].contains(&segment.as_str()));
         if !module.iter().any(|segment| segment == "tests") {
             texts.insert(module, read(&file));
@@ -97,13 +101,14 @@ fn import_graph(prefix: &[String]) -> Imports {
         }
         target
     };
+    // Other crates are imported by aliases in a crate's root, so a path into one resolves to that root.
     let resolve_imports = |(importer, text): (&Module, &String)| {
         (
             importer.clone(),
             referenced_paths(text)
                 .into_iter()
                 .map(|path| resolve(importer, path))
-                .filter(|target| target != importer)
+                .filter(|target| target != importer && !is_crate_root(target))
                 .collect(),
         )
     };
@@ -156,7 +161,7 @@ fn large_import_cycles_match_known_list() {
 fn campaign_is_layered_and_has_no_large_cycles() {
     let imports = import_graph(&["campaign".into()]);
     // The table in the module's documentation lists its layers from the top down.
-    let page = read("src/campaign/mod.rs");
+    let page = read("crates/campaign/src/lib.rs");
     let layers: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next()).collect();
     let layer = |name: &str| layers.iter().position(|row| row.contains(&format!("`{name}`"))).expect(name);
     for (importer, others) in imports.iter().filter(|(importer, _)| importer.len() > 1) {

@@ -1,23 +1,13 @@
-//! Checks that each module imports only from its own layer and the layers below. This keeps the protocol and the
-//! simulated environment independent of each other. See the diagram in `docs/architecture.md`.
+//! Checks the rules of `docs/architecture.md` that Cargo cannot: the layers inside the core crate, which keep the
+//! protocol and the simulated environment independent of each other, and what each layer may not use.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::common::{read, root, rust_files_below};
+use crate::common::{read, root, rust_files_below, source_files};
 
-/// Layers from the top down. Modules in the same layer may import each other, except as listed in [`FORBIDDEN`].
+/// The layers of the core from the top down. Modules in the same layer may import each other, except as listed in [`FORBIDDEN`].
 const LAYERS: &[&[&str]] = &[
-    &["cli"],
-    &["api"],
-    &["view"],
-    &["history"],
-    &["trace"],
-    &["results"],
-    &["campaign"],
-    &["import"],
-    &["scenario", "encoding"],
-    &["data"],
     &["check", "measure"],
     &["cluster"],
     &["workload", "staleness"],
@@ -25,7 +15,6 @@ const LAYERS: &[&[&str]] = &[
     &["protocol"],
     &["version", "ring", "store"],
     &["kernel"],
-    &["plot"],
 ];
 
 /// `(importer, imported)` pairs that are forbidden although the layers allow them: the protocol and the network must
@@ -103,24 +92,15 @@ fn split_top_level(list: &str) -> Vec<&str> {
 }
 
 #[test]
-fn modules_import_from_their_own_layer_and_below() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+fn core_modules_import_from_their_own_layer_and_below() {
+    let root = root().join("crates/core/src");
     let files = rust_files_below(&root);
     let mut violations = Vec::new();
     let mut import_count = 0;
     for file in files {
         let inner = file.strip_prefix(&root).unwrap();
-        let module = inner
-            .strip_prefix("core")
-            .unwrap_or(inner)
-            .components()
-            .next()
-            .unwrap()
-            .as_os_str()
-            .to_str()
-            .unwrap()
-            .trim_end_matches(".rs");
-        if matches!(module, "lib" | "main") {
+        let module = inner.components().next().unwrap().as_os_str().to_str().unwrap().trim_end_matches(".rs");
+        if module == "lib" {
             continue;
         }
         let own_layer = layer(module);
@@ -134,11 +114,11 @@ fn modules_import_from_their_own_layer_and_below() {
                     continue;
                 };
                 import_count += 1;
-                let is_audited = inner.starts_with("core/check/audit")
+                let is_audited = inner.starts_with("check/audit")
                     && AUDITOR_IMPORTS.iter().any(|part| line.contains(&format!("crate::node::{part}")));
                 if other_layer < own_layer || FORBIDDEN.contains(&(module, name.as_str())) && !is_audited {
                     violations.push(format!(
-                        "src/{}:{}: `{module}` imports `{name}`: {}",
+                        "{}:{}: `{module}` imports `{name}`: {}",
                         inner.display(),
                         number + 1,
                         line.trim()
@@ -156,34 +136,37 @@ const SYSTEM_MODULES: &[&str] = &["thread", "time", "process", "env"];
 const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()", "stderr()"];
 
 #[test]
-fn front_ends_use_only_public_api() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    for (folder, prefix) in [("src/cli", "crate::"), ("python/src", "dynamo_sim::"), ("wasm/src", "dynamo_sim::")] {
-        let mut files = rust_files_below(root.join(folder));
-        files.retain(|file| !file.ends_with("tests.rs"));
-        let mut used = Vec::new();
-        for file in files {
-            let text = fs::read_to_string(&file).unwrap();
-            let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-            // An import may span lines.
-            let code: String = code.lines().map(|line| line.split("//").next().unwrap()).collect();
-            assert!(!code.contains("super::super") && !code.contains("dynamo_sim_"), "{}", file.display());
-            used.extend(referenced_modules(prefix, &code));
-        }
-        assert!(used.iter().any(|name| name == "Scenario"), "the test reads {folder}: {used:?}");
-        // The Python wheel includes the command line.
-        used.retain(|name| name != "cli" && LAYERS.iter().any(|layer| layer.contains(&name.as_str())));
-        assert!(used.is_empty(), "{folder} reaches below the crate's root: {used:?}");
+fn command_line_uses_only_public_api() {
+    let mut used = Vec::new();
+    for file in rust_files_below("src/cli") {
+        // An import may span lines.
+        let code: String = non_test_code(&file).lines().map(|line| line.split("//").next().unwrap()).collect();
+        assert!(!code.contains("super::super") && !code.contains("dynamo_sim_"), "{}", file.display());
+        used.extend(referenced_modules("crate::", &code));
     }
+    assert!(used.iter().any(|name| name == "Scenario"), "{used:?}");
+    used.retain(|name| {
+        name == "api" || root().join("crates").join(name).is_dir() || LAYERS.concat().contains(&name.as_str())
+    });
+    used.retain(|name| !name.is_empty());
+    assert!(used.is_empty(), "the command line reaches below the crate's root: {used:?}");
+}
+
+fn non_test_code(file: &Path) -> String {
+    read(file).split("#[cfg(test)]\nmod tests {").next().unwrap().into()
+}
+
+/// Returns the source files whose module paths start with none of `prefixes`.
+fn files_outside(prefixes: &[&str]) -> Vec<PathBuf> {
+    let outside =
+        source_files().into_iter().filter(|(path, _)| !prefixes.iter().any(|prefix| path.starts_with(prefix)));
+    outside.map(|(_, file)| file).collect()
 }
 
 #[test]
 fn only_cli_and_host_use_system_facilities() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut files = rust_files_below(&root);
-    files.retain(|file| !file.starts_with(root.join("cli")) && !file.ends_with("src/main.rs"));
     // The host starts threads only if asked for more than one.
-    files.retain(|file| !file.ends_with("src/api/host.rs"));
+    let files = files_outside(&["cli/", "main.rs", "api/host.rs"]);
     assert!(files.len() > 100, "the test reads the library: {} files found", files.len());
     let mut violations = Vec::new();
     for file in files {
@@ -203,25 +186,6 @@ fn only_cli_and_host_use_system_facilities() {
         "it belongs in src/cli, which the feature `cli` can leave out:\n{}",
         violations.join("\n")
     );
-}
-
-/// Modules that may handle JSON: `scenario` defines the scenario format and `import` writes it, `data` and the layers
-/// from `results` up read and write files, and `plot` passes its marks to a page's script.
-const JSON_MODULES: &[&str] =
-    &["api", "data", "import", "scenario", "results", "trace", "history", "view", "cli", "plot", "encoding.rs"];
-
-#[test]
-fn only_listed_modules_handle_json() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut files = rust_files_below(&root);
-    files.retain(|file| !JSON_MODULES.iter().any(|module| file.starts_with(root.join(module))));
-    assert!(files.len() > 100, "the test reads the library: {} files found", files.len());
-    for file in files {
-        let text = fs::read_to_string(&file).unwrap();
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        let is_named = code.lines().any(|line| line.split("//").next().unwrap_or("").contains("serde_json"));
-        assert!(!is_named, "{} handles JSON: let it work on `scenario::spec`", file.display());
-    }
 }
 
 /// Scenario fields that analyses must not read directly, because a scenario can express the same thing in other ways.
@@ -247,28 +211,21 @@ const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
             "scenario/rules/timeline.rs",
             "scenario/display/step_descriptions.rs",
             "scenario/memory_estimate/load.rs",
-            "campaign/shrink",
-            "campaign/fit",
-            "results/compare/setting.rs",
+            "search/shrink",
+            "search/fit",
+            "view/compare/setting.rs",
         ],
     ),
 ];
 
 #[test]
 fn analyses_use_scenario_effects_instead_of_raw_fields() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     for (field, readers) in RAW_FIELD_READERS {
-        let mut files = rust_files_below(&root);
-        files.retain(|file| {
-            let text = fs::read_to_string(file).unwrap();
-            text.split(field).skip(1).any(|rest| !rest.starts_with(char::is_alphabetic))
-        });
-        assert!(
-            files.iter().any(|file| file.starts_with(root.join("scenario/analysis/effects"))),
-            "nothing resolves {field}"
-        );
-        let allowed = || readers.iter().chain(&["core", "scenario/spec", "scenario/analysis/effects"]);
-        files.retain(|file| !allowed().any(|module| file.starts_with(root.join(module))));
+        let reads_field =
+            |file: &PathBuf| read(file).split(field).skip(1).any(|rest| !rest.starts_with(char::is_alphabetic));
+        assert!(rust_files_below("crates/scenario/src/analysis/effects").iter().any(reads_field), "{field}");
+        let mut files = files_outside(&[*readers, &["core/", "scenario/spec", "scenario/analysis/effects"]].concat());
+        files.retain(reads_field);
         assert!(files.is_empty(), "{files:?} read {field}: ask `scenario::analysis::effects`");
     }
 }
@@ -276,10 +233,8 @@ fn analyses_use_scenario_effects_instead_of_raw_fields() {
 #[test]
 fn only_readers_recognise_old_encodings() {
     let files_containing = |text: &str| {
-        let files = rust_files_below("src").into_iter().filter(|file| read(file).contains(text));
-        files
-            .map(|file| file.strip_prefix(root().join("src")).unwrap().display().to_string().replace('\\', "/"))
-            .collect::<Vec<_>>()
+        let files = source_files().into_iter().filter(|(_, file)| read(file).contains(text));
+        files.map(|(path, _)| path).collect::<Vec<_>>()
     };
     assert_eq!([files_containing("for:bound"), files_containing("is:rough")], [["results/journal/fact_queries.rs"]; 2]);
     assert_eq!(files_containing("starts_with(\"not tested"), ["results/legacy_text.rs"]);
@@ -319,14 +274,12 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "measure::humanize::",
     "plot::",
     "results::cases::",
-    "results::compare::",
     "results::settings_table::",
     "results::region_timelines::",
     "results::error::",
     "results::command::replay",
     "check::query::REGION",
     "scenario::expectations::NOT_GUARANTEED",
-    "view) ",
     "results::outcomes::",
     "results::overview::",
     "results::setup::Setup",
@@ -344,12 +297,11 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "scenario::sweep::original_axis_name",
     "scenario::syntax::hashing::without_addresses",
     "scenario::text::escape_control_chars",
-    "view::",
 ];
 
 #[test]
 fn run_and_sweep_views_use_only_stored_results() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/view/src");
     let mut files = vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("caveats.rs")];
     files.extend(
         ["terminal", "outcome_tables", "cases", "page", "figures"]
@@ -364,10 +316,15 @@ fn run_and_sweep_views_use_only_stored_results() {
         let text = fs::read_to_string(&file).unwrap();
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         for (number, line) in code.lines().enumerate() {
-            let mut paths = line.split("//").next().unwrap_or("").split("crate::").skip(1);
-            if paths.any(|path| {
-                path.contains("run_summary::") || !ALLOWED_VIEW_IMPORTS.iter().any(|allowed| path.starts_with(allowed))
-            }) {
+            let code = line.split("//").next().unwrap_or("").replace("dynamo_sim_core::", "crate::");
+            let is_forbidden = |path: &str| {
+                let module: String = path.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
+                let is_in_other_crate = root.join("../..").join(&module).is_dir() && !module.is_empty()
+                    || LAYERS.concat().contains(&module.as_str());
+                is_in_other_crate && !ALLOWED_VIEW_IMPORTS.iter().any(|allowed| path.starts_with(allowed))
+                    || path.contains("run_summary::")
+            };
+            if code.split("crate::").skip(1).any(is_forbidden) {
                 violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
             }
         }
@@ -394,8 +351,9 @@ const RAW_ROW_ACCESSORS: &[&str] = &[
 
 #[test]
 fn views_and_rankings_read_cells_and_distributions() {
-    let mut files = rust_files_below("src/view");
-    files.extend(["ranking.rs", "answer.rs"].map(|file| root().join("src/campaign/advice").join(file)));
+    let mut files = rust_files_below("crates/view/src");
+    files.retain(|file| !file.starts_with(root().join("crates/view/src/compare")));
+    files.extend(["ranking.rs", "answer.rs"].map(|file| root().join("crates/campaign/src/advice").join(file)));
     let find_uses = |file: &Path, patterns: &[&str]| {
         // A chain of calls may span lines.
         let code: String = read(file).lines().map(|line| line.split("//").next().unwrap().trim()).collect();
@@ -409,13 +367,13 @@ fn views_and_rankings_read_cells_and_distributions() {
     let violations: Vec<_> = files.iter().flat_map(|file| find_uses(file, RAW_ROW_ACCESSORS)).collect();
     assert!(violations.is_empty(), "ask `results::lookup` for a cell:\n{}", violations.join("\n"));
     assert!(
-        find_uses(Path::new("src/results/lookup/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
+        find_uses(Path::new("crates/results/src/lookup/tables.rs"), RAW_ROW_ACCESSORS).len() > 2,
         "the test finds them where they belong"
     );
     // The pages' scripts must not choose a statistic themselves. To do so, they would need these result file columns.
     for script in ["page.js", "chooser.js", "numbers.js"] {
         let columns = ["pooled.", "latency_ok", "DATA.tables", ".average"];
-        assert_eq!(find_uses(&Path::new("src/view/page").join(script), &columns), [""; 0]);
+        assert_eq!(find_uses(&Path::new("crates/view/src/page").join(script), &columns), [""; 0]);
     }
 }
 

@@ -14,7 +14,7 @@ const RETIRED: &str = "Cells Commons Conversation Course Detail EndSet Extent Fo
 const RETIRED_FOR_TYPES: &str = "Asked Marks Middle Note Own Wake Whole World";
 
 fn sources() -> impl Iterator<Item = PathBuf> {
-    ["src", "python/src", "wasm/src", "benches", "tests"].into_iter().flat_map(rust_files_below)
+    ["src", "crates", "python/src", "wasm/src", "benches", "tests"].into_iter().flat_map(rust_files_below)
 }
 
 /// Returns Rust source without its comments and string literals.
@@ -82,8 +82,11 @@ fn no_comment_begins_with_the_same() {
 /// Clippy also bans `thread_local!`, but a crate can opt out of the lint.
 #[test]
 fn no_thread_local_state_outside_cli() {
-    let mut found: Vec<_> =
-        rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")).collect();
+    let mut found: Vec<_> = ["src", "crates"]
+        .into_iter()
+        .flat_map(rust_files_below)
+        .filter(|file| read(file).contains("thread_local!"))
+        .collect();
     found.retain(|file| !file.starts_with(crate::common::root().join("src/cli")));
     assert!(found.is_empty(), "{found:?}");
 }

@@ -112,7 +112,7 @@ fn all_commands_report_same_count_of_each_harm() {
     let counts = (1..=30).map(|number| agreed_counts(&folder(&[("a.json", &random_scenario(number).to_string())])));
     let seen = BTreeSet::from_iter(counts.flat_map(Counts::into_keys));
     assert_eq!(seen, BTreeSet::from(HARMS.map(|(key, ..)| key)));
-    assert_eq!(read(root().join("src/campaign/harms/mod.rs")).matches(" key: \"").count(), HARMS.len());
+    assert_eq!(read(root().join("crates/campaign/src/harms/mod.rs")).matches(" key: \"").count(), HARMS.len());
 }
 
 #[test]

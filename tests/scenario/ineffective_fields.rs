@@ -1,6 +1,7 @@
 //! Tests that every field of a scenario takes effect or gets a notice, and that notices and errors name the cause.
 
 use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, TestRng, assert_line, copy, copy_fixtures, folder};
@@ -172,7 +173,7 @@ fn every_random_value_takes_effect_or_gets_notice() {
         let folder = folder(&[]);
         let written = write_random_files(&mut TestRng::new(seed), &folder);
         let scenario = dynamo_sim::Scenario::load(folder.join("0.json")).unwrap();
-        let Ok(loaded) = load(scenario.source(), &[]) else { continue };
+        let Ok(loaded) = load(&Memory::new("0.json", scenario.source().text()), &[]) else { continue };
         let runs: Vec<_> = loaded
             .settings
             .iter()

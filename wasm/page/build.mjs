@@ -14,7 +14,7 @@ const bundle = async (name) => {
   return outputFiles[0].text.replaceAll("</", "<\\/").replaceAll("<!--", "<\\!--");
 };
 
-const shared = (...names) => names.map((name) => read(`../../src/view/${name}`)).join("");
+const shared = (...names) => names.map((name) => read(`../../crates/view/src/${name}`)).join("");
 // The live cluster looks things up in the playback's model, and draws its lanes.
 const playback = ["decode", "model", "words", "scale", "paint", "rates", "lanes", "space"].map((name) => `playback/${name}.js`);
 
@@ -34,7 +34,7 @@ const ask = await simulator(await WebAssembly.compile(bytes), () => {});
 const data = { ...ask({ do: "begin" }), worker: await bundle("worker.js") };
 const packed = gzipSync(bytes, { level: 9 }).toString("base64");
 
-const notices = ["../../LICENSE-MIT", "../../src/plot/DejaVuSans-LICENSE.txt"].map(read).concat(readFileSync(noticesFile, "utf8")).join("\n\n");
+const notices = ["../../LICENSE-MIT", "../../crates/plot/DejaVuSans-LICENSE.txt"].map(read).concat(readFileSync(noticesFile, "utf8")).join("\n\n");
 const licences = `<details><summary>Licences</summary><pre style="white-space: pre-wrap">${notices.replaceAll("&", "&amp;").replaceAll("<", "&lt;")}</pre></details>`;
 
 const playground = await page({ title: "dynamo-sim playground", style: read("playground.css"), body: read("body.html").replace("</footer>", (end) => licences + end), data, entry: "main.js" });

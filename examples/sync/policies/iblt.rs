@@ -9,7 +9,7 @@ use dynamo_sim::{Entry, PolicyContext, Reconciliation, Turn, fail_policy};
 const FIRST_BATCH: usize = 16;
 
 /// The side that began the exchange sends batches of symbols, until the other side stops asking for more.
-pub struct RatelessIblt {
+pub(crate) struct RatelessIblt {
     /// The factor by which each batch multiplies the number of symbols sent. A larger one saves round trips, but sends
     /// more symbols than are needed.
     growth: f64,
@@ -18,7 +18,7 @@ pub struct RatelessIblt {
 }
 
 impl RatelessIblt {
-    pub fn new(growth: f64) -> RatelessIblt {
+    pub(crate) fn new(growth: f64) -> RatelessIblt {
         if growth <= 1.0 {
             fail_policy("needs a `growth` above 1");
         }
@@ -59,7 +59,7 @@ impl Reconciliation for RatelessIblt {
 
 /// The sum of some entries. Only counts of 0 and ±1 matter, so the count may wrap.
 #[derive(Clone, Copy, Default, PartialEq)]
-pub struct Symbol {
+pub(crate) struct Symbol {
     key: u128,
     hash: u64,
     checksum: u64,
@@ -126,14 +126,14 @@ impl Source {
 
 /// Produces the symbols of a set.
 #[derive(Default)]
-pub struct Encoder {
+pub(crate) struct Encoder {
     sources: Vec<Source>,
     /// The number of symbols produced.
     length: usize,
 }
 
 impl Encoder {
-    pub fn new(entries: Vec<Entry>) -> Encoder {
+    pub(crate) fn new(entries: Vec<Entry>) -> Encoder {
         Encoder {
             sources: entries.into_iter().map(|entry| Source::new(Symbol::of(entry.key, entry.hash))).collect(),
             length: 0,
@@ -141,7 +141,7 @@ impl Encoder {
     }
 
     /// Returns the next `count` symbols.
-    pub fn extend(&mut self, count: usize) -> Vec<Symbol> {
+    pub(crate) fn extend(&mut self, count: usize) -> Vec<Symbol> {
         let start = self.length;
         self.length += count;
         let mut symbols = vec![Symbol::default(); count];
@@ -156,7 +156,7 @@ impl Encoder {
 
 /// Recovers the entries that only one side has.
 #[derive(Default)]
-pub struct Decoder {
+pub(crate) struct Decoder {
     /// The sender's symbols, less the receiver's and the recovered entries.
     remainder: Vec<Symbol>,
     /// The recovered entries. Their count is 1 if the sender has them, and -1 if the receiver does.
@@ -165,7 +165,7 @@ pub struct Decoder {
 
 impl Decoder {
     /// Takes the next symbols of both sides, and peels off every entry that is alone in a symbol.
-    pub fn add(&mut self, theirs: &[Symbol], own: &[Symbol]) {
+    pub(crate) fn add(&mut self, theirs: &[Symbol], own: &[Symbol]) {
         let mut to_visit = Vec::new();
         for (index, known) in self.recovered.extend(theirs.len()).iter().enumerate() {
             let mut symbol = theirs[index];
@@ -188,11 +188,11 @@ impl Decoder {
     }
 
     /// Whether all differences are recovered. Every entry belongs to the first symbol, so that one empties last.
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.remainder.first() == Some(&Symbol::default())
     }
 
-    pub fn keys(&self, count: i8) -> Vec<u128> {
+    pub(crate) fn keys(&self, count: i8) -> Vec<u128> {
         let entries = self.recovered.sources.iter().map(|source| source.entry).filter(|entry| entry.count == count);
         entries.map(|entry| entry.key).collect()
     }

@@ -1,12 +1,12 @@
 //! Registers the policies, and defines the two short ones.
 
-pub mod iblt;
+pub(crate) mod iblt;
 
 use std::collections::BTreeSet;
 
 use dynamo_sim::{Entry, NodeId, PeerSelection, Policies, PolicyContext, Reconciliation, Round, Turn};
 
-pub fn policies() -> Policies {
+pub(crate) fn policies() -> Policies {
     Policies::new("sync", concat!(include_str!("mod.rs"), include_str!("iblt.rs")))
         .reconciliation("iblt", |parameters| iblt::RatelessIblt::new(parameters.number("growth", 2.0)))
         .reconciliation("key_list", |_| KeyList::default())
@@ -15,7 +15,7 @@ pub fn policies() -> Policies {
 
 /// Sends all entries in one message.
 #[derive(Default)]
-pub struct KeyList {
+pub(crate) struct KeyList {
     entries: BTreeSet<Entry>,
 }
 

@@ -215,7 +215,7 @@ fn generated_paths() -> BTreeSet<String> {
 #[test]
 #[ignore = "slow"]
 fn random_scenarios_cover_every_field_not_exempted() {
-    assert_covers_schema(&generated_paths(), NOT_GENERATED, "src/scenario/generate/swarm/rare_settings.rs");
+    assert_covers_schema(&generated_paths(), NOT_GENERATED, "crates/scenario/src/generate/swarm/rare_settings.rs");
 }
 
 pub fn assert_covers_schema(generated: &BTreeSet<String>, exempt: &[(&str, &[&str])], generator: &str) {

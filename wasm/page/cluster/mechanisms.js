@@ -1,4 +1,4 @@
-// A recorded run of the ring, of gossip or of Merkle trees, as the events of src/view/playback/mechanisms.rs. Times are milliseconds.
+// A recorded run of the ring, of gossip or of Merkle trees, as the events of crates/view/src/playback/mechanisms.rs. Times are milliseconds.
 import { milliseconds } from "./scenario.js";
 
 export const REQUEST = "record_mechanisms";

@@ -5,7 +5,7 @@
 //!
 //! # Life cycle of a put
 //!
-//! Paths are relative to `src/core/`. Every message passes through `cluster/transport/delivery.rs` and
+//! Paths are relative to `crates/core/src/`. Every message passes through `cluster/transport/delivery.rs` and
 //! `cluster/transport/mod.rs`, and is dispatched in `node/dispatch.rs`.
 //!
 //! 1. `cluster/clients/mod.rs`: `send_request` sends `Put` to the node that `routing.rs` picks.

@@ -1,7 +1,7 @@
 //! The simulated cluster: protocol, network, event loop, metrics and checkers.
 //!
-//! This is a separate crate so that it is compiled once, fully optimised, while the code above it changes. The
-//! `dynamo-sim` crate re-exports all of it, and describes the layers and their rules.
+//! This crate knows nothing of scenario files, result files or text formats, and uses no operating system facilities.
+//! `docs/architecture.md` describes its layers, which are one crate because they inline into each other.
 
 pub mod check;
 pub mod cluster;

@@ -1,9 +1,6 @@
 //! Parsing and serialisation for text, quantities, tables, histories, packed numbers and trace output. This crate does
 //! not depend on scenarios.
 //!
-//! It is a separate crate so that per-row work is optimised while the code above it compiles quickly. Only the items
-//! that `dynamo-sim` re-exports are a stable API.
-//!
 //! Each kind of input has one parser: `text` decodes files, `files::sheet` locates a table's header and data, and
 //! `quantity` parses numbers with units.
 

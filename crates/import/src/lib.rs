@@ -1,6 +1,7 @@
 //! Generates a scenario from the files of a Cassandra or ScyllaDB cluster, and reports the source of each value.
 //!
-//! The `read` module parses the files. The other modules each write one part of the scenario.
+//! The `read` module parses the files. The other modules each write one part of the scenario. Nothing here
+//! simulates a run.
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 

@@ -1,6 +1,7 @@
 //! Reads and writes result files (JSON, CSV and HDR histograms).
 //!
-//! A given seed always produces the same bytes. No file contains a wall-clock time, host name or path.
+//! A given seed always produces the same bytes. No file contains a wall-clock time, host name or path. This crate
+//! does not know how results are displayed.
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 

@@ -1,4 +1,5 @@
-//! Renders results for people and CI systems, as figures, HTML pages and text. Nothing here prints.
+//! Renders results for people and CI systems, as figures, HTML pages and text, and compares two sets of results.
+//! Nothing here prints.
 //!
 //! All views of a run or a sweep are built only from its stored results, so they cannot disagree.
 

@@ -62,15 +62,6 @@ fn messy_sample_files_match_clean_file() {
 }
 
 #[test]
-fn microsecond_log_gets_notice_until_scaled() {
-    let notice = notices(SAMPLES, fixture_file("ycsb-shaped-2ms.hdr"));
-    assert_terms(&notice, &["microseconds", "YCSB", r#"{"scaled": {"by": 1000"#]);
-    let scaled = r#"{ "scaled": { "by": 1000, "of": { "samples": { "file": "data" } } } }"#;
-    let scaled = SAMPLES.replace(r#"{ "samples": { "file": "data" } }"#, scaled);
-    assert_eq!(notices(&scaled, fixture_file("ycsb-shaped-2ms.hdr")), "");
-}
-
-#[test]
 fn trace_with_dates_starts_at_first_row() {
     let at = |times: &[f64]| times.iter().map(|ms| (*ms, "a".to_string())).collect::<Vec<_>>();
     for name in ["trace-epoch.csv", "trace-iso.csv"] {
@@ -131,4 +122,22 @@ fn round_trip_table_uses_mean_column() {
     folder.run_ok("run mean-and-spread.json -o a");
     folder.write("mean-and-spread.csv", "src,dst,min,avg,max,mdev\neast,west,40,48,70,2\n");
     folder.run_ok("run mean-and-spread.json -o b");
+}
+
+#[test]
+fn ycsb_log_is_in_microseconds_whether_or_not_the_scenario_converts_it() {
+    let log = r#"{ "samples": { "file": "data" } }"#;
+    let scaled = |by: u32| format!(r#"{{ "scaled": {{ "by": {by}, "of": {log} }} }}"#);
+    for (delay, expected_ms) in [(log.to_string(), 2.0), (scaled(1_000), 2.0), (scaled(3), 6.0), (scaled(3_000), 6.0)] {
+        let scenario = format!(
+            r#"{{ "version": 2, "duration": "2s", "network": {{ "within_region": "0s" }},
+              "cluster": {{ "nodes": 1, "replication": {{ "n": 1, "r": 1, "w": 1 }}, "storage": {{ "read": {delay}, "workers": 100 }} }},
+              "clients": [ {{ "rate": "200/s", "mix": {{ "get": 1 }} }} ] }}"#
+        );
+        let dir = folder(&[("x.json", &scenario)]);
+        dir.write("data", fixture_file("ycsb-shaped-2ms.hdr"));
+        let run = dynamo_sim::Scenario::load(dir.join("x.json")).unwrap().run().unwrap();
+        let median = run.metric("get.latency.p50").unwrap();
+        assert!((median / expected_ms - 1.0).abs() < 0.2, "{delay}: {median}");
+    }
 }

@@ -53,7 +53,11 @@ pub fn read(text: &str) -> Result<SampleFile, FileErrors> {
         return Err(FileErrors::for_file("the histogram log contains no values"));
     }
     let tagged = log.histograms.into_iter().map(|(tag, histogram)| (tag.to_string(), histogram.representatives()));
-    Ok(SampleFile { sets: tagged.collect(), is_histogram_log: true, is_ycsb: text.starts_with("#[Logging for: ") })
+    Ok(SampleFile {
+        sets: tagged.collect(),
+        is_histogram_log: true,
+        is_in_microseconds: text.starts_with("#[Logging for: "),
+    })
 }
 
 /// The midpoint and count of each non-empty bucket.

@@ -62,15 +62,17 @@ pub struct SampleFile {
     pub sets: BTreeMap<String, SampleSet>,
     /// Whether the file is an HdrHistogram log, which does not state its unit.
     pub is_histogram_log: bool,
-    /// Whether the log appears to come from YCSB, which records microseconds.
-    pub is_ycsb: bool,
+    /// Whether the values are durations in microseconds, as in YCSB's logs.
+    pub is_in_microseconds: bool,
 }
 
 impl SampleFile {
     /// Reads a log or a table.
     pub fn read(text: &str, dimension: Dimension) -> Result<Parsed<SampleFile>, FileErrors> {
         if histogram_log::is_log(text) {
-            return Ok(Parsed { value: histogram_log::read(text)?, notices: Vec::new() });
+            let mut value = histogram_log::read(text)?;
+            value.is_in_microseconds &= dimension == Dimension::Time;
+            return Ok(Parsed { value, notices: Vec::new() });
         }
         let mut sheet = Sheet::parse_numeric(text, 1)?;
         sheet.skip_summaries();
@@ -115,10 +117,12 @@ impl SampleFile {
 
     /// Returns a notice if the values of a log are too small to be durations in nanoseconds.
     pub fn unit_warning(&self, values: &SampleSet) -> Option<String> {
-        let median =
-            self.is_histogram_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
+        if !self.is_histogram_log || self.is_in_microseconds {
+            return None;
+        }
+        let all = values.expanded();
+        let median = *all.get(all.len() / 2)?;
         let (unit, factor) = match median {
-            _ if self.is_ycsb => ("microseconds (YCSB's unit)", 1_000),
             ..50 => ("milliseconds", 1_000_000),
             50..100_000 => ("microseconds", 1_000),
             _ => return None,

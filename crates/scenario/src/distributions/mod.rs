@@ -16,6 +16,9 @@ use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 
+/// A scenario that scales a log in microseconds by this much or more converts the unit itself.
+const MIN_UNIT_FACTOR: f64 = 100.0;
+
 /// Quantile tables and samples loaded from data files, by file name.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct DistTables<T> {
@@ -37,7 +40,17 @@ pub(super) type DistTableRefs<'a, T> = (&'a DistTables<T>, &'a DistTables<Span>)
 pub(super) fn build_dist<T: Quantity>(
     spec: &DistSpec<T>,
     leg: Option<Leg>,
+    files: DistTableRefs<'_, T>,
+) -> Result<Dist, InputError> {
+    build_nested(spec, leg, files, 1.0)
+}
+
+/// `outer_factor` is the product of the factors of the `scaled` forms around `spec`.
+fn build_nested<T: Quantity>(
+    spec: &DistSpec<T>,
+    leg: Option<Leg>,
     files @ (tables, durations): DistTableRefs<'_, T>,
+    outer_factor: f64,
 ) -> Result<Dist, InputError> {
     // A distribution of zero width becomes a constant, because the samplers require positive widths.
     Ok(match spec {
@@ -66,7 +79,8 @@ pub(super) fn build_dist<T: Quantity>(
         }
         DistSpec::Gamma(gamma) => Dist::Gamma { shape: gamma.shape, mean: amount_f64(gamma.mean) },
         DistSpec::Mixture(parts) => {
-            let part = |part: &crate::spec::Part<T>| Ok((part.weight, build_dist(&part.of, leg, files)?));
+            let part =
+                |part: &crate::spec::Part<T>| Ok((part.weight, build_nested(&part.of, leg, files, outer_factor)?));
             Dist::Mixture(parts.iter().map(part).collect::<Result<_, InputError>>()?)
         }
         DistSpec::Quantiles(quantiles) => {
@@ -81,12 +95,21 @@ pub(super) fn build_dist<T: Quantity>(
             let file = &samples.file;
             let sample_file = tables.samples.get(file).ok_or_else(|| file_not_loaded_error(file))?;
             let values = sample_file.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
-            Dist::Samples(values.sorted())
+            let as_recorded = Dist::Samples(values.sorted());
+            if sample_file.is_in_microseconds && outer_factor < MIN_UNIT_FACTOR {
+                Dist::Scaled { by: 1_000.0, of: Box::new(as_recorded) }
+            } else {
+                as_recorded
+            }
         }
-        DistSpec::Shifted(shifted) => {
-            Dist::Shifted { by: shifted.by.amount(), of: Box::new(build_dist(&shifted.of, leg, files)?) }
-        }
-        DistSpec::Scaled(scaled) => Dist::Scaled { by: scaled.by, of: Box::new(build_dist(&scaled.of, leg, files)?) },
+        DistSpec::Shifted(shifted) => Dist::Shifted {
+            by: shifted.by.amount(),
+            of: Box::new(build_nested(&shifted.of, leg, files, outer_factor)?),
+        },
+        DistSpec::Scaled(scaled) => Dist::Scaled {
+            by: scaled.by,
+            of: Box::new(build_nested(&scaled.of, leg, files, outer_factor * scaled.by)?),
+        },
         DistSpec::Published(published) => match leg {
             Some(leg) => published_fit(published.fit, leg),
             None => {
@@ -101,7 +124,7 @@ pub(super) fn build_dist<T: Quantity>(
             let leg_spec = leg_spec.ok_or_else(|| {
                 InputError::new(format!("no delay is set for the leg {}; add that leg or `other`", leg.name()))
             })?;
-            build_dist(leg_spec, Some(leg), (durations, durations))?
+            build_nested(leg_spec, Some(leg), (durations, durations), outer_factor)?
         }
     })
 }

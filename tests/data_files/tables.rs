@@ -141,3 +141,17 @@ fn ycsb_log_is_in_microseconds_whether_or_not_the_scenario_converts_it() {
         assert!((median / expected_ms - 1.0).abs() < 0.2, "{delay}: {median}");
     }
 }
+
+#[test]
+fn point_before_three_digits_is_refused_where_it_may_group_thousands() {
+    for (scenario, table, readings) in [
+        (SAMPLES, "host;latency_us\na;850\nb;1.250\n", ["data:3:", "\"1250\"", "\"1.25\""]),
+        (TRACE, "at_ms;op;key;size_bytes\n0;put;a;1.500\n", ["data:2:", "\"1500\"", "\"1.5\""]),
+        (TRACE, "at_ms,op,key,size\n0,put,a,20\n1,put,a,1.500\n", ["data:3:", "\"1500\"", "\"1.5\""]),
+    ] {
+        assert_terms(&load_with_data(scenario, table).expect_err(table), &readings);
+    }
+    for (other, expected) in [("0.5", "[500, 1250]"), ("0,5", "[500, 1250000]")] {
+        assert!(config_debug_string(SAMPLES, format!("host;latency_us\na;{other}\nb;1.250\n")).contains(expected));
+    }
+}

@@ -214,6 +214,10 @@ impl<'a> Sheet<'a> {
                 }
             }
         }
+        // Spreadsheets write semicolons where the decimal mark is a comma, so `1.250` may well be 1250.
+        if mark == DecimalMark::Unknown && self.body.separator == Separator::Character(';') {
+            mark = DecimalMark::Mixed;
+        }
         let guess = match mark {
             DecimalMark::Point => point_example.map(|cell| (cell, "point")),
             DecimalMark::Comma => comma_example.map(|cell| (cell, "comma")),
@@ -268,7 +272,12 @@ impl QuantityColumn {
         if let Some(amount) = self.parse_plain_amount(cell) {
             return Ok(Some(amount));
         }
-        match self.dimension.parse(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
+        let mut context = self.context;
+        // Bytes have no fractions, so `1.500` of them may well be 1500.
+        if context.decimal_mark == DecimalMark::Unknown && self.counts_bytes() && !cell.contains(char::is_alphabetic) {
+            context.decimal_mark = DecimalMark::Mixed;
+        }
+        match self.dimension.parse(cell, context).map(|amount| u64::try_from(amount.floor())) {
             Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
             Ok(_) => Err(InputError::new("value is too large").got(excerpt(cell))),
             Err(_) if is_missing(cell) => Ok(None),
@@ -276,10 +285,15 @@ impl QuantityColumn {
         }
     }
 
+    fn counts_bytes(&self) -> bool {
+        self.dimension == Dimension::Size && self.context.default_unit.is_some_and(|unit| unit.floor() == 1)
+    }
+
     /// Parses a cell of digits with at most one decimal point. This fast path bypasses the full quantity parser.
     fn parse_plain_amount(&self, cell: &str) -> Option<u64> {
         let unit = u64::try_from(self.context.default_unit.filter(|unit| unit.scale == 0)?.digits).ok()?;
-        let is_point_decimal = matches!(self.context.decimal_mark, DecimalMark::Point | DecimalMark::Unknown);
+        let mark = self.context.decimal_mark;
+        let is_point_decimal = mark == DecimalMark::Point || mark == DecimalMark::Unknown && !self.counts_bytes();
         let mut digits = 0_u64;
         let mut decimals = None;
         for (index, byte) in cell.bytes().enumerate() {

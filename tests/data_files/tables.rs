@@ -155,3 +155,12 @@ fn point_before_three_digits_is_refused_where_it_may_group_thousands() {
         assert!(config_debug_string(SAMPLES, format!("host;latency_us\na;{other}\nb;1.250\n")).contains(expected));
     }
 }
+
+#[test]
+fn date_column_is_combined_with_the_time_of_day() {
+    let longer = TRACE.replace("\"1s\"", "\"5s\"");
+    for [before, after] in [["2026-05-01", "2026-05-02"], ["5/31/2026", "6/1/2026"], ["31.12.2026", "01.01.2027"]] {
+        let table = format!("date,time,op,key\n{before},23:59:59.5,put,a\n{after},00:00:00.5,get,a\n");
+        assert_eq!(operations(&longer, table), [(0.0, "a".into()), (1_000.0, "a".into())], "{before}");
+    }
+}

@@ -104,6 +104,8 @@ struct RowParser {
     /// The file's name of each column, for errors.
     names: Vec<String>,
     at: Option<QuantityColumn>,
+    /// The column of dates, if `at` holds only the time of day.
+    date: Option<usize>,
     date_order: DateOrder,
     op: usize,
     key: usize,
@@ -224,11 +226,10 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
         }
     }
     let column_indices = found.map(|columns| columns.first().copied());
-    let unused = sheet
-        .headings
-        .iter()
-        .zip(0..)
-        .filter(|(heading, index)| !heading.text.is_empty() && !column_indices.contains(&Some(*index)));
+    let date = date_column(sheet, column_indices[0]);
+    let unused = sheet.headings.iter().zip(0..).filter(|(heading, index)| {
+        !heading.text.is_empty() && !column_indices.contains(&Some(*index)) && date != Some(*index)
+    });
     let unused: Vec<String> = unused.map(|(heading, _)| excerpt(&heading.text)).collect();
     match &unused[..] {
         [] => {}
@@ -236,6 +237,18 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
         many => sheet.notices.push(format!("ignoring columns {}", many.join(", "))),
     }
     Ok(column_indices)
+}
+
+/// Returns the column of dates that goes with a column `at` of times of day.
+fn date_column(sheet: &Sheet<'_>, at: Option<usize>) -> Option<usize> {
+    let first = sheet.rows().next()?;
+    let has_date = |cell: &str| {
+        dates::parse_timestamp(&normalize_ascii(cell), DateOrder::Unknown).is_some()
+            || dates::parse_timestamp(&normalize_ascii(cell), DateOrder::MonthFirst).is_some()
+    };
+    let time = first.cell(at?);
+    let date = sheet.headings.iter().position(|heading| matches!(&*heading.name, "date" | "day"))?;
+    (time.contains(':') && !has_date(time) && has_date(first.cell(date))).then_some(date)
 }
 
 /// Creates the time column. If the heading has no unit, infers one from the magnitude of the values or the column name.
@@ -296,11 +309,14 @@ impl RowParser {
             }
             size.context.default_unit = Some(Decimal::whole(1));
         }
-        let date_order = DateOrder::infer(sheet.rows().map_while(|row| Some(row.cell(at?.index).to_string())));
+        let at_index = at.map(|at| at.index);
+        let date = date_column(sheet, at_index);
+        let date_order = DateOrder::infer(sheet.rows().map_while(|row| Some(row.cell(date.or(at_index)?).to_string())));
         let names = sheet.headings.iter().map(|heading| heading.name.clone()).collect();
         Ok(RowParser {
             names,
             at,
+            date,
             date_order,
             op,
             key,
@@ -315,6 +331,12 @@ impl RowParser {
     fn time(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
         let Some(at) = &self.at else { return Ok(0) };
         let cell = row.cell(at.index);
+        if let Some(date) = self.date {
+            let text = format!("{} {}", row.cell(date), cell);
+            let not_a_date = || Err(InputError::new("expected a date").got(excerpt(row.cell(date))));
+            let time = dates::parse_timestamp(&normalize_ascii(&text), self.date_order).unwrap_or_else(not_a_date);
+            return time.map_err(|error| error.field(&self.names[date]));
+        }
         let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         let date = if is_date(cell) { dates::parse_timestamp(&normalize_ascii(cell), self.date_order) } else { None };
         date.unwrap_or_else(|| at.parse_required_amount(row)).map_err(|error| error.field(&self.names[at.index]))

@@ -232,3 +232,13 @@ fn operation_column_is_recognized_under_any_header() {
     let text = format!("label,latency_ms\n{}", "get,1\nput,2\n".repeat(20));
     assert_eq!(points(&text), points("quantile,get_ms,put_ms\n0.5,1,2\n"));
 }
+
+#[test]
+fn percentile_column_selects_its_family() {
+    let table = "operation,count,p50_ms,p95_ms,p99_ms,send_lag_p50_ms,send_lag_p95_ms,send_lag_p99_ms\n\
+                 read,20000,1.4,2.1,3.3,0.05,0.2,0.6\n";
+    for (label, row) in [("column:p50_ms", "1.4,2.1,3.3"), ("column:send_lag_p99_ms", "0.05,0.2,0.6")] {
+        let alone = format!("operation,count,p50_ms,p95_ms,p99_ms\nread,20000,{row}\n");
+        assert_eq!(labelled_points(label, table), points(&alone), "{label}");
+    }
+}

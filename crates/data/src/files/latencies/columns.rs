@@ -265,7 +265,7 @@ impl Columns {
         let selected = name.and_then(|name| detection::find_column_by_name(&sheet.headings, name).ok());
         columns.find_quorums(sheet, selected.map(|(column, _)| column));
         let chosen = match name.or(columns.tool.and_then(LoadGenerator::latency_column)) {
-            Some(name) => detection::find_column_by_name(&sheet.headings, name).map(|column| vec![column]),
+            Some(name) => detection::find_column_family(&sheet.headings, name),
             None => columns.detect_latency_columns(sheet, &first),
         };
         let mut chosen = chosen.map_err(|error| error.on_line(sheet.line))?;

@@ -23,6 +23,9 @@ const TIMESTAMP_WORDS: &str = "timestamp stamp ts at start started begin end end
 /// Heading words that denote a numeric identifier.
 const IDENTIFIER_WORDS: &str = "index id seq unnamed key token user session shard partition node port";
 
+/// Heading words that are part of a percentile's name.
+const PERCENTILE_WORDS: &str = "p q pct percentile quantile th % median med";
+
 /// Finds a column by its full heading, or by its name without the unit.
 pub(super) fn find_column_by_name(headings: &[Heading], name: &str) -> Result<(usize, ColumnRole), InputError> {
     let similar =
@@ -42,6 +45,32 @@ pub(super) fn find_column_by_name(headings: &[Heading], name: &str) -> Result<(u
             ColumnRole { content: ColumnContent::Values, ..role }
         },
     ))
+}
+
+/// Returns the named column. For a percentile, also returns the other percentiles whose headings have the same words.
+pub(super) fn find_column_family(headings: &[Heading], name: &str) -> Result<Vec<(usize, ColumnRole)>, InputError> {
+    let named = find_column_by_name(headings, name)?;
+    let is_percentile = |role: ColumnRole| matches!(role.content, ColumnContent::Percentile(_));
+    let subject = |heading: &Heading| {
+        let mut words = split_words(&heading.text);
+        words.retain(|word| !is_one_of(word, PERCENTILE_WORDS) && !is_unit(word));
+        // Other numbers, as in `node2_p99`, tell the families apart.
+        let percentile = words.iter().rposition(|word| word.starts_with(|first: char| first.is_ascii_digit()));
+        if let Some(index) = percentile.filter(|_| !has_word(heading, "median med")) {
+            words.remove(index);
+        }
+        words
+    };
+    let mut family = vec![named];
+    for (index, heading) in headings.iter().enumerate().filter(|_| is_percentile(named.1)) {
+        let role = ColumnRole::from_heading(heading);
+        let is_new = family.iter().all(|(_, known)| *known != role);
+        if is_percentile(role) && is_new && subject(heading) == subject(&headings[named.0]) {
+            family.push((index, role));
+        }
+    }
+    family.sort_by_key(|(index, _)| *index);
+    Ok(family)
 }
 
 /// Returns whether a column rises in even steps, as elapsed time does. The last interval of a run may be shorter.

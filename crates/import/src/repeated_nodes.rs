@@ -8,8 +8,7 @@ use super::read::nodes::{NodeRow, NodeTable};
 use crate::scenario::files::pasted_text::SourceLine;
 use crate::scenario::input_error::InputError;
 
-/// Fails if two of these rows describe the same machine: they have the same host ID or, if either lacks one, the same
-/// IP address.
+/// Fails if two of these rows describe the same machine: they have the same host ID or IP address.
 pub(super) fn check<'a>(rows: impl Iterator<Item = (&'a NodeRow, &'a NodeTable)>) -> Result<(), InputError> {
     let mut by_host_id = BTreeMap::new();
     let mut by_address = BTreeMap::new();
@@ -20,8 +19,7 @@ pub(super) fn check<'a>(rows: impl Iterator<Item = (&'a NodeRow, &'a NodeTable)>
 
         let mut earlier = None;
         if is_ip && !is_placeholder(table, |row| &row.address) {
-            let same_address = by_address.insert(&row.address, (location.clone(), has_host_id));
-            earlier = same_address.filter(|(_, had_host_id)| !(has_host_id && *had_host_id)).map(|(line, _)| line);
+            earlier = by_address.insert(&row.address, location.clone());
         }
         if has_host_id {
             earlier = by_host_id.insert(&row.host_id, location.clone()).or(earlier);

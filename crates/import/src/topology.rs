@@ -133,6 +133,9 @@ impl<'a> Topology<'a> {
     /// % means a factor of 3. That holds in each data centre, or across the cluster under SimpleStrategy.
     pub(crate) fn infer_replication(&self) -> Option<(Replication, &'a SourceLine)> {
         let table = self.nodes.first()?.table;
+        if self.nodes.iter().any(|node| node.table.has_gap) {
+            return None;
+        }
         // A plain `Owns` column always adds up to 100 %, so trust a factor of 1 only if the header says `(effective)`.
         let total = self.infer_factor(None).filter(|factor| *factor > 1 || *factor == 1 && table.is_effective)?;
         let named =

@@ -136,7 +136,7 @@ fn machine_that_is_listed_twice_is_refused() {
         (nodes, nodes, None),
         (nodes, without_ids, None),
         (nodes, [("192.0.2.8", "#8"), ("192.0.2.9", "#2")], None),
-        (nodes, [("192.0.2.1", "#3"), ("192.0.2.2", "#4")], Some(4)),
+        (nodes, [("192.0.2.1", "#3"), ("192.0.2.2", "#4")], None),
         (redacted, redacted, Some(4)),
         (placeholders, placeholders, Some(4)),
     ] {
@@ -160,4 +160,15 @@ fn tail_of_scylladb_extends_beyond_the_maximum_of_its_sample() {
     let points = dir.json("c.json")["cluster"]["storage"]["read"]["quantiles"]["points"].take();
     // The tail falls from 1/100 to 1/257 over 1 ms, and so to 1/1000 after another ln(1000/257) / ln(2.57) = 1.439 ms.
     assert_eq!([&points[3], &points[5]], [&json!([0.996, "3ms"]), &json!([0.999, "4.439ms"])]);
+}
+
+#[test]
+fn shares_of_a_table_with_missing_rows_do_not_give_the_replication_factor() {
+    let rows: String = (1..=4).map(|host| format!("UN 192.0.2.{host} 600 GiB 16 25.0% id r1\n")).collect();
+    let table = format!("Datacenter: a\n-- Address Load Tokens Owns (effective) Host ID Rack\n{rows}");
+    for (text, replicas, is_assumed) in [(table.clone(), 1, false), (table + "...\n", 3, true)] {
+        let import = import(&[&text]);
+        assert_eq!(config(import.scenario_json(), &[], 1).ring.replicas, replicas);
+        assert_eq!(import.assumed().iter().any(|finding| finding.subject == "copies"), is_assumed);
+    }
 }

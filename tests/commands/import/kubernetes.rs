@@ -52,3 +52,18 @@ fn scylla_args_are_imported_as_settings() {
     }
     assert!(finding_text(import(&[&spaced]).not_simulated(), "scyllaArgs").starts_with("only"));
 }
+
+#[test]
+fn clusters_of_one_name_in_two_namespaces_merge_only_if_seeds_link_them() {
+    let node_count = |text: &str| cluster(&[text])["nodes"].as_array().unwrap().len();
+    assert_eq!(node_count(&fixture("k8ssandra-two-namespaces.yaml")), 6);
+
+    let scylla = |namespace: &str, members: u32, seeds: &str| {
+        format!(
+            "kind: ScyllaCluster\nmetadata: {{ name: orders, namespace: {namespace} }}\nspec:\n  externalSeeds: [{seeds}]\n  \
+             datacenter: {{ name: {namespace}, racks: [{{ name: a, members: {members} }}] }}\n---\n"
+        )
+    };
+    assert_eq!(node_count(&(scylla("east", 4, "") + &scylla("west", 3, ""))), 4);
+    assert_eq!(node_count(&(scylla("east", 4, "") + &scylla("west", 3, "192.0.2.1"))), 7);
+}

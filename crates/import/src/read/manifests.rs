@@ -51,6 +51,27 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
     Ok(())
 }
 
+/// Returns whether two objects with the same cluster name belong together. Nodes find their seeds within a namespace,
+/// unless a manifest lists others.
+fn can_share_cluster(first: &Node, other: &Node) -> bool {
+    let links = ["spec/externalSeeds", "spec/additionalSeeds", "spec/cassandra/additionalSeeds"];
+    let is_linked =
+        |object: &Node| links.iter().any(|path| object.get(path).is_some_and(|seeds| !seeds.items().is_empty()));
+    !are_different(namespace(first), namespace(other)) || is_linked(first) || is_linked(other)
+}
+
+/// Returns the namespace of the object or, if K8ssandra's operator created it, of its cluster.
+fn namespace(object: &Node) -> Option<&str> {
+    let mut labels = object.get("metadata/labels").into_iter().flat_map(Node::entries);
+    let owner = labels.find(|label| label.key == "k8ssandra.io/cluster-namespace");
+    owner.and_then(|label| label.node.as_text()).or(object.text_at("metadata/namespace"))
+}
+
+/// A manifest without a namespace may be applied to any.
+fn are_different(namespace: Option<&str>, other: Option<&str>) -> bool {
+    namespace.zip(other).is_some_and(|(namespace, other)| namespace != other)
+}
+
 struct ManifestReader<'a> {
     contents: &'a mut Contents,
     locate: &'a dyn Fn(usize) -> SourceLine,
@@ -62,13 +83,18 @@ impl ManifestReader<'_> {
     /// Reads the documents, and returns whether they describe a cluster. Other YAML may still hold settings.
     fn read_documents(&mut self, documents: &[&Node]) -> Result<bool, InputError> {
         let mut name = None;
+        let mut first = None;
+        let mut namespaces = Vec::new();
         for &document in documents {
             let kind = document.text_at("kind").unwrap_or("");
             let cluster_name = document.text_at("spec/clusterName").or(document.text_at("metadata/name"));
             let has_shape = ["spec/cassandra/datacenters", "spec/datacenter/racks", "cassandra/datacenters"]
                 .iter()
                 .any(|path| document.get(path).is_some());
-            if KINDS.contains(&kind) && *name.get_or_insert((kind, cluster_name)) != (kind, cluster_name) {
+            if KINDS.contains(&kind)
+                && (*name.get_or_insert((kind, cluster_name)) != (kind, cluster_name)
+                    || !can_share_cluster(first.get_or_insert(document), document))
+            {
                 self.report_not_simulated("other cluster", "only the first cluster in the file is simulated", document);
             } else if kind == "K8ssandraCluster" {
                 let cluster = self.required(document, "spec/cassandra")?;
@@ -81,6 +107,7 @@ impl ManifestReader<'_> {
                 let data_centre = self.required(document, "spec/datacenter")?;
                 self.read_scylla(data_centre, Some(self.required(data_centre, "name")?), document.get("spec/version"))?;
                 self.read_scylla_arguments(document.get("spec/scyllaArgs"))?;
+                namespaces.push(namespace(document));
             } else if kind.is_empty() && document.get("racks").is_some() {
                 name = Some((kind, cluster_name));
                 self.read_scylla(document, document.get("datacenter"), document.get("scyllaImage/tag"))?;
@@ -92,7 +119,10 @@ impl ManifestReader<'_> {
             }
         }
         if name.is_some() {
-            documents.iter().try_for_each(|document| self.read_config_map(document))?;
+            let is_visible = |map: &Node| namespaces.iter().any(|own| !are_different(*own, namespace(map)));
+            for document in documents {
+                self.read_config_map(document, namespaces.is_empty() || is_visible(document))?;
+            }
         }
         Ok(name.is_some())
     }
@@ -218,10 +248,11 @@ impl ManifestReader<'_> {
     }
 
     /// Reads the settings of a ConfigMap that the cluster refers to.
-    fn read_config_map(&mut self, document: &Node) -> Result<(), InputError> {
-        let is_wanted = document
-            .text_at("metadata/name")
-            .is_some_and(|name| self.config_map_names.iter().any(|wanted| wanted == name));
+    fn read_config_map(&mut self, document: &Node, is_in_namespace: bool) -> Result<(), InputError> {
+        let is_wanted = is_in_namespace
+            && document
+                .text_at("metadata/name")
+                .is_some_and(|name| self.config_map_names.iter().any(|wanted| wanted == name));
         for Entry { key, line, node } in
             document.entries().iter().flat_map(|entry| entry.node.entries()).chain(document.entries())
         {

@@ -9,3 +9,4 @@ scripts/lint.sh
 RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --quiet
 cargo rustc --quiet --profile check -p dynamo-sim --lib --no-default-features -- -D warnings
 cargo test
+cargo test --workspace --exclude dynamo-sim-python --exclude dynamo-sim-wasm --lib

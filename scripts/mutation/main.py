@@ -80,7 +80,8 @@ def build(sample: dict[int, Site]) -> dict[str, str]:
     environment = {**os.environ, "CARGO_TARGET_DIR": str(WORK.resolve() / "target")}
     while True:
         copy_tree(sample)
-        command = ["cargo", "test", "--no-run", "--lib", "--test", "suite", "--quiet", "--message-format", "json"]
+        targets = ["-p", "dynamo-sim", "-p", "dynamo-sim-core", "--lib", "--test", "suite"]
+        command = ["cargo", "test", "--no-run", *targets, "--quiet", "--message-format", "json"]
         done = subprocess.run(command, cwd=TREE, env=environment, stdout=subprocess.PIPE, text=True, check=False)
         records = [json.loads(line) for line in done.stdout.splitlines()]
         if done.returncode == 0:

@@ -1,7 +1,7 @@
 //! The public API, re-exported from the crate root. The command line and the Python and WebAssembly bindings use only
 //! this layer.
 //!
-//! A command delegates to lower modules named after it, such as `campaign::check`, and to those listed here:
+//! A command delegates to lower modules named after it, such as `search::check`, and to those listed here:
 //!
 //! - `run`: `campaign::runs`, `results::single_run`.
 //! - `--out`, `--force`: `results::folders`, `api::files::overwrite_guard`.
@@ -17,11 +17,11 @@
 //!   region, and `results::cases` builds the table.
 //! - The output of `run`, `sweep` and `choose`: `view::terminal`; `view::topics` summarises each mechanism.
 //! - Warnings, guarantees, `compare`: `scenario::analysis::effects`.
-//! - `check`: `scenario::generate::swarm` samples configurations, `campaign::check` aggregates the runs, and
+//! - `check`: `scenario::generate::swarm` samples configurations, `search::check` aggregates the runs, and
 //!   `view::check` displays them. `check::properties` and `check::assumptions` define properties and preconditions.
 //! - `replay`: `api::results::stored_scenario` restores a stored scenario, and `api::results::reproduction` repeats all
 //!   its runs.
-//! - `check --exhaustive`, explanations: `campaign::exhaustive` searches, and `view::exhaustive` displays the result.
+//! - `check --exhaustive`, explanations: `search::exhaustive` searches, and `view::exhaustive` displays the result.
 //!   `trace::explain` finds out why a write is missing.
 
 mod check;

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use serde_json::{Value as Json, json};
+use serde_json::{Value as Json, to_writer};
 
 use super::filter::Kind;
 use crate::kernel::time::SimTime;
@@ -71,17 +71,32 @@ impl Line {
                 [(&self.actor, widths.actor), (self.op.as_deref().unwrap_or(""), widths.op)],
                 &self.text,
             ),
-            Style::Json => {
-                let leading_fields = [
-                    ("at_ms", json!(self.at.as_ms())),
-                    ("kind", json!(self.kind.name())),
-                    ("event", json!(self.event)),
-                ];
-                // For a fault, `self.op` holds the step's name. JSON already has that in the `step` field.
-                let op = if self.kind == Kind::Faults { None } else { self.op.map(|op| ("op", json!(op))) };
-                let trailing_fields = op.into_iter().chain([("text", json!(self.text))]);
-                leading_fields.into_iter().chain(self.fields).chain(trailing_fields).collect::<Json>().to_string()
-            }
+            Style::Json => self.to_json().expect("writing to memory cannot fail"),
         }
+    }
+
+    /// Writes the fields straight into the line, which is several times as fast as building a JSON object first. Their
+    /// names are distinct and need no escapes.
+    fn to_json(&self) -> serde_json::Result<String> {
+        fn start_field<'a>(line: &'a mut Vec<u8>, name: &str) -> &'a mut Vec<u8> {
+            for part in [if line.is_empty() { "{\"" } else { ",\"" }, name, "\":"] {
+                line.extend_from_slice(part.as_bytes());
+            }
+            line
+        }
+        let mut line = Vec::with_capacity(256 + self.text.len());
+        to_writer(start_field(&mut line, "at_ms"), &self.at.as_ms())?;
+        to_writer(start_field(&mut line, "kind"), self.kind.name())?;
+        to_writer(start_field(&mut line, "event"), self.event)?;
+        for (name, value) in &self.fields {
+            to_writer(start_field(&mut line, name), value)?;
+        }
+        // For a fault, `self.op` holds the step's name. JSON already has that in the `step` field.
+        if let Some(op) = self.op.as_deref().filter(|_| self.kind != Kind::Faults) {
+            to_writer(start_field(&mut line, "op"), op)?;
+        }
+        to_writer(start_field(&mut line, "text"), self.text.as_str())?;
+        line.push(b'}');
+        Ok(String::from_utf8(line).expect("JSON is UTF-8"))
     }
 }

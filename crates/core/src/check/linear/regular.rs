@@ -53,26 +53,27 @@ pub fn is_regular(initial: Option<i64>, history: &[Operation<RegisterCall>]) -> 
             order.add_edge(barriers[count_returned_before(write.invoked) - 1], nodes[write_index], ());
         }
     }
+    // For each write, the most writes that had completed when one of its reads began. Its earlier reads add nothing.
+    let mut completed_counts = vec![0; writes.len()];
     for (value, read) in reads {
         let Ok(write_index) = writes.binary_search_by_key(&value, |(value, _)| *value) else { return Some(false) };
         if writes[write_index].1.is_some_and(|write| read.is_before(write)) {
             return Some(false);
         }
-        // Order all previously completed writes before the write that was read, except that write itself.
-        let completed = count_returned_before(read.invoked);
-        let position = by_return[..completed].iter().position(|&write| write == write_index);
-        match position {
-            None => {
-                order.add_edge(barriers[completed - 1], nodes[write_index], ());
+        completed_counts[write_index] = count_returned_before(read.invoked).max(completed_counts[write_index]);
+    }
+    // Order those writes before the write that was read, except that write itself.
+    for (position, &write_index) in by_return.iter().enumerate() {
+        let completed = completed_counts[write_index];
+        if let Some(last) = completed.min(position).checked_sub(1) {
+            order.add_edge(barriers[last], nodes[write_index], ());
+        }
+        for &later in by_return.get(position + 1..completed).unwrap_or_default() {
+            // Stopping at this cycle leaves only edges between overlapping writes.
+            if writes[later].1.is_some_and(|write| returned_before(write_index, write.invoked)) {
+                return Some(false);
             }
-            Some(position) => {
-                if position > 0 {
-                    order.add_edge(barriers[position - 1], nodes[write_index], ());
-                }
-                for &write in &by_return[position + 1..completed] {
-                    order.add_edge(nodes[write], nodes[write_index], ());
-                }
-            }
+            order.add_edge(nodes[later], nodes[write_index], ());
         }
     }
     Some(toposort(&order, None).is_ok())

@@ -1,5 +1,7 @@
 //! Describes the simulated cluster, load and faults in words. For a sweep, it covers only what all settings share.
 
+use std::collections::BTreeSet;
+
 use super::overrides;
 use super::random_faults::{describe_random_faults, has_random_faults};
 use super::summary::{SingleRunSummary, SweepSummary};
@@ -71,10 +73,11 @@ impl Setup {
             worker.into(),
             join_non_empty([load, duration]),
         ];
-        let mut steps = describe_steps(first);
-        let others: Vec<_> =
-            specs.iter().filter(|spec| spec.script != first.script).map(|spec| describe_steps(spec)).collect();
-        steps.retain(|sentence| others.iter().all(|other| other.contains(sentence)));
+        let mut steps = step_descriptions::describe_steps(first);
+        for other in specs.iter().filter(|spec| spec.script != first.script) {
+            let sentences = BTreeSet::from_iter(step_descriptions::describe_steps(other));
+            steps.retain(|sentence| sentences.contains(sentence));
+        }
         let has_several_faults = specs.iter().any(|spec| has_several_faults(spec));
         let names = specs.iter().flat_map(|spec| &spec.script).filter(|step| step.action.disturbs());
         let names: Vec<_> = names.map(step_descriptions::phase_name).collect();
@@ -103,10 +106,6 @@ impl Setup {
 
 fn join_non_empty<const N: usize>(parts: [String; N]) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
-}
-
-fn describe_steps(spec: &Spec) -> Vec<String> {
-    spec.script.iter().filter_map(|step| step_descriptions::describe_step(step, spec)).collect()
 }
 
 fn has_several_faults(spec: &Spec) -> bool {

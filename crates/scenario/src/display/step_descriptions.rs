@@ -9,9 +9,14 @@ use crate::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selec
 /// The maximum number of selector terms listed in a description.
 const MAX_LISTED_TERMS: usize = 6;
 
-/// Returns a sentence such as `n2 is down from 10 s to 70 s`, or `None` for a client operation, `inspect` or `run`.
-pub fn describe_step(step: &Step, spec: &Spec) -> Option<String> {
+/// Returns a sentence such as `n2 is down from 10 s to 70 s` for each step, except client operations, `inspect` and
+/// `run`.
+pub fn describe_steps(spec: &Spec) -> Vec<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
+    spec.script.iter().filter_map(|step| describe_step(step, spec, has_restarts)).collect()
+}
+
+fn describe_step(step: &Step, spec: &Spec, has_restarts: bool) -> Option<String> {
     let (description, suffix) = match &step.action {
         Action::Crash(crash) => describe_crash(crash, step.for_.is_none() && has_restarts, spec),
         Action::Wipe(wipe) => (describe_wipe(wipe), " (without going down)".into()),

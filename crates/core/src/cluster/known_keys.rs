@@ -8,6 +8,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::kernel::ids::{GroupId, KeyId, NodeId};
+use crate::kernel::name_set::NameSet;
 use crate::kernel::weights::{KeyWeights, Stratum};
 
 /// How the position of a key on the ring is determined.
@@ -43,8 +44,7 @@ pub enum InitialValue {
 pub struct KnownKeys {
     /// The ranges of numbered keys, as (name prefix, id of the first key, number of keys).
     numbered_ranges: Vec<(String, u32, u32)>,
-    named: Vec<String>,
-    ids_by_name: BTreeMap<String, KeyId>,
+    named: NameSet,
     /// The ring positions that the scenario sets explicitly. All other keys lie at the hash of their name.
     positions: BTreeMap<KeyId, KeyPosition>,
     values: Vec<InitialValue>,
@@ -85,7 +85,7 @@ impl KnownKeys {
             let (prefix, first, _) = &self.numbered_ranges[next_range - 1];
             out.push_str(prefix);
             write!(out, "{}", key.0 - first + 1)
-        } else if let Some(named) = self.named.get((key.0 - self.numbered_count()) as usize) {
+        } else if let Some(named) = self.named.get(key.0 - self.numbered_count()) {
             out.write_str(named)
         } else {
             write!(out, "new-{:08x}", key.0)
@@ -95,11 +95,14 @@ impl KnownKeys {
 
     /// Looks up the id of the key with this name.
     pub fn id(&self, name: &str) -> Option<KeyId> {
-        let numbered = self.numbered_ranges.iter().find_map(|(prefix, first, count)| {
+        self.numbered_id(name).or_else(|| Some(KeyId(self.numbered_count() + self.named.index_of(name)?)))
+    }
+
+    fn numbered_id(&self, name: &str) -> Option<KeyId> {
+        self.numbered_ranges.iter().find_map(|(prefix, first, count)| {
             let number = parse_key_number(prefix, *count, name)?;
             Some(KeyId(first + number - 1))
-        });
-        numbered.or_else(|| self.ids_by_name.get(name).copied())
+        })
     }
 
     /// Returns how the ring position of a key is determined.
@@ -149,13 +152,7 @@ impl KnownKeys {
 
     /// Returns the id of the key with this name, and adds the key if it is new.
     pub fn enter(&mut self, name: &str) -> KeyId {
-        if let Some(key) = self.id(name) {
-            return key;
-        }
-        let key = KeyId(self.count());
-        self.named.push(name.to_string());
-        self.ids_by_name.insert(name.to_string(), key);
-        key
+        self.numbered_id(name).unwrap_or_else(|| KeyId(self.numbered_count() + self.named.insert(name)))
     }
 
     /// Marks the keys as a sample of a larger key space. `strata` cover the numbered keys, and every other key
@@ -183,9 +180,14 @@ impl KnownKeys {
     /// Sets the initial value of each of the `keys` that has none yet.
     pub fn preload(&mut self, keys: impl IntoIterator<Item = KeyId>, value: InitialValue) {
         self.values.push(value);
-        for key in keys {
-            self.assign_last_value(key.0..key.0 + 1);
+        let mut consecutive = 0..0;
+        for KeyId(key) in keys {
+            if key != consecutive.end {
+                self.assign_last_value(std::mem::replace(&mut consecutive, key..key));
+            }
+            consecutive.end += 1;
         }
+        self.assign_last_value(consecutive);
     }
 
     /// Sets the initial value of `count` consecutive keys, starting at `first`. Existing initial values are kept.

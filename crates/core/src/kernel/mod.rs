@@ -12,6 +12,7 @@ pub(crate) mod key_map;
 pub mod map;
 pub mod math;
 pub mod mutant;
+pub mod name_set;
 pub(crate) mod prefetch;
 pub mod queue;
 pub mod rng;

@@ -11,7 +11,7 @@ use super::trace_timing::TraceTiming;
 use super::{FileErrors, Parsed, whole_seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
-use crate::kernel::map::Map;
+use crate::kernel::name_set::NameSet;
 use crate::kernel::time::Span;
 use crate::quantity::{self, DecimalMark, Dimension, ParsedUnit, QuantityError, normalize_ascii};
 use crate::suggestions::spelling_hint;
@@ -26,7 +26,7 @@ pub struct Trace {
     /// The operations, shared by all runs.
     pub rows: Arc<Vec<TraceRow>>,
     /// The key names in order of first appearance. Rows refer to them by index.
-    pub keys: Vec<String>,
+    pub keys: Arc<NameSet>,
     /// The number of distinct clients; `None` without a column `client`.
     pub clients: Option<u32>,
     /// Whether the times seem to be truncated to seconds.
@@ -112,8 +112,8 @@ struct RowParser {
     size: Option<QuantityColumn>,
     client: Option<usize>,
     op_count: Option<usize>,
-    keys: NameInterner,
-    clients: NameInterner,
+    keys: NameSet,
+    clients: NameSet,
 }
 
 impl Trace {
@@ -155,8 +155,8 @@ impl Trace {
             comment_like_line.map(|line| format!("line {line} looks like a comment, but is treated as an operation")),
         );
         rows.shrink_to_fit();
-        let keys = parser.keys.names;
-        let clients = parser.client.map(|_| parser.clients.names.len() as u32);
+        let keys = Arc::new(parser.keys);
+        let clients = parser.client.map(|_| parser.clients.len() as u32);
         let has_times = parser.at.is_some();
         let has_truncated_times = has_times && whole_seconds::has_truncated_times(&rows);
         let trace =
@@ -323,8 +323,8 @@ impl RowParser {
             size,
             client,
             op_count,
-            keys: NameInterner::default(),
-            clients: NameInterner::default(),
+            keys: NameSet::default(),
+            clients: NameSet::default(),
         })
     }
 
@@ -360,8 +360,8 @@ impl RowParser {
             }
         }
         let repeats = self.op_count.map_or(Ok(1), |column| operation_count(row.cell(column)))?;
-        let key = self.keys.intern(&decode_key_cell(row.cell(self.key)));
-        let client = self.client.map(|client| self.clients.intern(row.cell(client)));
+        let key = self.keys.insert(&decode_key_cell(row.cell(self.key)));
+        let client = self.client.map(|client| self.clients.insert(row.cell(client)));
         Ok((TraceRow { at, key, client, size, operation }, repeats))
     }
 }
@@ -369,28 +369,6 @@ impl RowParser {
 fn operation_count(cell: &str) -> Result<usize, InputError> {
     let error = || InputError::new("invalid count").field("op_count").got(excerpt(cell)).allowed("a positive integer");
     quantity::parse_unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
-}
-
-/// Assigns numbers to names in order of first appearance.
-#[derive(Default)]
-struct NameInterner {
-    names: Vec<String>,
-    ids: Map<String, u32>,
-    /// A reusable buffer for lookups in the map, which saves an allocation for each row.
-    lookup_buffer: String,
-}
-
-impl NameInterner {
-    fn intern(&mut self, name: &str) -> u32 {
-        name.clone_into(&mut self.lookup_buffer);
-        if let Some(id) = self.ids.get(&self.lookup_buffer) {
-            return *id;
-        }
-        let id = self.names.len() as u32;
-        self.names.push(name.into());
-        self.ids.insert(name.into(), id);
-        id
-    }
 }
 
 #[cfg(test)]
@@ -414,8 +392,8 @@ mod tests {
         ] {
             let trace = Trace::read(text).unwrap_or_else(|errors| panic!("{text}: {errors:?}")).value;
             assert_eq!(
-                (&trace.rows[..], trace.keys, trace.clients),
-                (&rows[..], vec!["a".into(), "b".into()], None),
+                (&trace.rows[..], Vec::from_iter(trace.keys.iter()), trace.clients),
+                (&rows[..], vec!["a", "b"], None),
                 "{text}"
             );
         }
@@ -431,7 +409,7 @@ mod tests {
             row(1_000, OperationKind::Put, 1, Some(1_024), Some(1)),
             row(10_000, OperationKind::Put, 0, Some(7), Some(0)),
         ];
-        assert_eq!((&trace.rows[..], trace.clients, &trace.keys[1][..]), (&rows[..], Some(2), "b,c"));
+        assert_eq!((&trace.rows[..], trace.clients, trace.keys.get(1)), (&rows[..], Some(2), Some("b,c")));
         assert_eq!(
             notices,
             ["ignoring column \"host\"", "line 3 looks like a comment, but is treated as an operation"]

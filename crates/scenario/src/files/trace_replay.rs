@@ -27,7 +27,7 @@ pub(super) fn summarize(trace: &Trace) -> TraceContents {
             OperationKind::WriteThenRead => &mut operations.write_then_read,
         } += 1.0;
     }
-    let keys = if trace.keys.len() <= MAX_LISTED_KEYS { Some(trace.keys.clone()) } else { None };
+    let keys = (trace.keys.len() <= MAX_LISTED_KEYS).then(|| trace.keys.iter().map(String::from).collect());
     TraceContents { rows: trace.rows.len(), operations, has_client_ids: trace.clients.is_some(), keys }
 }
 

@@ -13,7 +13,7 @@
 //! | the state is not part of a search configuration (`search`) | etcd logs, key-value logs, small histories |
 //! | a failed compare-and-set is ignored (`etcd::outcome`) | failed compare-and-set only: the etcd logs miss it |
 //! | a failed operation may have taken effect (`jepsen`) | reading a failed write |
-//! | keys are mixed up (`by_key`) | key-value logs |
+//! | keys are mixed up (`judge::keys`) | key-value logs |
 //! | any operation that keeps the state is linearized at once (`Model::observes`) | small histories |
 
 use std::collections::BTreeMap;

@@ -153,8 +153,10 @@ impl HistoryBuilder {
         }
         let constrains_history =
             |record: &OperationRecord| record.operation.returned.is_some() || !record.operation.input.is_read();
-        let (operations, mut void): (Vec<_>, Vec<_>) =
-            self.operations.into_iter().flatten().partition(constrains_history);
+        // Both steps reuse the memory of the list, which may hold millions of records.
+        #[expect(clippy::filter_map_identity, reason = "`flatten` would collect into a second list")]
+        let mut operations: Vec<_> = self.operations.into_iter().filter_map(|record| record).collect();
+        let mut void: Vec<_> = operations.extract_if(.., |record| !constrains_history(record)).collect();
         void.extend(self.void);
         History { object, operations, void, notices, texts: Vec::new() }
     }

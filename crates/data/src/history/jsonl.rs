@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 
 use super::export::header;
 use super::{Call, Effect, Failure, FieldError, History, Object, OperationRecord, Problems, is_remark};
@@ -26,6 +26,9 @@ const RENUMBERING_NOTICE: &str = "this version 1 file numbers sessions from 0, b
 
 const TIMEOUT: &str = "timeout";
 const FAILURES: [&str; 4] = [TIMEOUT, "too_few_replicas", "no_coordinator", "refused"];
+
+/// The fields of an event. There are so few that comparing their names is faster than hashing them.
+type Event = BTreeMap<String, Json>;
 
 /// The position of an event in the file and in time.
 #[derive(Clone, Copy)]
@@ -110,9 +113,9 @@ pub(crate) fn parse(text: &str, problems: &mut Problems) -> History {
 }
 
 /// Parses the JSON object at the start of `text`, and returns it with its length in bytes.
-fn first_event(text: &str) -> Result<(Map<String, Json>, usize), InputError> {
+fn first_event(text: &str) -> Result<(Event, usize), InputError> {
     let bytes = &text.as_bytes()[..text.len().min(MAX_EVENT_BYTES)];
-    let mut objects = serde_json::Deserializer::from_slice(bytes).into_iter::<Map<String, Json>>();
+    let mut objects = serde_json::Deserializer::from_slice(bytes).into_iter::<Event>();
     match objects.next() {
         Some(Ok(mut event)) => {
             // A data frame exports every field in every row, and uses floats for columns with missing values.
@@ -147,7 +150,8 @@ struct Reader {
     object: Option<Object>,
     counts_sessions_from_zero: bool,
     has_renumbered: bool,
-    pending: BTreeMap<u64, PendingOperation>,
+    /// The operations by number. Ascending numbers leave the nodes of the map half empty, so they hold only pointers.
+    pending: BTreeMap<u64, Box<PendingOperation>>,
     /// The initial values of keys, as line, key, write number and instant.
     initial_values: Vec<(u32, String, i64, u64)>,
     /// The line that created each sibling, by the sibling's number.
@@ -157,7 +161,7 @@ struct Reader {
 }
 
 impl Reader {
-    fn event(&mut self, line: u32, event: &Map<String, Json>) -> Result<(), FieldError> {
+    fn event(&mut self, line: u32, event: &Event) -> Result<(), FieldError> {
         if event.contains_key("format") {
             return self.header(event);
         }
@@ -186,7 +190,7 @@ impl Reader {
                         "`first` sets an initial value, but keys in a `text` history always start empty".into(),
                     ));
                 }
-                let write = integer(event, "write")?.ok_or(("write", "must be a number".to_string()))?;
+                let write = integer(event, "write")?.ok_or_else(|| ("write", "must be a number".to_string()))?;
                 self.register_sibling(line, write, object)?;
                 self.initial_values.push((line, text(event, "key")?.to_string(), write, self.instant));
                 Ok(())
@@ -223,7 +227,7 @@ impl Reader {
         }
     }
 
-    fn header(&mut self, event: &Map<String, Json>) -> Result<(), FieldError> {
+    fn header(&mut self, event: &Event) -> Result<(), FieldError> {
         if event["format"] != FORMAT {
             return Err(("format", format!("expected `{FORMAT}`")));
         }
@@ -232,7 +236,7 @@ impl Reader {
         };
         self.counts_sessions_from_zero = version == 1;
         let object = Object::from_name(text(event, "object")?);
-        self.object = Some(object.ok_or(("object", "expected `register`, `text` or `siblings`".to_string()))?);
+        self.object = Some(object.ok_or_else(|| ("object", "expected `register`, `text` or `siblings`".to_string()))?);
         Ok(())
     }
 
@@ -248,12 +252,13 @@ impl Reader {
         }
     }
 
-    fn operation(&mut self, event: &Map<String, Json>) -> Result<&mut PendingOperation, FieldError> {
+    fn operation(&mut self, event: &Event) -> Result<&mut PendingOperation, FieldError> {
         let number = unsigned(event, "op")?;
-        self.pending.get_mut(&number).ok_or(("op", format!("operation {number} has not been invoked")))
+        let pending = self.pending.get_mut(&number).map(|pending| &mut **pending);
+        pending.ok_or_else(|| ("op", format!("operation {number} has not been invoked")))
     }
 
-    fn invoke(&mut self, at: EventPosition, event: &Map<String, Json>, object: Object) -> Result<(), FieldError> {
+    fn invoke(&mut self, at: EventPosition, event: &Event, object: Object) -> Result<(), FieldError> {
         let number = unsigned(event, "op")?;
         let kind = match (text(event, "kind")?, object) {
             ("get", _) => OperationKind::Get,
@@ -279,7 +284,8 @@ impl Reader {
         if let Some(previous) = self.pending.get(&number) {
             return Err(("op", format!("operation {number} was already invoked on line {}", previous.at.line)));
         }
-        self.pending.insert(number, PendingOperation { at, client, key, kind, writes: Vec::new(), returned: None });
+        let pending = PendingOperation { at, client, key, kind, writes: Vec::new(), returned: None };
+        self.pending.insert(number, Box::new(pending));
         Ok(())
     }
 
@@ -295,7 +301,7 @@ impl Reader {
         }
     }
 
-    fn complete(&mut self, at: EventPosition, event: &Map<String, Json>, object: Object) -> Result<(), FieldError> {
+    fn complete(&mut self, at: EventPosition, event: &Event, object: Object) -> Result<(), FieldError> {
         let outcome = text(event, "outcome")?;
         let pending = self.operation(event)?;
         if let Some((previous, _)) = &pending.returned {
@@ -304,7 +310,8 @@ impl Reader {
         let response = match (outcome, &pending.kind) {
             ("ok", OperationKind::Get) if object == Object::Text => Response::Text(text(event, "text")?.to_string()),
             ("ok", OperationKind::Get) => {
-                let values = event.get("values").ok_or(("values", "required for a successful get".to_string()))?;
+                let values =
+                    event.get("values").ok_or_else(|| ("values", "required for a successful get".to_string()))?;
                 let values = integers(values, "values")?;
                 if object == Object::Siblings {
                     numbers(values.clone(), "values")?;
@@ -355,8 +362,9 @@ impl Reader {
         let deleted: BTreeSet<i64> =
             deletes.flat_map(|pending| pending.writes.iter().filter_map(|write| write.id)).collect();
         let mut unused = self.largest_number();
-        let mut operations = Vec::new();
-        let mut void = Vec::new();
+        let void_count = self.pending.values().filter(|pending| pending.is_void()).count();
+        let mut operations = Vec::with_capacity(self.initial_values.len() + self.pending.len() - void_count);
+        let mut void = Vec::with_capacity(void_count);
         for (line, key, write, instant) in self.initial_values {
             let call = match object {
                 Object::Siblings => {
@@ -380,7 +388,8 @@ impl Reader {
                 pending.push_records(object, &deleted, &mut operations, problems);
             }
         }
-        operations.sort_by_key(|record| record.operation.invoked);
+        // This sorts in place, whereas `sort_by_key` would allocate room for half of the records.
+        operations.sort_by_cached_key(|record| record.operation.invoked);
         let notices = self.has_renumbered.then(|| RENUMBERING_NOTICE.to_string()).into_iter().collect();
         History { object, operations, void, notices, texts: Vec::new() }
     }
@@ -497,7 +506,7 @@ impl PendingOperation {
     }
 }
 
-fn text<'a>(event: &'a Map<String, Json>, field: &'static str) -> Result<&'a str, FieldError> {
+fn text<'a>(event: &'a Event, field: &'static str) -> Result<&'a str, FieldError> {
     match event.get(field) {
         Some(Json::String(text)) => Ok(text),
         Some(other) => Err((field, format!("expected a string, got `{other}`"))),
@@ -505,17 +514,17 @@ fn text<'a>(event: &'a Map<String, Json>, field: &'static str) -> Result<&'a str
     }
 }
 
-fn unsigned(event: &Map<String, Json>, field: &'static str) -> Result<u64, FieldError> {
-    let value = event.get(field).ok_or((field, "missing field".to_string()))?;
-    value.as_u64().ok_or((field, format!("expected a non-negative integer, got `{value}`")))
+fn unsigned(event: &Event, field: &'static str) -> Result<u64, FieldError> {
+    let value = event.get(field).ok_or_else(|| (field, "missing field".to_string()))?;
+    value.as_u64().ok_or_else(|| (field, format!("expected a non-negative integer, got `{value}`")))
 }
 
 /// Reads an integer field. Returns `None` for null.
-fn integer(event: &Map<String, Json>, field: &'static str) -> Result<Option<i64>, FieldError> {
+fn integer(event: &Event, field: &'static str) -> Result<Option<i64>, FieldError> {
     match event.get(field) {
         None => Err((field, "missing field".into())),
         Some(Json::Null) => Ok(None),
-        Some(value) => value.as_i64().map(Some).ok_or((field, format!("expected an integer, got `{value}`"))),
+        Some(value) => value.as_i64().map(Some).ok_or_else(|| (field, format!("expected an integer, got `{value}`"))),
     }
 }
 

@@ -2,13 +2,13 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Call, History, Object, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text, TextCall};
 use crate::check::linear::regular::is_regular;
 use crate::check::linear::widening::{Widening, least_widening};
-use crate::check::linear::{HistoryVerdict, Operation, by_key, check};
+use crate::check::linear::{HistoryVerdict, Operation, check};
 
 /// The verdicts on the operations of one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,10 +60,11 @@ fn first_illegal_index(report: &KeyReport) -> usize {
 
 /// Each key with the indices of its operations.
 fn keys(history: &History) -> Vec<(String, Vec<usize>)> {
-    let keyed: Vec<Operation<&str>> =
-        history.operations.iter().map(|record| with_input(&record.operation, &*record.key)).collect();
-    let indices = |part: Vec<(usize, _)>| part.into_iter().map(|(index, _)| index).collect();
-    by_key(&keyed, |key| key.to_string()).into_iter().map(|(key, part)| (key, indices(part))).collect()
+    let mut indices: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (index, record) in history.operations.iter().enumerate() {
+        indices.entry(&record.key).or_default().push(index);
+    }
+    indices.into_iter().map(|(key, indices)| (key.to_string(), indices)).collect()
 }
 
 /// Returns the initial values worth trying for a register: nil, and each value observed by a call that began before any

@@ -257,6 +257,8 @@ impl<'a> Unpacker<'a> {
                 kind => values.push((columns[0].clone(), self.decode_value(kind, number)?)),
             }
         }
+        // A run has dozens of lists with few of the columns, and `compare` holds those of many runs.
+        values.shrink_to_fit();
         self.is_at_end().then_some(values)
     }
 }

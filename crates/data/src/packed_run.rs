@@ -131,7 +131,9 @@ pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), SparseHisto
         let mut cells =
             SparseHistogram { min: unpacker.read_u64()?, max: unpacker.read_u64()?, ..SparseHistogram::default() };
         let mut last = 0;
-        for _ in 0..unpacker.read_u64()? {
+        let cell_count = usize::try_from(unpacker.read_u64()?).ok().filter(|count| *count <= text.len())?;
+        cells.cells.reserve_exact(cell_count);
+        for _ in 0..cell_count {
             let step = unpacker.read_u64()?;
             last = next_cell(last, step >> 1, max_cell)?;
             let count = if step & 1 == 1 { unpacker.read_u64()? } else { 1 };

@@ -24,21 +24,21 @@ pub(super) fn metrics_by_subset(row: &Row) -> MetricsBySubset {
         let part = OperationSubset { window: Some(name.clone()), clients: None };
         extend_sorted(numbers.entry(part).or_default(), values);
     }
-    for (part, values) in &row.parts {
-        // Compare only some of the stored parts, since each additional test reduces the statistical power.
-        let is_compared = match part.window.as_deref() {
-            Some("settle") => false,
-            None | Some("during") => true,
-            Some(_) => part.clients.is_none(),
-        };
-        if is_compared {
-            let client_visible: Vec<_> =
-                values.iter().filter(|(metric, _)| metric.is_stored_by_part()).cloned().collect();
-            extend_sorted(numbers.entry(part.clone()).or_default(), &client_visible);
-        }
+    for (part, values) in row.parts.iter().filter(|(part, _)| is_compared(part)) {
+        let client_visible: Vec<_> = values.iter().filter(|(metric, _)| metric.is_stored_by_part()).cloned().collect();
+        extend_sorted(numbers.entry(part.clone()).or_default(), &client_visible);
     }
     extend_sorted(numbers.entry(OperationSubset::default()).or_default(), &row.columns);
     numbers
+}
+
+/// Returns whether a stored part is compared. Only some are, since each additional test reduces the statistical power.
+pub(super) fn is_compared(part: &OperationSubset) -> bool {
+    match part.window.as_deref() {
+        Some("settle") => false,
+        None | Some("during") => true,
+        Some(_) => part.clients.is_none(),
+    }
 }
 
 fn extend_sorted(numbers: &mut Vec<(Metric, f64)>, values: &Values) {
@@ -72,17 +72,18 @@ struct PairedSample {
 
 /// Returns the changes in all metrics that differ between the sides. `old_name` maps a group's new name to its old one.
 pub(super) fn metric_changes(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> String) -> Vec<MetricChange> {
-    let mut by_subset: BTreeMap<&OperationSubset, BTreeMap<&Metric, Vec<PairedSample>>> = BTreeMap::new();
+    let mut by_subset: BTreeMap<OperationSubset, BTreeMap<Metric, Vec<PairedSample>>> = BTreeMap::new();
     for [old, new] in pairs {
-        for (part, new_values) in &new.metrics {
+        let old_metrics = old.metrics();
+        for (part, new_values) in &new.metrics() {
             let old_part = OperationSubset { clients: part.clients.as_deref().map(old_name), ..part.clone() };
-            let Some(old_values) = old.metrics.get(&old_part) else { continue };
+            let Some(old_values) = old_metrics.get(&old_part) else { continue };
             let operations =
                 [old_values, new_values].map(|values| find_value(values, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
-            let samples = by_subset.entry(part).or_default();
+            let samples = by_subset.entry(part.clone()).or_default();
             let only_new = new_values.iter().filter(|(metric, _)| find_value(old_values, metric).is_none());
             for (metric, _) in old_values.iter().chain(only_new) {
-                let samples = samples.entry(metric).or_default();
+                let samples = samples.entry(metric.clone()).or_insert_with(|| Vec::with_capacity(pairs.len()));
                 if let (Some(before), Some(after)) =
                     (compared_value(old, old_values, metric), compared_value(new, new_values, metric))
                 {

@@ -46,9 +46,7 @@ pub(super) struct StoredRun {
     /// For a drill with a fault, its timeline and the number of real operations per simulated one.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
-    /// All metrics, for the tests in `second_tier`.
-    pub metrics: MetricsBySubset,
-    /// The raw data from which table cells are computed.
+    /// The raw data from which table cells are computed, without the parts that are not compared.
     pub record: Rc<(Row, Distributions)>,
 }
 
@@ -92,10 +90,10 @@ impl StoredRun {
     }
 
     /// Creates a run from a journal record.
-    pub(super) fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
+    pub(super) fn from_record(seed: u64, digest: &str, mut record: (Row, Distributions), is_drill: bool) -> StoredRun {
+        record.0.parts.retain(|(part, _)| metric_changes::is_compared(part));
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
-        run.metrics = metric_changes::metrics_by_subset(row);
         run.latencies = Some(latency_pools(latencies, None, None));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
             run.restrict_to_fault(timeline, row.sample_factor(), latencies);
@@ -104,6 +102,11 @@ impl StoredRun {
         run.groups =
             row.groups.iter().map(|group| (group.name.clone(), run.for_group(group, succeeded, latencies))).collect();
         StoredRun { record: record.into(), ..run }
+    }
+
+    /// Returns all metrics, for the tests in `second_tier`. They are not kept, since they would enlarge each run.
+    pub(super) fn metrics(&self) -> MetricsBySubset {
+        metric_changes::metrics_by_subset(&self.record.0)
     }
 
     /// Restricts latencies and throughput to the duration of the fault. A drill lasts until recovery, so over the whole

@@ -158,7 +158,7 @@ impl<'a> SettingComparison<'a> {
             return;
         }
         self.second_tier = SecondTier::from_pairs(pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
-        let has_parts = pairs.pairs.iter().flatten().any(|run| run.metrics.len() > 1);
+        let has_parts = pairs.pairs.iter().flatten().any(|run| run.metrics().len() > 1);
         for (side, name) in self.sides.iter().zip(SIDE_NAMES) {
             if has_parts && (side.journal.is_none() || !side.results.manifest().contents().has_subset_metrics) {
                 self.notes.push(format!(
@@ -521,10 +521,10 @@ fn affected_groups<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &P
     if let Some(harm) = CheckHarmKind::from_property(property).map(CheckHarmKind::declaration) {
         for group in groups {
             let subset = OperationSubset { window: None, clients: Some(group.name.to_string()) };
-            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.metrics.get(&subset)).flatten();
+            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.metrics().remove(&subset)).flatten();
             let mut counts =
                 numbers.filter(|(metric, _)| harm.metric == *metric || harm.related.as_ref() == Some(metric));
-            if counts.any(|(_, count)| *count > 0.0) {
+            if counts.any(|(_, count)| count > 0.0) {
                 harmed.push(&*group.name);
             }
             let is_exposed = match harm.denominator {

@@ -1,6 +1,5 @@
 //! Loads the settings and runs of one side of a comparison from stored results.
 
-use super::metric_changes;
 use std::collections::BTreeMap;
 
 use super::run::StoredRun;
@@ -230,7 +229,6 @@ fn run_from_csv_row(csv_row: &reader::Row<'_>, columns: &[(String, Metric)]) -> 
 
     let seed = csv_row.text("seed").parse().unwrap_or(0);
     let mut run = StoredRun::from_metrics(seed, csv_row.text("digest"), &|metric| csv_row.number(&metric.column()));
-    run.metrics = metric_changes::metrics_by_subset(&row);
     run.record = (row, Default::default()).into();
     run
 }

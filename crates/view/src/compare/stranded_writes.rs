@@ -3,7 +3,6 @@
 
 use std::rc::Rc;
 
-use super::metric_changes;
 use super::run::StoredRun;
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::humanize::pluralize;
@@ -39,7 +38,6 @@ fn exclude_stranded_writes(run: &mut StoredRun) -> u64 {
                 *number = *number * remaining as f64 / lost.count.max(1) as f64;
             }
         }
-        run.metrics = metric_changes::metrics_by_subset(row);
         lost.count = remaining;
     }
     let property = Property::NoLostAcknowledgedWrites;

@@ -37,7 +37,7 @@ use crate::scenario::show::entry::ShowEntry;
 use crate::scenario::sweep::axis_paths;
 use crate::settings_table::{Column, requested};
 pub use latency_ccdf::MIN_SLOWER_OPERATIONS;
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use tidy_tables::TidyTable;
@@ -109,6 +109,8 @@ pub struct MetricReader<'a> {
     pub has_mean_intervals: bool,
     /// The cells cached by `preload`, one per setting.
     cell_cache: RefCell<BTreeMap<Query, Vec<Cell>>>,
+    /// The runs, once they have been read, unless there are too many.
+    run_cache: OnceCell<runs::DecodedRuns>,
     rows: Vec<Vec<(&'a str, Row<'a>)>>,
     /// A cache of the columns read from a sweep's tables.
     column_cache: RefCell<BTreeMap<(String, String), CellsBySetting>>,
@@ -163,6 +165,7 @@ impl<'a> MetricReader<'a> {
             rule: ReduceOptions::default(),
             has_mean_intervals: false,
             cell_cache: RefCell::default(),
+            run_cache: OnceCell::new(),
             rows: tables::rows_by_setting(files),
             column_cache: RefCell::default(),
         }

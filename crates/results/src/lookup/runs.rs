@@ -22,6 +22,13 @@ use crate::upgrade::rows::upgrade_row;
 /// A callback that receives a run's setting, seed, metrics and latencies.
 type RunVisitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 
+/// The setting, seed, metrics and latencies of each run.
+pub(super) type DecodedRuns = Vec<(usize, u64, Row, Distributions)>;
+
+/// Up to this many runs stay in memory once they are read, since each figure asks for other metrics. A run with
+/// regions, client groups and faults takes about 200 kB.
+const MAX_CACHED_RUNS: usize = 400;
+
 impl MetricReader<'_> {
     /// Rebuilds the outcome table, for result formats that do not store all of it.
     pub(crate) fn rebuild_outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
@@ -34,19 +41,35 @@ impl MetricReader<'_> {
     }
 
     pub(super) fn for_each_run(&self, visit: &mut RunVisitor<'_>) -> Result<(), StoredError> {
+        if let Some(runs) = self.run_cache.get() {
+            runs.iter().for_each(|(setting, seed, row, latencies)| visit(*setting, *seed, row, latencies));
+            return Ok(());
+        }
+        let is_small = match self.files {
+            ResultFiles::Run(_) => true,
+            ResultFiles::Sweep(sweep) => sweep.run_count() <= MAX_CACHED_RUNS,
+        };
+        let mut runs = Vec::new();
+        self.read_runs(&mut |setting, seed, row, latencies| {
+            let row = upgrade_row(row, self.manifest);
+            visit(setting, seed, &row, &latencies);
+            if is_small {
+                runs.push((setting, seed, row, latencies));
+            }
+        })?;
+        if is_small {
+            _ = self.run_cache.set(runs);
+        }
+        Ok(())
+    }
+
+    fn read_runs(&self, visit: &mut dyn FnMut(usize, u64, Row, Distributions)) -> Result<(), StoredError> {
+        if matches!(self.files, ResultFiles::Sweep(_)) && self.store.contains(FINISHED) {
+            let lines = BufReader::new(self.store.reader(FINISHED)?);
+            return finished::for_each_run(&self.store.file_path(FINISHED), lines, visit);
+        }
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
         let mut rows = match self.files {
-            ResultFiles::Sweep(_) if self.store.contains(FINISHED) => {
-                let lines = BufReader::new(self.store.reader(FINISHED)?);
-                return finished::for_each_run(
-                    &self.store.file_path(FINISHED),
-                    lines,
-                    &mut |setting, seed, row, latencies| {
-                        visit(setting, seed, &upgrade_row(row, self.manifest), &latencies);
-                    },
-                );
-            }
-
             ResultFiles::Sweep(sweep) => rows_from_csv(sweep, &columns),
             ResultFiles::Run(run) => [(
                 (0, run.values.seed),
@@ -71,7 +94,7 @@ impl MetricReader<'_> {
             Some(())
         })?;
         for ((setting, seed), row) in rows {
-            visit(setting, seed, &upgrade_row(row, self.manifest), &Distributions::default());
+            visit(setting, seed, row, Distributions::default());
         }
         Ok(())
     }

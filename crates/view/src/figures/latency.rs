@@ -2,7 +2,7 @@
 
 use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, pluralize_op, run_subtitle};
 use super::common::{format_list, not_drawn_note, series, value_label};
-use super::settings::{Setting, Settings};
+use super::settings::{Setting, Settings, window_query};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
@@ -96,7 +96,10 @@ fn failure_rate(setting: &Setting, op: &str) -> f64 {
     if setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0) {
         return 0.0;
     }
-    let Some(success) = Metric::from_path(&format!("{op}.success")) else { return 0.0 };
+    let success = |op: &str| Metric::from_path(&format!("{op}.success"));
+    // One pass over the runs serves the figures of all operations.
+    setting.numbers.preload(OPERATIONS.into_iter().filter_map(success).map(|metric| window_query(metric, "all")));
+    let Some(success) = success(op) else { return 0.0 };
     setting.cell(success, "all").complement().value.unwrap_or(0.0)
 }
 

@@ -219,15 +219,20 @@ pub fn gamma_p_inverse(a: f64, p: f64, q: f64) -> f64 {
 ///
 /// Source: Lentz's continued fraction (Press et al. §6.4).
 pub fn beta_p(a: f64, b: f64, x: f64) -> f64 {
+    beta_p_with_lgammas([a, b], [a, b, a + b].map(lgamma), x)
+}
+
+/// Computes [`beta_p`] from the log-gamma values of a, b and a + b, which are the same for every x.
+fn beta_p_with_lgammas([a, b]: [f64; 2], [lgamma_a, lgamma_b, lgamma_sum]: [f64; 3], x: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {
         return if x <= 0.0 { 0.0 } else { 1.0 };
     }
     if x > (a + 1.0) / (a + b + 2.0) {
-        return 1.0 - beta_p(b, a, 1.0 - x);
+        return 1.0 - beta_p_with_lgammas([b, a], [lgamma_b, lgamma_a, lgamma_sum], 1.0 - x);
     }
     const TINY: f64 = 1e-300;
     let avoid_zero = |value: f64| if value.abs() < TINY { TINY } else { value };
-    let prefactor = exp(lgamma(a + b) - lgamma(a) - lgamma(b) + a * ln(x) + b * ln_1p(-x)) / a;
+    let prefactor = exp(lgamma_sum - lgamma_a - lgamma_b + a * ln(x) + b * ln_1p(-x)) / a;
     let mut c = 1.0;
     let mut d = 1.0 / avoid_zero(1.0 - (a + b) * x / (a + 1.0));
     let mut h = d;
@@ -250,10 +255,11 @@ pub fn beta_p(a: f64, b: f64, x: f64) -> f64 {
 
 /// Solves I_x(a, b) = p for x by bisection, to ten decimals.
 pub fn beta_p_inverse(a: f64, b: f64, p: f64) -> f64 {
+    let lgammas = [a, b, a + b].map(lgamma);
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..40 {
         let middle = 0.5 * (low + high);
-        if beta_p(a, b, middle) < p { low = middle } else { high = middle }
+        if beta_p_with_lgammas([a, b], lgammas, middle) < p { low = middle } else { high = middle }
     }
     0.5 * (low + high)
 }

@@ -110,6 +110,32 @@ extending() {
   awk "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", \"extends\", ${counts[1]} / ${counts[0]} }"
 }
 
+# Usage: tenfold SIZE COUNT GENERATOR COMMAND... A command on the generator's file of ten times COUNT items, against COUNT.
+tenfold() {
+  local items counts=()
+  for items in "$2" "${2}0"; do
+    "$3" "$items" >"$work/$1-$items"
+    counts+=($(each "$1" file 1 "$4" "$work/$1-$items" "${@:5}" | awk '{ print $4 }'))
+  done
+  awk -v size="$1" "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", size, ${counts[1]} / ${counts[0]} }"
+}
+
+# A history of writes to one register, each of which is then read.
+register_history() {
+  seq "$1" | awk '{
+    printf "{:process 0, :type :invoke, :f :write, :value %d}\n{:process 0, :type :ok, :f :write, :value %d}\n", $1, $1
+    printf "{:process 1, :type :invoke, :f :read, :value nil}\n{:process 1, :type :ok, :f :read, :value %d}\n", $1
+  }'
+}
+
+# A scenario of scripted puts and gets.
+scripted_operations() {
+  seq "$1" | awk 'BEGIN { printf "{\"version\":2,\"cluster\":{\"nodes\":5},\"script\":[" } {
+    action = $1 % 3 ? sprintf("\"get\":{\"key\":\"k%d\"}", $1 % 50) : sprintf("\"put\":{\"key\":\"k%d\",\"value\":\"v\"}", $1 % 50)
+    printf "%s{\"at\":\"%dms\",\"client\":\"c%d\",%s}\n", (NR > 1 ? "," : ""), 10 * $1, $1 % 7, action
+  } END { print "]}" }'
+}
+
 # Reads with many siblings at a node that resumes, in a run ten times as long.
 resuming() {
   local counts
@@ -132,6 +158,7 @@ each() {
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
 export -f steady growth backlog siblings longer step crashes joining writers extending resuming deleting each
+export -f tenfold register_history scripted_operations
 
 awk 'BEGIN {
   print "at_ms,op,key,size_bytes"
@@ -166,6 +193,8 @@ writers
 extending
 resuming
 deleting
+tenfold register 1000 register_history history
+tenfold script 400 scripted_operations run --quiet --force --out $work/script
 each crashes fault 20000 validate benches/cost/many-crashes.json
 each idle day 30 run benches/cost/idle.json --quiet --out $work/idle
 each power seed 60 check benches/power.json --seeds 60 --jobs 1
@@ -173,6 +202,7 @@ each story seed 60 check benches/five-scripted.json --as-is --seeds 60 --jobs 1 
 each stories story 1000 check tests/data/check/stories/regions.json --exhaustive --faults 1 --budget 1000 --jobs 1
 each reading row 100000 validate $work/trace.json
 each trace second 2 trace quickstart --to 2s
+each json second 1 trace quickstart --to 1s --format json
 each sweep run 200 sweep benches/small-runs.json --seeds 100 --jobs 1 --quiet --out $work/sweep
 END
 awk -v mode="${1:-}" -v renewed="$work/renewed" '
@@ -186,5 +216,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     if (verdict != "held") over = over sprintf("more than 3 %% above its figure: %s %s %s, %s against %s\n", $1, $2, $3, $4, old)
   }
   # Last, since the end of a log may be all that is shown.
-  END { printf "%s", over; exit held < 30 }' "$known" "$work/now"
+  END { printf "%s", over; exit held < 33 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

@@ -5,6 +5,7 @@
 //! file, `local` is what the coordinator stores for the key, and `issued` is the last counter that it has issued for
 //! the key.
 
+use super::dot_runs::DotRuns;
 use super::write::merged_clock;
 use super::{CausalContext, Clock, Dot, Entry, NextCounter, Scheme, Version};
 use crate::kernel::ids::ActorId;
@@ -114,11 +115,6 @@ fn greatest_dot_counter(version: &Version, actor: ActorId) -> u32 {
 /// The sorted dots of the siblings that a write from a stale context must not replace: all stored versions, and the
 /// siblings that those had kept.
 fn siblings_to_keep(local: &[Version]) -> Box<[Dot]> {
-    let mut dots: Vec<Dot> = local.iter().map(Version::dot).collect();
-    for version in local {
-        dots.extend_from_slice(version.kept());
-    }
-    dots.sort_unstable();
-    dots.dedup();
-    dots.into_boxed_slice()
+    let kept = local.iter().filter_map(|version| version.0.rare.as_ref()).map(|rare| &rare.kept_runs);
+    DotRuns::union(local.iter().map(Version::dot), kept)
 }

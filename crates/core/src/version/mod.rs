@@ -14,6 +14,7 @@
 pub(crate) mod causal_context;
 mod causality;
 mod counters;
+mod dot_runs;
 mod dot_set;
 #[cfg(test)]
 mod laws;
@@ -132,6 +133,8 @@ struct RareFields {
     /// `scattered` as a list, built lazily by [`Version::scattered`].
     scattered_list: OnceCell<Box<[Dot]>>,
     kept: Box<[Dot]>,
+    /// `kept` in the form that is searched and merged.
+    kept_runs: dot_runs::DotRuns,
     deleted_at: SimTime,
     /// Whether this version's clock, or a clock from which it was derived, lost an entry to truncation.
     truncated: bool,
@@ -186,7 +189,8 @@ impl Version {
         let wire_bytes =
             size.saturating_add((12 * (clock.len() + evicted.len()) + 8 * dot_count + deleted_at_bytes) as u32);
         let rare = if truncated || dot_count > 1 {
-            Some(Box::new(RareFields { evicted, scattered, kept, truncated, ..RareFields::default() }))
+            let kept_runs = dot_runs::DotRuns::new(&kept);
+            Some(Box::new(RareFields { evicted, scattered, kept, kept_runs, truncated, ..RareFields::default() }))
         } else {
             None
         };
@@ -327,7 +331,7 @@ impl Version {
 
     /// Whether the write did not replace `other` although its merged clock covers it.
     pub fn keeps(&self, other: &Version) -> bool {
-        self.0.rare.as_ref().is_some_and(|rare| rare.kept.binary_search(&other.0.dot).is_ok())
+        self.0.rare.as_ref().is_some_and(|rare| rare.kept_runs.contains(other.0.dot))
     }
 
     /// With dotted version vectors, whether the write `dot` is in this version's causal past.

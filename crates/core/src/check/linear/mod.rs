@@ -10,6 +10,7 @@ pub mod search;
 mod visited;
 pub mod widening;
 
+use std::collections::BTreeMap;
 use std::hash::Hash;
 
 pub use search::check;
@@ -99,4 +100,16 @@ impl HistoryVerdict {
     pub fn is_legal(&self) -> bool {
         *self == HistoryVerdict::Legal
     }
+}
+
+/// Splits a history by key, preserving order. Each operation is paired with its index in the full history.
+pub fn by_key<K: Ord, I: Clone>(
+    history: &[Operation<I>],
+    key: impl Fn(&I) -> K,
+) -> BTreeMap<K, Vec<(usize, Operation<I>)>> {
+    let mut subhistories: BTreeMap<K, Vec<(usize, Operation<I>)>> = BTreeMap::new();
+    for (index, operation) in history.iter().enumerate() {
+        subhistories.entry(key(&operation.input)).or_default().push((index, operation.clone()));
+    }
+    subhistories
 }

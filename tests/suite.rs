@@ -2,6 +2,8 @@
 //!
 //! `cargo test drill::` runs the tests of one module.
 
+#![allow(unreachable_pub, reason = "a test program exports nothing")]
+
 mod api;
 mod checker;
 mod cli;

@@ -4,6 +4,7 @@
 //! to run just one. The active mutant is process-wide, so tests run one at a time, while seeds run in parallel.
 
 #![cfg(debug_assertions)]
+#![allow(unreachable_pub, reason = "a test program exports nothing")]
 #![allow(clippy::disallowed_types, clippy::disallowed_macros, reason = "a test reports, and takes turns with others")]
 
 mod checks;

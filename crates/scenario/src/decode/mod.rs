@@ -314,6 +314,7 @@ macro_rules! declare_object {
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Debug, PartialEq)]
+        #[allow(unreachable_pub, reason = "some types are only a step in decoding another")]
         pub struct $name $(<$g: $bound>)? {
             $(
                 $(#[doc = $field_doc])+ pub $field: $ty,
@@ -455,11 +456,13 @@ macro_rules! choice {
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Debug, PartialEq)]
+        #[allow(unreachable_pub, reason = "some types are only a step in decoding another")]
         pub enum $name $(<$g: $bound>)? {
             $( #[doc = $plain_doc] $plain($plain_ty), )?
             $( $(#[doc = $form_doc])+ $variant $(($ty))?, )*
         }
 
+        #[allow(unreachable_pub, reason = "some types are only a step in decoding another")]
         impl $(<$g: $bound>)? $name $(<$g>)? {
             /// The name of the variant in a file; empty if the variant is written without a name.
             pub fn form(&self) -> &'static str {

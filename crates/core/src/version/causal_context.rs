@@ -11,7 +11,7 @@ use crate::kernel::ids::ActorId;
 /// The set of writes that a reader has seen: every write up to the counters of a clock, plus single dots that follow a
 /// missing counter.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct CausalContext {
+pub struct CausalContext {
     clock: Clock,
     scattered: DotSet,
 }

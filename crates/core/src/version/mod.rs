@@ -38,7 +38,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 
-pub(crate) use causal_context::CausalContext;
+pub use causal_context::CausalContext;
 pub(crate) use causality::equals_or_supersedes;
 pub use causality::order;
 pub(crate) use counters::{max_counter, max_timestamp};

@@ -1,8 +1,10 @@
 //! Checks that the search makes every kind of choice, and that pruning does not change the minimum number of faults
 //! that violates a property.
 
+#[allow(unreachable_pub, reason = "the suite shares this file")]
 #[path = "../../../../tests/commands/check/exhaustive/generator.rs"]
 mod drawn;
+#[allow(unreachable_pub, reason = "the suite shares this file")]
 #[path = "../../../../tests/common/random.rs"]
 mod rng;
 mod scopes;

@@ -22,14 +22,14 @@ const PROPERTIES: [&str; 11] = [
 
 /// Returns the range in `STORY_SCENARIOS`, such as `1..300`, or else `1..=default_count`.
 #[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
-pub(super) fn scenario_numbers(default_count: u64) -> std::ops::RangeInclusive<u64> {
+pub fn scenario_numbers(default_count: u64) -> std::ops::RangeInclusive<u64> {
     let given = std::env::var("STORY_SCENARIOS").ok();
     let ends = given.as_ref().map(|range| range.split_once("..").unwrap());
     ends.map_or(1..=default_count, |(first, last)| first.parse().unwrap()..=last.parse().unwrap())
 }
 
 #[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was compared")]
-pub(super) fn print_progress(text: &str) {
+pub fn print_progress(text: &str) {
     println!("{text}");
 }
 
@@ -42,7 +42,7 @@ fn is_one_in(rng: &mut TestRng, ways: u64) -> bool {
 /// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can finish. If `is_tiny` is false
 /// and `number` is even and above 1,000, the scenario has three replicas in each of two regions. Searching those takes
 /// too long for CI.
-pub(super) fn scenario(number: u64, is_tiny: bool) -> Json {
+pub fn scenario(number: u64, is_tiny: bool) -> Json {
     let rng = &mut TestRng::new(number);
     let (property, has_store) = (rng.pick(&PROPERTIES), number.is_multiple_of(3));
     let deletes = property.contains("delete") || property.contains("recreated") || is_one_in(rng, 8);

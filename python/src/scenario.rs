@@ -18,7 +18,7 @@ pub struct ScenarioArgs(
     Option<PolicyCode>,
 );
 
-/// A scenario's text, or the bytes of its file in any encoding.
+/// A scenario's text, or the bytes of its file.
 #[derive(FromPyObject)]
 enum ScenarioContent {
     Text(String),

@@ -16,12 +16,18 @@ SCENARIO = {
 }
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
-def test_a_scenario_file_may_have_any_encoding(tmp_path, encoding):
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_scenario_file_may_be_utf_8_or_utf_16(tmp_path, encoding):
     path = tmp_path / "scenario.json"
     path.write_text(json.dumps(SCENARIO, ensure_ascii=False), encoding=encoding)
     assert dynamo_sim.run(path).digest == dynamo_sim.run(SCENARIO).digest
-    assert any("Windows-1252" in notice for notice in dynamo_sim.validate(path)) == (encoding == "cp1252")
+
+
+def test_another_encoding_is_refused_with_its_line(tmp_path):
+    path = tmp_path / "scenario.json"
+    path.write_text('{ "version": 2,\n"about": "Проверка" }', encoding="cp1251")
+    with pytest.raises(dynamo_sim.ScenarioError, match="line 2 .*UTF-8"):
+        dynamo_sim.validate(path)
 
 
 def test_tables_have_labels_as_they_were_written(tmp_path):

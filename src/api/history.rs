@@ -92,8 +92,7 @@ impl History {
     /// Returns [`Error::Input`] if the content is too large, is not text, or is not a valid history.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, format: Option<HistoryFormat>) -> Result<History, Error> {
         let file = decode(bytes, history::MAX_BYTES).map_err(read_error(name))?;
-        let mut history = history::parse(&file.text, format).map_err(|problems| Error::input(problems.text(name)))?;
-        history.notices.extend(file.notice);
+        let history = history::parse(&file.text, format).map_err(|problems| Error::input(problems.text(name)))?;
         Ok(History { name: name.into(), history })
     }
 

@@ -46,7 +46,7 @@ fn unreadable_input_errors_name_the_cause() {
     assert_rejected("typo.json", "typo.json:1:");
     assert_rejected("typo.json", "did you mean");
     std::fs::write(directory.path().join("binary.json"), [0x89, 0xfe, 0, 1]).expect("it can be written");
-    assert_rejected("binary.json", "not a text file");
+    assert_rejected("binary.json", "not valid UTF-8 text");
     assert!(!directory.path().join("results").exists(), "nothing is written");
 }
 

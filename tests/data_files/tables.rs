@@ -1,7 +1,6 @@
 //! Tests the parsing of round-trip tables, samples, histogram logs and traces from other tools.
 
 use dynamo_sim_core::cluster::notice::texts;
-use dynamo_sim_scenario::source::Source;
 
 use crate::common::data_files::{ROUND_TRIPS, SAMPLES, TRACE, config_debug_string, fixture_file, load_with_data};
 use crate::common::{assert_terms, build_run_config, folder};
@@ -57,8 +56,7 @@ fn messy_sample_files_match_clean_file() {
     }
     let tagged = SAMPLES.replace("\"data\"", "\"data\", \"tag\": \"put_ms\"");
     assert!(config_debug_string(&tagged, "get_ms,put_ms\n7,0.5\n8,1.25\n") == clean);
-    assert!(config_debug_string(SAMPLES, b"500\xb5s\r1250\xb5s".as_slice()) == clean);
-    assert!(notices(SAMPLES, b"500\xb5s".as_slice()).contains("Windows-1252"));
+    assert!(config_debug_string(SAMPLES, "500µs\r1250µs") == clean);
 }
 
 #[test]
@@ -111,9 +109,6 @@ fn file_hash_is_that_of_text_as_saved() {
         let hash = load_with_data(SAMPLES, text).expect("samples").files.hashes["data"];
         assert_eq!(hash, xxhash_rust::xxh3::xxh3_128(text.as_bytes()));
     }
-    let marked = format!("\u{feff}{SAMPLES}");
-    let scenario = dynamo_sim_scenario::source::Disk::of("x.json", marked.clone().into(), ".".as_ref());
-    assert_eq!(scenario.expect("a text").text(), marked);
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn bound_accepts_percentage() {
 }
 
 #[test]
-fn scenario_loads_in_any_encoding() {
+fn scenario_loads_only_in_utf8_or_utf16() {
     let folder = folder(&[]);
     folder.write(
         "wide.json",
@@ -64,7 +64,9 @@ fn scenario_loads_in_any_encoding() {
     folder.write("ansi.json", ALTERNATIVE.chars().map(|c| c as u8).collect::<Vec<u8>>());
     folder.write("mac.JSONC", format!("// a note\n{ALTERNATIVE}").replace('\n', "\r"));
     folder.assert_exit("validate wide.json mac.JSONC", 0, &[]);
-    folder.assert_exit("validate ansi.json", 0, &["line 3", "UTF-8", "Windows-1252"]);
+    folder.assert_exit("validate ansi.json", 2, &["ansi.json", "line 3", "UTF-8"]);
+    folder.write("child.json", r#"{ "extends": "ansi.json" }"#);
+    folder.assert_exit("validate child.json", 2, &["ansi.json", "line 3", "UTF-8"]);
 }
 
 #[test]

@@ -314,6 +314,8 @@ const tests = {
     await state(/base.json:2:.*delays.csv.*select it with Open/s);
     await page.setInputFiles("#files", Array(2).fill({ name: "delays.csv", mimeType: "text/csv", buffer: files["delays.csv"] }));
     await state(/Two files are named delays.csv/);
+    await page.setInputFiles("#files", { name: "ansi.json", mimeType: "application/json", buffer: Buffer.from('{\n"about": "\xcf\xf0" }', "latin1") });
+    await state(/ansi.json: line 2 .*UTF-8/);
     await page.setInputFiles("#files", join(folder, "delays.csv"));
     await state(/^measured, without expectations · seeds 1 to 2 /);
     await picture("opened");

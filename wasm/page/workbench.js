@@ -283,7 +283,8 @@ export class Workbench {
   }
 
   async openFiles() {
-    const found = await opened([...$("files").files], this.text).catch((error) => this.say(error.message, "bad"));
+    const ask = (request) => this.ask(request, "opening");
+    const found = await opened([...$("files").files], this.text, ask).catch((error) => this.say(error.message, "bad"));
     // Or choosing the same file again would do nothing.
     $("files").value = "";
     if (!found) return;

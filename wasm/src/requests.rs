@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use dynamo_sim::{Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, Progress, Results, Scenario, Source};
+use dynamo_sim_data::text::decode;
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -86,6 +87,7 @@ pub fn handle_request(request: &[u8], progress: fn(f64)) -> String {
         || scenario(&request).host(Arc::new(PageHost { on_progress: progress, done: 0.into(), total: 1.into() }));
     let response = match request["do"].as_str() {
         Some("begin") => Ok(startup_data()),
+        Some("decode") => Ok(decode_files(&request)),
         Some("check") => scenario().validate().map(|plan| {
             json!({ "notices": plan.notices(), "seeds": seed_range(&plan), "drawsFaults": scenario().check_draws_faults() })
         }),
@@ -133,16 +135,13 @@ fn record(scenario: &Scenario, recording: fn(&Scenario) -> Result<String, Error>
 /// Builds the scenario of a request.
 ///
 /// `seeds` holds the first and last seed as strings, since JavaScript numbers cannot represent every seed. Without it,
-/// the scenario keeps its own seeds. Each of `files` is a string with one character per byte.
+/// the scenario keeps its own seeds.
 fn scenario(request: &Json) -> Scenario {
     let [name, text] = ["name", "text"].map(|field| request[field].as_str().expect("a request has a scenario").into());
     let seed =
         |index: usize| request["seeds"][index].as_str().map(|text| text.parse::<u64>().expect("a seed is a number"));
-    let bytes = |content: &Json| content.as_str().unwrap_or_default().chars().map(|byte| byte as u8).collect();
-    let files =
-        request["files"].as_object().into_iter().flatten().map(|(name, content)| (name.clone(), bytes(content)));
     let mut scenario =
-        Scenario::from_source(PageSource { name, text, files: files.collect(), paths: Default::default() })
+        Scenario::from_source(PageSource { name, text, files: files(request), paths: Default::default() })
             .max_memory(MEMORY_LIMIT);
     // Axes in links from before 0.14 keep their meaning.
     if request["hasOldAxes"] == true {
@@ -152,6 +151,24 @@ fn scenario(request: &Json) -> Scenario {
         (Some(first), Some(last)) => scenario.seeds(first..=last),
         _ => scenario,
     }
+}
+
+/// Returns the `files` of a request, each of which is a string with one character per byte.
+fn files(request: &Json) -> BTreeMap<String, Vec<u8>> {
+    let bytes = |content: &Json| content.as_str().unwrap_or_default().chars().map(|byte| byte as u8).collect();
+    request["files"].as_object().into_iter().flatten().map(|(name, content)| (name.clone(), bytes(content))).collect()
+}
+
+/// Returns the text of each of a request's files, or the error of the first that is not text.
+fn decode_files(request: &Json) -> Json {
+    let mut texts = BTreeMap::new();
+    for (name, bytes) in files(request) {
+        match decode(bytes, Scenario::MAX_BYTES) {
+            Ok(decoded) => texts.insert(name, decoded.text),
+            Err(error) => return json!({ "errors": [{ "message": error.in_file(&name).to_string() }] }),
+        };
+    }
+    json!({ "texts": texts })
 }
 
 /// Converts an error to a list of problems with their positions. The first also carries the text of all of them, as the

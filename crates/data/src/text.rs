@@ -6,7 +6,9 @@ use std::borrow::Cow;
 use std::io::Read;
 use std::path::Path;
 
+use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use flate2::read::MultiGzDecoder;
+use xxhash_rust::xxh3::Xxh3;
 
 use super::input_error::InputError;
 
@@ -25,20 +27,33 @@ const BINARY_FORMATS: [(&[u8], &str); 8] = [
     (b"{\\rtf", "rich text (RTF); save it as plain text"),
 ];
 
-/// The Windows-1252 characters from 0x80 to 0x9f. All other bytes equal their Unicode code points.
-const WINDOWS_1252: [char; 32] = [
-    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
-    '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
-];
+/// The byte-order mark.
+pub const MARK: &str = "\u{feff}";
 
 /// The text of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodedText {
-    /// The text, with its line endings and any UTF-8 byte-order mark intact, since stored hashes cover them.
-    /// [`normalize_text`] replaces lone CRs and strips the mark.
+    /// The text, with its line endings, and without a byte-order mark.
     pub text: String,
-    /// Set if the encoding is a guess.
-    pub notice: Option<String>,
+    has_utf8_mark: bool,
+}
+
+impl DecodedText {
+    /// Returns the hash that results store for a data file. It covers a UTF-8 mark, and counts CRLF as LF.
+    pub fn hash(&self) -> u128 {
+        let mut hasher = Xxh3::new();
+        if self.has_utf8_mark {
+            hasher.update(MARK.as_bytes());
+        }
+        hasher.update(crlf_to_lf(&self.text).as_bytes());
+        hasher.digest128()
+    }
+}
+
+impl From<&str> for DecodedText {
+    fn from(text: &str) -> DecodedText {
+        decode_lossy(text.as_bytes()).0
+    }
 }
 
 /// Reads a file of at most `limit` bytes.
@@ -88,78 +103,58 @@ fn too_large(limit: usize) -> InputError {
     InputError::new(format!("the input exceeds the limit of {} MiB", limit >> 20))
 }
 
-/// Decompresses and decodes a file of at most `limit` bytes.
-pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputError> {
-    if bytes.len() > limit {
-        return Err(too_large(limit));
-    }
-    if bytes.starts_with(&[0x1f, 0x8b]) {
-        let unpacked = read_stream(MultiGzDecoder::new(&bytes[..]), limit);
-        bytes = unpacked.map_err(|reason| InputError::new(format!("cannot decompress the gzip file: {reason}")))?;
-    }
+/// Decompresses and decodes a file of at most `limit` bytes. It must be UTF-8, or UTF-16 with a byte-order mark.
+pub fn decode(bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputError> {
+    let bytes = decompress(bytes, limit)?;
     if let Some((_, format)) = BINARY_FORMATS.iter().find(|(start, _)| bytes.starts_with(start)) {
         return Err(InputError::new(format!("this file is {format}")));
     }
-    // Without a byte-order mark, UTF-16 is detected from the zero bytes in the first two characters.
-    let text = match bytes[..] {
-        [0xff, 0xfe, 0, 0, ..] => decode_utf32(&bytes[4..], u32::from_le_bytes),
-        [0, 0, 0xfe, 0xff, ..] => decode_utf32(&bytes[4..], u32::from_be_bytes),
-        [0xff, 0xfe, ..] => decode_utf16(&bytes[2..], u16::from_le_bytes),
-        [0xfe, 0xff, ..] => decode_utf16(&bytes[2..], u16::from_be_bytes),
-        [1..=0xff, 0, 1..=0xff, 0, ..] => decode_utf16(&bytes, u16::from_le_bytes),
-        [0, 1..=0xff, 0, 1..=0xff, ..] => decode_utf16(&bytes, u16::from_be_bytes),
-        _ => match String::from_utf8(bytes) {
-            Ok(text) => Ok(text),
-            Err(error) => return decode_windows_1252(error.as_bytes(), error.utf8_error().valid_up_to()),
-        },
+
+    let (decoded, is_malformed) = decode_lossy(&bytes);
+    let first_invalid = if decoded.text.chars().take(2).any(|c| c == '\0') {
+        // UTF-32, and UTF-16 without a mark, can be well-formed in the wrong encoding.
+        Some(0)
+    } else if is_malformed {
+        decoded.text.find(char::REPLACEMENT_CHARACTER)
+    } else {
+        None
     };
-    Ok(DecodedText { text: text?, notice: None })
+    let Some(offset) = first_invalid else { return Ok(decoded) };
+    let line = 1 + lone_cr_to_lf(&decoded.text[..offset]).matches('\n').count();
+    Err(InputError::new(format!("line {line} is not valid UTF-8 text")).hint("save the file as UTF-8"))
 }
 
-fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> {
-    let (units, rest) = bytes.as_chunks();
-    let text: Result<String, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
-    match text {
-        Ok(text) if rest.is_empty() => Ok(text),
-        _ => Err(InputError::new("the UTF-16 text is corrupt or truncated")),
-    }
+/// Decodes text, replacing malformed sequences, and returns whether there were any.
+fn decode_lossy(bytes: &[u8]) -> (DecodedText, bool) {
+    let (text, _, is_malformed) = UTF_8.decode(bytes);
+    (DecodedText { text: text.into_owned(), has_utf8_mark: bytes.starts_with(MARK.as_bytes()) }, is_malformed)
 }
 
-fn decode_utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> {
-    let (units, rest) = bytes.as_chunks();
-    let text: Option<String> = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect();
-    match text {
-        Some(text) if rest.is_empty() => Ok(text),
-        _ => Err(InputError::new("the UTF-32 text is corrupt or truncated")),
+fn decompress(bytes: Vec<u8>, limit: usize) -> Result<Vec<u8>, InputError> {
+    if bytes.len() > limit {
+        return Err(too_large(limit));
     }
+    if !bytes.starts_with(&[0x1f, 0x8b]) {
+        return Ok(bytes);
+    }
+    read_stream(MultiGzDecoder::new(&bytes[..]), limit)
+        .map_err(|reason| InputError::new(format!("cannot decompress the gzip file: {reason}")))
 }
 
-/// Decodes Windows-1252, the default of Excel and Windows PowerShell in western locales. A file that is partly UTF-8 is
-/// refused, because one name could then be spelled in two ways.
-fn decode_windows_1252(bytes: &[u8], first_invalid: usize) -> Result<DecodedText, InputError> {
-    if bytes.contains(&0) {
-        return Err(InputError::new("this is not a text file"));
-    }
-    let line = 1 + bytes[..first_invalid].iter().filter(|byte| **byte == b'\n').count();
-    if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) {
-        let reason = format!("line {line} is not valid UTF-8, but other parts of the file are");
-        return Err(InputError::new(reason).hint("save the file as UTF-8"));
-    }
-    let notice = format!("line {line} is not valid UTF-8, so the file is decoded as Windows-1252");
-    Ok(DecodedText { text: bytes.iter().map(windows_1252_character).collect(), notice: Some(notice) })
+/// Converts a data file that a release before 0.17 stored, in an encoding that is now refused, to UTF-8. Returns the
+/// reading that has the stored `hash`, if there is one.
+pub fn convert_stored(bytes: Vec<u8>, limit: usize, hash: u128) -> Option<Vec<u8>> {
+    let bytes = decompress(bytes, limit).ok()?;
+    let mut readings =
+        [WINDOWS_1252, UTF_16LE, UTF_16BE].into_iter().map(|encoding| encoding.decode_without_bom_handling(&bytes).0);
+    let text = readings.find(|text| DecodedText::from(&**text).hash() == hash)?;
+    Some(text.into_owned().into_bytes())
 }
 
-fn windows_1252_character(byte: &u8) -> char {
-    match byte {
-        0x80..0xa0 => WINDOWS_1252[usize::from(byte - 0x80)],
-        _ => char::from(*byte),
-    }
-}
-
-/// Prepares text for [`str::lines`]: replaces lone CRs and strips byte-order marks, including those in the middle of
-/// concatenated files.
+/// Prepares text for [`str::lines`]: replaces lone CRs, and removes the byte-order marks that concatenating files leaves
+/// at the start of lines.
 pub fn normalize_text(text: &str) -> Cow<'_, str> {
-    let text = lone_cr_to_lf(text.trim_start_matches('\u{feff}'));
+    let text = lone_cr_to_lf(text);
     if text.contains("\n\u{feff}") { text.replace("\n\u{feff}", "\n").into() } else { text }
 }
 
@@ -234,27 +229,43 @@ mod tests {
     fn decodes_all_supported_encodings() {
         const TEXT: &str = "a,µs\n€";
         let marked = format!("\u{feff}{TEXT}");
-        for text in [TEXT, &marked] {
-            assert_eq!(decoded(text.encode_utf16().flat_map(u16::to_le_bytes)).as_deref(), Ok(TEXT));
-            assert_eq!(decoded(text.encode_utf16().flat_map(u16::to_be_bytes)).as_deref(), Ok(TEXT));
-        }
-        assert_eq!(decoded(marked.chars().flat_map(|c| u32::from(c).to_le_bytes())).as_deref(), Ok(TEXT));
+        assert_eq!(decoded(marked.bytes()).as_deref(), Ok(TEXT));
+        assert_eq!(decoded(marked.encode_utf16().flat_map(u16::to_le_bytes)).as_deref(), Ok(TEXT));
+        assert_eq!(decoded(marked.encode_utf16().flat_map(u16::to_be_bytes)).as_deref(), Ok(TEXT));
         assert_eq!(decoded(gzip(TEXT.as_bytes())).as_deref(), Ok(TEXT));
-        let guessed = decode(b"a,\xb5s\n\x80".to_vec(), 100).expect("it is Windows-1252");
-        assert_eq!(guessed.text, TEXT);
-        assert_eq!(
-            guessed.notice.as_deref(),
-            Some("line 1 is not valid UTF-8, so the file is decoded as Windows-1252")
-        );
+        assert_eq!(decoded("a\u{fffd}".bytes()).as_deref(), Ok("a\u{fffd}"));
+    }
+
+    #[test]
+    fn rejects_other_encodings_with_line() {
+        let unmarked_utf16: Vec<u8> = "a,b".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let utf32: Vec<u8> = "\u{feff}a,b".chars().flat_map(|c| u32::from(c).to_le_bytes()).collect();
+        let files: [(&[u8], u32); 6] = [
+            (b"a\r\nb\r\n\xb5s", 3),
+            (b"a\rb\r\xb5s", 3),
+            (b"\xc3\xa4\n\xe4\n", 2),
+            (b"\xff\xfea\0\n\0b", 2),
+            (&unmarked_utf16, 1),
+            (&utf32, 1),
+        ];
+        for (bytes, line) in files {
+            let reason = decoded(bytes.to_vec()).expect_err("it is refused").to_string();
+            assert_eq!(reason, format!("line {line} is not valid UTF-8 text; save the file as UTF-8"));
+        }
+    }
+
+    #[test]
+    fn converts_stored_file_only_if_hash_matches() {
+        let hash = xxhash_rust::xxh3::xxh3_128("5µs\n".as_bytes());
+        assert_eq!(convert_stored(b"5\xb5s\r\n".to_vec(), 100, hash), Some("5µs\r\n".into()));
+        assert_eq!(convert_stored(b"5\0\xb5\0s\0\n\0".to_vec(), 100, hash), Some("5µs\n".into()));
+        assert_eq!(convert_stored(b"6\xb5s\r\n".to_vec(), 100, hash), None);
     }
 
     #[test]
     fn rejects_non_text_files_with_reason() {
         let reason = |bytes: &[u8]| decoded(bytes.to_vec()).expect_err("it is refused").to_string();
         assert!(reason(b"PK\x03\x04\x14\0").contains("save the sheet as CSV"));
-        assert!(reason(b"\xc3\xa4\n\xe4\n").starts_with("line 2 is not valid UTF-8, but other parts of the file are"));
-        assert!(reason(b"\xff\xfea\0b").contains("UTF-16 text is corrupt"));
-        assert_eq!(reason(b"\x89PNG\0\0"), "this is not a text file");
         assert!(reason(&gzip(b"a,b\n")[..20]).starts_with("cannot decompress the gzip file"));
         assert!(reason(&gzip(&vec![b'\n'; 2 << 20])).ends_with("exceeds the limit of 1 MiB"));
     }
@@ -267,10 +278,7 @@ mod tests {
 
     #[test]
     fn normalizes_all_line_endings() {
-        assert_eq!(
-            normalize_text("\u{feff}a\rb\r\n\u{feff}c\n\rd").lines().collect::<Vec<_>>(),
-            ["a", "b", "c", "", "d"]
-        );
+        assert_eq!(normalize_text("a\rb\r\n\u{feff}c\n\rd").lines().collect::<Vec<_>>(), ["a", "b", "c", "", "d"]);
     }
 
     #[test]

@@ -5,21 +5,21 @@ use std::path::Path;
 
 use crate::api::Error;
 use crate::scenario::input_error::InputError;
-use crate::scenario::syntax::hashing::hash_data_file;
 use crate::scenario::syntax::json::MAX_BYTES;
-use crate::scenario::text::{decode, read_file, read_stream};
+use crate::scenario::text::{DecodedText, decode, read_file, read_stream};
 
 /// The text of an input file, with the name that error messages use for the file.
 #[derive(Clone)]
 pub struct InputFile {
     pub(in crate::api) name: String,
     pub(in crate::api) text: String,
+    hash: u128,
 }
 
 impl InputFile {
     pub(in crate::api) const STDIN_NAME: &str = "<stdin>";
 
-    /// Reads a file in any encoding that a data file may have. The file may be compressed with gzip.
+    /// Reads a file in UTF-8, or in UTF-16 with a byte-order mark. The file may be compressed with gzip.
     ///
     /// # Errors
     ///
@@ -41,17 +41,20 @@ impl InputFile {
 
     /// Creates an input file from text in memory, such as pasted output.
     pub fn from_text(name: &str, text: &str) -> InputFile {
-        InputFile { name: name.into(), text: text.into() }
+        InputFile::new(name, text.into())
+    }
+
+    fn new(name: &str, decoded: DecodedText) -> InputFile {
+        InputFile { name: name.into(), hash: decoded.hash(), text: decoded.text }
     }
 
     /// Returns the file's name and hash, as an entry of [`DataHashes`](crate::results::provenance::DataHashes).
     pub(in crate::api) fn name_and_hash(&self) -> (String, String) {
-        (self.name.clone(), text_hash(&self.text))
+        (self.name.clone(), format!("{:032x}", self.hash))
     }
 
     fn from_bytes(name: &str, bytes: Vec<u8>) -> Result<InputFile, Error> {
-        let text = decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?.text;
-        Ok(InputFile { name: name.into(), text })
+        Ok(InputFile::new(name, decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?))
     }
 }
 
@@ -71,9 +74,5 @@ impl fmt::Debug for InputFile {
 /// Returns the hash of a data file as manifests record it, or `None` if the file is not text.
 pub(in crate::api) fn data_file_hash(bytes: &[u8]) -> Option<String> {
     let decoded = decode(bytes.to_vec(), MAX_BYTES).ok()?;
-    Some(text_hash(&decoded.text))
-}
-
-fn text_hash(text: &str) -> String {
-    format!("{:032x}", hash_data_file(text))
+    Some(format!("{:032x}", decoded.hash()))
 }

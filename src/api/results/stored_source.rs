@@ -12,6 +12,7 @@ use crate::results::{data_copies, untrusted};
 use crate::scenario::files::MAX_COPY_BYTES;
 use crate::scenario::source::{Dialect, Source};
 use crate::scenario::syntax::hashing;
+use crate::scenario::text::convert_stored;
 
 #[derive(Clone)]
 pub(in crate::api) struct StoredSource {
@@ -74,9 +75,13 @@ impl StoredSource {
     /// Reads the file at `path`, if it can be trusted to be the data file that the scenario calls `file`.
     fn read_if_trusted(&self, file: &str, path: &Path) -> Option<Vec<u8>> {
         let read = || untrusted::read(path, Scenario::MAX_BYTES).ok();
-        match self.hashes.get(file) {
-            Some(hash) => read().filter(|bytes| data_file_hash(bytes).as_ref() == Some(hash)),
-            None => untrusted::is_inside(path, &self.directory).then(read)?,
+        let Some(hash) = self.hashes.get(file) else {
+            return untrusted::is_inside(path, &self.directory).then(read)?;
+        };
+        let bytes = read()?;
+        match data_file_hash(&bytes) {
+            Some(actual) => (actual == *hash).then_some(bytes),
+            None => convert_stored(bytes, Scenario::MAX_BYTES, u128::from_str_radix(hash, 16).ok()?),
         }
     }
 

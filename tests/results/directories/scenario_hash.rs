@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::edit;
-use crate::common::{Folder, copy, folder, released_path};
+use crate::common::{Folder, copy, edit_sealed_manifest, folder, released_path, replace_result_file};
 
 const COMPACT: &str =
     r#"{"version":2,"about":"a b // c","duration":"50ms","cluster":{"nodes":3},"clients":[{"rate":"100/s"}]}"#;
@@ -98,4 +98,17 @@ fn nines_result_with_legacy_hash_is_replaced_without_force() {
     );
     let earlier = format!(r#"{{ "scenario_hash": "{:032x}", "seed": 1 }}"#, xxh3_128(text.as_bytes()));
     folder(&[("a.jsonc", &text), ("out/nines.json", &earlier)]).run_ok("nines a.jsonc -o out");
+}
+
+#[test]
+fn old_hash_that_covers_byte_order_mark_is_recognised() {
+    let marked = format!("\u{feff}{COMPACT}");
+    let folder = folder(&[("a.json", &marked)]);
+    folder.run_ok("run a.json -o out");
+    replace_result_file(&folder.join("out"), "scenario.json", &marked);
+    let hash = format!("{:032x}", xxh3_128(marked.as_bytes()));
+    edit_sealed_manifest(&folder.join("out"), |manifest| manifest["scenario_hash"] = hash.into());
+
+    assert!(!folder.run_expecting("replay out", 0).contains("cannot be reconstructed"));
+    folder.run_ok("run a.json -o out");
 }

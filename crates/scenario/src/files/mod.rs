@@ -33,7 +33,6 @@ use super::spec::{
     Arrival, DistSpec, FileRef, Placement, Quantiles, Quantity, ReplicaSource, Samples, Spec, TraceArrival,
     TraceContents,
 };
-use super::syntax::hashing;
 use super::syntax::json::{MAX_BYTES, Node};
 use super::text;
 use super::values::names::Name;
@@ -248,7 +247,7 @@ impl FileLoader<'_> {
         }
         let read = |bytes| {
             let decoded = text::decode(bytes, MAX_BYTES)?;
-            Ok((hashing::hash_data_file(&decoded.text), decoded.notice, parse(&text::normalize_text(&decoded.text))))
+            Ok((decoded.hash(), parse(&text::normalize_text(&decoded.text))))
         };
         let parsed = self.source.file(file).map_err(FileErrors::for_file).and_then(|bytes| {
             if bytes.len() <= MAX_COPY_BYTES {
@@ -258,9 +257,8 @@ impl FileLoader<'_> {
                 Some(files) => files.get_or_parse(format!("{dimension:?} {file}"), bytes, read),
                 None => read(bytes),
             };
-            let (hash, notice, parsed) = result?;
+            let (hash, parsed) = result?;
             self.hashes.insert(file.to_string(), hash);
-            self.report_notices(path, file, notice);
             parsed
         });
         match parsed {

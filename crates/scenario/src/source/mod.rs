@@ -15,7 +15,7 @@ pub use dynamo_sim_data::files::cache::ParseCache;
 use super::errors::{Errors, SourceMap};
 use super::policies::PolicySet;
 use super::syntax::json::MAX_BYTES;
-use super::text::{DecodedText, decode, read_file};
+use super::text::{decode, read_file};
 
 /// Supplies the text of a scenario and the data files that it references.
 pub trait Source: Sync {
@@ -196,7 +196,7 @@ impl Source for CachingSource {
 #[derive(Clone, Debug)]
 pub struct Disk {
     name: String,
-    text: DecodedText,
+    text: String,
     directory: PathBuf,
 }
 
@@ -215,7 +215,7 @@ impl Disk {
     /// # Errors
     /// Fails if the bytes are not text or exceed the size limit.
     pub fn of(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Disk, String> {
-        let text = decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?;
+        let text = decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?.text;
         Ok(Disk { name: name.to_string(), text, directory: directory.to_path_buf() })
     }
 }
@@ -225,10 +225,7 @@ impl Source for Disk {
         &self.name
     }
     fn text(&self) -> &str {
-        &self.text.text
-    }
-    fn notice(&self) -> Option<&str> {
-        self.text.notice.as_deref()
+        &self.text
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         Ok(read_file(&self.directory.join(name), MAX_BYTES)?)

@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::json::{self, Entry, Node};
 use crate::errors::Errors;
-use crate::text::{crlf_to_lf, lone_cr_to_lf};
+use crate::text::{MARK, crlf_to_lf, lone_cr_to_lf};
 
 /// Hashes the text of a data file.
 pub fn hash_data_file(text: &str) -> u128 {
@@ -53,11 +53,12 @@ impl Overrides {
     }
 
     /// Returns the hashes that earlier releases may have stored for this text. Before 0.17 they included `addresses`.
-    /// Before 0.14 they also included whitespace and comments, and in 0.1.0 line endings.
+    /// Before 0.14 they also included whitespace, comments and a byte-order mark, and in 0.1.0 line endings.
     pub fn legacy_hashes(&self, text: &str) -> Vec<u128> {
         let unix = crlf_to_lf(text);
         let verbatim = [&without_field(&unix, &|name| name == "show"), text, &unix.replace('\n', "\r\n")];
         let mut hashes = verbatim.map(|text| hash_with_overrides(text, &self.verbatim)).to_vec();
+        hashes.extend(verbatim.map(|text| hash_with_overrides(&format!("{MARK}{text}"), &self.verbatim)));
         if without_addresses(text) != text
             && let Some(tree) = json::parse(text, true, &mut Errors::default())
         {
@@ -144,9 +145,8 @@ fn push_length_prefixed(bytes: &mut Vec<u8>, text: &str) {
 
 /// Removes a top-level field from `text`, along with its comma and the preceding whitespace.
 fn without_field(text: &str, is_field: &dyn Fn(&str) -> bool) -> String {
-    let body = text.trim_start_matches('\u{feff}');
     // A lone carriage return ends a comment. Replacing it keeps all offsets.
-    let parsed_text = lone_cr_to_lf(body);
+    let parsed_text = lone_cr_to_lf(text);
     let parsed = parse_to_ast(&parsed_text, &Default::default(), &Default::default()).ok();
     let Some(Value::Object(object)) = parsed.and_then(|parsed| parsed.value) else { return text.into() };
     let fields = &object.properties;
@@ -155,7 +155,7 @@ fn without_field(text: &str, is_field: &dyn Fn(&str) -> bool) -> String {
         Some(0) if fields.len() > 1 => fields[0].range().start..fields[1].range().start,
         _ => 0..0,
     };
-    [&text[..text.len() - body.len() + removed.start], &body[removed.end..]].concat()
+    [&text[..removed.start], &text[removed.end..]].concat()
 }
 
 #[cfg(test)]

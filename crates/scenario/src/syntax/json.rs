@@ -299,8 +299,7 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
         return errors.refuse(&Origin::Nowhere, format!("too many JSON values: the limit is {MAX_VALUES}"));
     }
     let text = &*lone_cr_to_lf(text);
-    let body = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let line_index = LineIndex::new(text, text.len() - body.len());
+    let line_index = LineIndex::new(text);
     let options = ParseOptions {
         allow_comments: comments,
         allow_trailing_commas: comments,
@@ -313,7 +312,7 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
         allow_non_finite_numbers: false,
         allow_extended_string_escapes: false,
     };
-    match parse_to_ast(body, &CollectOptions::default(), &options) {
+    match parse_to_ast(text, &CollectOptions::default(), &options) {
         Ok(result) => match result.value {
             Some(value) => TreeBuilder { line_index, errors }.build_node(value, 0),
             None => errors.refuse(&Origin::Nowhere, "empty scenario"),
@@ -321,11 +320,11 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
         Err(error) => {
             let range = error.range();
             // A text with only comments is an empty scenario, even where comments are not allowed.
-            if matches!(error.kind(), ParseErrorKind::CommentsNotAllowed) && has_only_comments(body) {
+            if matches!(error.kind(), ParseErrorKind::CommentsNotAllowed) && has_only_comments(text) {
                 return errors.refuse(&Origin::Nowhere, "empty scenario");
             }
             let message =
-                other_format_message(body).unwrap_or_else(|| syntax_error_message(error.kind(), body, range.start));
+                other_format_message(text).unwrap_or_else(|| syntax_error_message(error.kind(), text, range.start));
             errors.refuse(&line_index.origin(range), message)
         }
     }
@@ -396,19 +395,18 @@ fn has_only_comments(text: &str) -> bool {
 struct LineIndex {
     line_starts: Vec<usize>,
     text: Arc<str>,
-    bom_len: usize,
 }
 
 impl LineIndex {
-    fn new(text: &str, shift: usize) -> LineIndex {
+    fn new(text: &str) -> LineIndex {
         let mut line_starts = vec![0];
         line_starts.extend(text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(offset, _)| offset + 1));
-        LineIndex { line_starts, text: text.into(), bom_len: shift }
+        LineIndex { line_starts, text: text.into() }
     }
 
     fn origin(&self, range: Range) -> Origin {
-        let start = (range.start + self.bom_len).min(self.text.len());
-        let end = (range.end + self.bom_len).clamp(start, self.text.len());
+        let start = range.start.min(self.text.len());
+        let end = range.end.clamp(start, self.text.len());
         let line = self.line_starts.partition_point(|offset| *offset <= start) - 1;
         // Columns count characters, except in very long lines, where bytes are counted for speed.
         let line_prefix = self.line_starts[line]..start;

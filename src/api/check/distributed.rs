@@ -1,6 +1,6 @@
 //! A distributed check, whose seeds are evaluated in other processes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -9,7 +9,6 @@ use crate::api::{Check, CheckOptions, Error, Host, Scenario};
 use crate::campaign::Campaign;
 use crate::results::provenance::{DataHashes, Provenance};
 use crate::search::check::SeedResult;
-use crate::search::check::wire::{Reader, Wire};
 
 /// The runs of a seed, one for each setting, or the reason why the seed gives no valid run.
 type SeedOutcome = Result<Vec<SeedResult>, String>;
@@ -115,8 +114,7 @@ impl CheckPlan {
         self.scenario.with_seed_work(&self.options, |SeedWork { campaign, evaluate, .. }| {
             let fingerprint = self.fingerprint(campaign);
             self.scenario.host.map(seeds, |seed| {
-                let mut record = Vec::new();
-                (*seed, evaluate(seed)).write_to(&mut record);
+                let mut record = postcard::to_vec(&(*seed, evaluate(seed))).expect("every value has an encoding");
                 record.extend(checksum(&record, fingerprint));
                 record
             })
@@ -138,13 +136,12 @@ impl CheckPlan {
     fn collect_records(&self, records: &mut dyn Iterator<Item = Vec<u8>>, work: SeedWork<'_>) -> DistributeResult {
         let mut missing: BTreeMap<u64, usize> = work.seeds.iter().copied().zip(0..).collect();
         let fingerprint = self.fingerprint(work.campaign);
-        let mut leaked = BTreeSet::new();
         let invalid_record =
             || Error::stored("a seed record is corrupt, belongs to another check, or is a duplicate".into());
         for record in records {
             let intact = record.split_last_chunk().filter(|(bytes, sum)| checksum(bytes, fingerprint) == **sum);
-            let mut reader = Reader { bytes: intact.ok_or_else(invalid_record)?.0, leaked: &mut leaked };
-            let (seed, runs) = <(u64, SeedOutcome)>::read_from(&mut reader).ok_or_else(invalid_record)?;
+            let (bytes, _) = intact.ok_or_else(invalid_record)?;
+            let (seed, runs): (u64, SeedOutcome) = postcard::from_bytes_exact(bytes).map_err(|_| invalid_record())?;
             (work.on_result)(missing.remove(&seed).ok_or_else(invalid_record)?, runs)?;
         }
         match missing.into_keys().next() {

@@ -9,9 +9,10 @@ mod headline;
 pub mod refutation;
 pub mod total;
 
+use serde::{Deserialize, Serialize};
+
 use super::statistics::estimate::EventCount;
 use crate::check::Property;
-use crate::encoding::keyed;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::checker_metrics::MIN_SETTLE;
@@ -60,7 +61,7 @@ pub enum Denominator {
 macro_rules! harms {
     ($( $(#[doc = $doc:literal])+ $variant:ident $fields:tt )+) => {
         /// A kind of harm to clients or their data.
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
         #[non_exhaustive]
         #[doc(alias = "CheckAnomalyKind")]
         pub enum CheckHarmKind { $( $(#[doc = $doc])+ $variant, )+ }
@@ -171,8 +172,6 @@ harms! {
         sentence: ("masked write", "occurred (lost, then overwritten by a later write)"),
     }
 }
-
-keyed!(CheckHarmKind, CheckHarmKind::ALL, CheckHarmKind::key);
 
 impl CheckHarmKind {
     /// The kinds of lost write that the final state does not show. If any occurred, reports must not say that no write

@@ -3,6 +3,8 @@
 //! With a growing queue, a shorter run looks better. The utilization over a whole run does not reveal a queue that
 //! started growing late, or one at a single partition of a node.
 
+use serde::{Deserialize, Serialize};
+
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::measure::RunMetrics;
@@ -11,7 +13,7 @@ use crate::protocol::operation::Outcome;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 use crate::workload::rate_at;
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Backlog {
     /// The backlog grew by this many gets and puts; negative if it shrank.
     Grew(f64),

@@ -1,5 +1,7 @@
 //! Facts: information about a run, beyond its metrics, that is needed to evaluate expectations.
 
+use serde::{Deserialize, Serialize};
+
 use super::backlog::{self, Backlog};
 use super::late_writes::LateWrite;
 use super::names::scope;
@@ -13,7 +15,7 @@ use crate::cluster::config::RunConfig;
 use crate::measure::{Metric, MetricValue, RunMetrics};
 
 /// A fact that runs can be asked to record. The corresponding method of `RunFacts` describes each one.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Fact {
     Opportunities,
     LateWrite,
@@ -25,7 +27,7 @@ pub enum Fact {
 }
 
 /// The recorded value of the [`Fact`] variant with the same name.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub enum FactValue {
     Opportunities(Opportunities),
     LateWrite(LateWrite),

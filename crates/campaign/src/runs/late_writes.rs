@@ -4,6 +4,8 @@
 //! write can time out, so these properties are not guaranteed. But most runs have no late write, and `"all"` still
 //! asserts the properties in those runs.
 
+use serde::{Deserialize, Serialize};
+
 use crate::check::Property;
 use crate::check::assumptions::ViolatedPrecondition;
 use crate::check::checker::Violations;
@@ -11,7 +13,7 @@ use crate::cluster::config::RunConfig;
 use crate::version::Scheme;
 
 /// Whether a run had a late write.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum LateWrite {
     None,
     Some,

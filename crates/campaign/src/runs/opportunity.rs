@@ -1,6 +1,8 @@
 //! Determines whether a run could have exceeded a limit on a harm. A count of zero shows nothing if the workload lacks
 //! the operations that cause the harm, or if the fault that the limit is about had no effect.
 
+use serde::{Deserialize, Serialize};
+
 use crate::check::expectation::Query;
 use crate::check::properties::NO_RUNNING_OWNERS;
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan, WipeScope};
@@ -10,7 +12,7 @@ use crate::measure::{Metric, RunMetrics, Scope};
 use crate::version::Scheme;
 
 /// An event without which a run cannot test a limit.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Need {
     Operation,
     Write,
@@ -92,7 +94,7 @@ impl Need {
 }
 
 /// Whether a run could have exceeded a limit. Several runs together have the least of their values.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum LimitOpportunity {
     Given,
     /// The workload has the operations, but they all failed.

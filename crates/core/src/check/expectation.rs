@@ -3,6 +3,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use serde::{Deserialize, Serialize};
+
 use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::measure::metrics::{Metric, Unit};
 use crate::measure::number::plain;
@@ -77,7 +79,7 @@ pub enum Comparison {
 }
 
 /// A filter that restricts a metric to part of a run, using the names in the results.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub struct QueryFilter {
     /// The time window; `None` means `all`.
     pub window: Option<String>,
@@ -90,7 +92,7 @@ pub struct QueryFilter {
 
 /// A metric, optionally restricted to part of a run. Parsed from and displayed as
 /// `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Query {
     #[doc(hidden)]
     pub metric: Metric,

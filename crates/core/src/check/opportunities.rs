@@ -1,6 +1,8 @@
 //! Tracks whether a run could have violated each property. A run without such an opportunity satisfies the property
 //! only vacuously.
 
+use serde::{Deserialize, Serialize};
+
 use super::properties::Property;
 use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::GroupId;
@@ -222,7 +224,7 @@ fn can_leave_replica_without_data(action: &Action) -> bool {
 }
 
 /// The set of opportunities that occurred in one or more runs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Opportunities {
     occurred: u32,

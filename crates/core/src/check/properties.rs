@@ -4,6 +4,7 @@
 
 use std::cell::OnceCell;
 
+use serde::{Deserialize, Deserializer, Serialize};
 use smallvec::SmallVec;
 
 use super::assumptions::ViolatedPrecondition;
@@ -32,7 +33,7 @@ pub enum PropertyGroup {
 macro_rules! properties {
     ($( $(#[doc = $doc:literal])+ $variant:ident = $name:literal, $group:ident; )+) => {
         /// A property that an expectation can assert.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         pub enum Property { $( $(#[doc = $doc])+ $variant, )+ }
 
         impl Property {
@@ -195,7 +196,7 @@ properties! {
 }
 
 /// The result of checking a property in one run.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum PropertyResult {
     /// No violation was found.
     Held,
@@ -207,7 +208,24 @@ pub enum PropertyResult {
         example: String,
     },
     /// The check was inconclusive, for the given reason.
-    NotJudged(&'static str),
+    NotJudged(#[serde(deserialize_with = "intern_reason")] Reason),
+}
+
+/// An alias, since serde would borrow a `&str` from its input.
+type Reason = &'static str;
+
+/// Reads a reason, and leaks it unless it has been read before.
+#[expect(clippy::disallowed_types, reason = "no run sees this set")]
+fn intern_reason<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Reason, D::Error> {
+    static REASONS: std::sync::Mutex<Vec<Reason>> = std::sync::Mutex::new(Vec::new());
+    let text = String::deserialize(deserializer)?;
+    let mut reasons = REASONS.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+    if let Some(known) = reasons.iter().copied().find(|known| *known == text) {
+        return Ok(known);
+    }
+    let reason: Reason = text.leak();
+    reasons.push(reason);
+    Ok(reason)
 }
 
 /// Why the replicas of a run could not be compared.

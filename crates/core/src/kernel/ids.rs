@@ -4,6 +4,8 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 macro_rules! id {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
         $(#[$doc])*
@@ -31,6 +33,7 @@ id!(
 );
 id!(
     /// A key, numbered from 0 in order of first use.
+    #[derive(Serialize, Deserialize)]
     KeyId(u32)
 );
 id!(

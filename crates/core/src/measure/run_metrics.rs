@@ -4,6 +4,8 @@
 
 use std::cell::RefCell;
 
+use serde::{Deserialize, Serialize};
+
 use super::Lazy;
 use super::checker_metrics::CheckerMetrics;
 use super::formulas::{LatencyCache, MetricContext};
@@ -28,7 +30,7 @@ use crate::protocol::coverage::Coverage;
 use crate::protocol::stats::Stats;
 
 /// The value of a metric.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub enum MetricValue {
     /// In the metric's unit.
     Number(f64),

@@ -4,6 +4,8 @@
 //! A node reports the coverage points that only it can see ([`crate::node::outputs::Outputs::reach`]);
 //! `check::coverage` derives the others from observations and from the totals in [`crate::protocol::stats::Stats`].
 
+use serde::{Deserialize, Deserializer, Serialize, de};
+
 macro_rules! marks {
     ($( $(#[doc = $doc:literal])+ $variant:ident = $name:literal; )+) => {
         /// A coverage point: a rare state that random runs should sometimes reach.
@@ -200,8 +202,16 @@ marks! {
 }
 
 /// How often each coverage point was reached.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Coverage([u64; CoveragePoint::ALL.len()]);
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Coverage(
+    #[serde(serialize_with = "<[u64]>::serialize", deserialize_with = "deserialize_counts")]
+    [u64; CoveragePoint::ALL.len()],
+);
+
+/// Serde's own arrays have at most 32 items.
+fn deserialize_counts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[u64; CoveragePoint::ALL.len()], D::Error> {
+    Vec::<u64>::deserialize(deserializer)?.try_into().map_err(|_| de::Error::custom("wrong number of coverage points"))
+}
 
 impl Default for Coverage {
     fn default() -> Coverage {

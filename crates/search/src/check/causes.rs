@@ -3,9 +3,11 @@
 //!
 //! For harms without a recorded cause, `experiments` searches for one.
 
+use serde::{Deserialize, Serialize};
+
 use crate::measure::metrics::{FailureReason, LossCause};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Cause {
     Loss(LossCause),
     Failure(FailureReason),
@@ -58,7 +60,7 @@ impl Cause {
 }
 
 /// The event counts of one harm, by cause.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(super) struct Causes(pub Vec<(Cause, u64)>);
 
 impl Causes {
@@ -76,6 +78,3 @@ impl Causes {
         self.0.iter().rev().copied().filter(|(_, events)| *events > 0).max_by_key(|(_, events)| *events)
     }
 }
-
-super::wire::wire!(Causes { 0 });
-super::wire::wire!(Cause: Loss(cause) | Failure(reason) | LossyMerge | LostWrite | HoldersDown | SiblingUnion | Shadowed | Unrecorded);

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::faults::step_fault;
 use crate::cluster::config::{Action, RunConfig, StepTrigger};
 use crate::cluster::outcome::RunOutcome;
@@ -11,7 +13,7 @@ use crate::protocol::admin::Admin;
 use crate::scenario::name_table::NameTable;
 
 /// A failure domain: a set of nodes that can fail together.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(super) enum FailureDomain {
     /// A rack, identified by its region and its name.
     Rack(String, String),
@@ -20,7 +22,7 @@ pub(super) enum FailureDomain {
 }
 
 /// Which members were down at the same time, in one run or in several.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct Downtime {
     /// The maximum number of members that were crashed or paused at the same time.
     pub max_down: usize,
@@ -120,6 +122,3 @@ fn state_changes(config: &RunConfig, end: &RunOutcome) -> Vec<(SimTime, StateCha
     changes.sort();
     changes
 }
-
-super::wire::wire!(Downtime { max_down, domains });
-super::wire::wire!(FailureDomain: Rack(region, name) | Region(name) | Cluster);

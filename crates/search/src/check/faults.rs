@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use super::downtime::{Downtime, FailureDomain};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::{FaultResult, RunOutcome};
@@ -16,7 +18,7 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{CrashScope, Spec};
 
 /// The faults tried in one or more runs.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct TriedFaults {
     /// The number of runs that tried each kind.
     pub runs: BTreeMap<FaultKind, u64>,
@@ -36,7 +38,7 @@ pub struct TriedFaults {
 }
 
 /// A client group with its `start` and `stop`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 struct ActivePeriod {
     group: String,
     start: Span,
@@ -237,16 +239,3 @@ fn time_under_faults<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: S
     }
     total
 }
-
-super::wire::wire!(TriedFaults {
-    runs,
-    count,
-    occurred,
-    downtime,
-    by_active_period,
-    load_ms,
-    faulty_ms,
-    detection_time,
-    has_detectable_cut
-});
-super::wire::wire!(ActivePeriod { group, start, stop });

@@ -3,6 +3,8 @@
 use std::iter::Sum;
 use std::ops::Add;
 
+use serde::{Deserialize, Serialize};
+
 use super::causes::{Cause, Causes};
 use crate::campaign::harms::CheckHarmKind::{self, *};
 use crate::campaign::harms::Denominator;
@@ -17,7 +19,7 @@ use crate::version::MergeRule;
 
 /// How often a harm occurred, and how many operations it could have affected. `operations` is 0 for a harm that does
 /// not apply to operations.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct HarmAmount {
     pub events: u64,
     pub operations: u64,
@@ -38,7 +40,7 @@ impl Sum for HarmAmount {
 }
 
 /// The amount of each kind of harm.
-#[derive(Clone, Copy, Default, Debug)]
+#[derive(Clone, Copy, Default, Debug, Serialize, Deserialize)]
 pub struct HarmAmounts(pub [HarmAmount; CheckHarmKind::ALL.len()]);
 
 impl HarmAmounts {
@@ -143,6 +145,3 @@ fn can_leave_replica_incomplete(step: &Step) -> bool {
         other => matches!(other, Step::Admin { .. } | Step::Replicate { .. }),
     }
 }
-
-super::wire::wire!(HarmAmount { events, operations });
-super::wire::wire!(HarmAmounts { 0 });

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
@@ -77,7 +79,7 @@ pub struct Fix {
 }
 
 /// The totals of one harm in the runs without faults.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct FaultFreeTotals {
     pub runs: u64,
     pub amount: HarmAmount,
@@ -90,7 +92,7 @@ impl FaultFreeTotals {
 }
 
 /// The counts of one kind of harm, over the runs in which it could have occurred.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 struct Tally {
     runs_with: u64,
     amount: HarmAmount,
@@ -100,7 +102,7 @@ struct Tally {
 }
 
 /// The data that experiments need about a run with some harm.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct HarmedRun {
     pub seed: u64,
     pub amounts: HarmAmounts,
@@ -112,7 +114,7 @@ pub(super) struct HarmedRun {
 }
 
 /// The harms of one run, or of the runs of one setting.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(super) struct HarmTotals {
     setting: String,
     runs: u64,
@@ -218,8 +220,3 @@ impl Tally {
         })
     }
 }
-
-super::wire::wire!(HarmTotals { setting, runs, tallies, harmed_runs, unsettled_runs });
-super::wire::wire!(HarmedRun { seed, amounts, sample_factor, has_faults, faults });
-super::wire::wire!(Tally { runs_with, amount, fault_free, first_seed, causes });
-super::wire::wire!(FaultFreeTotals { runs, amount });

@@ -16,7 +16,6 @@ mod result;
 mod setting_verdicts;
 mod survey;
 mod totals;
-pub mod wire;
 
 use crate::cluster::notice::{Notice, NoticeKind};
 use std::sync::Arc;

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::survey::Survey;
 use crate::campaign::harms::forbidden::ForbiddenHarm;
 use crate::campaign::nines::refers_to_nines;
@@ -34,7 +36,7 @@ const NO_QUORUM_REASON: &str = "too few nodes are up at the end of the run to se
      nodes recover";
 
 /// A violated property or expectation, or a script step with an unexpected result.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Violation {
     /// The name of the property, expectation or step.
     pub what: String,
@@ -57,7 +59,7 @@ impl Violation {
 }
 
 /// The result of checking one run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SeedResult {
     /// The run's seed.
     pub seed: u64,
@@ -304,10 +306,3 @@ pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunOutcome) -> bool {
     let members = &config.ring.initial_members;
     members.is_empty() || members.iter().filter(|node| !stopped.contains(node)).count() >= usize::from(needed)
 }
-
-super::wire::wire! { SeedResult {
-    seed, setting, digest, events, lasted, broken, has_failed, is_audited, setting_number, properties, inconclusive, excluded_bounds, coverage, values,
-    facts, findings, opportunities, survey, violated_keys
-} }
-super::wire::wire!(Violation { what, example, violations });
-super::wire::wire!(KeyId { 0 });

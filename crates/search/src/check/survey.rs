@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::faults::TriedFaults;
 use super::harm_amounts::MeasuredRun;
 use super::harms::{CheckHarm, HarmTotals, HarmedRun};
@@ -15,7 +17,7 @@ use crate::version::Scheme;
 use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The harms, faults and relevant properties of one or more runs.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct Survey {
     /// The harms by setting number. Harms of different settings are never summed.
     harms: BTreeMap<u32, HarmTotals>,
@@ -132,5 +134,3 @@ fn is_relevant(property: Property, config: &RunConfig, run: &RunResult) -> bool 
         _ => true,
     }
 }
-
-super::wire::wire!(Survey { harms, faults, relevant, guaranteed, violated });

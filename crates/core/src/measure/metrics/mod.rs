@@ -37,6 +37,8 @@ pub use topic::Topic;
 pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
 use crate::protocol::coverage::CoveragePoint;
 use path_parts::{PathPart, match_pattern, part_label};
 
@@ -333,6 +335,19 @@ impl Metric {
     pub fn samples_needed(&self) -> u64 {
         let min_samples = if matches!(self, Metric::FreshAt(_)) { 10 } else { 1 };
         self.quantile().filter(|q| *q < 1.0).map_or(min_samples, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
+    }
+}
+
+/// A metric is serialised as its path.
+impl Serialize for Metric {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.to_string())
+    }
+}
+
+impl<'de> Deserialize<'de> for Metric {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Metric, D::Error> {
+        Metric::from_path(&String::deserialize(deserializer)?).ok_or_else(|| de::Error::custom("unknown metric"))
     }
 }
 

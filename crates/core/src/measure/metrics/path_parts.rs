@@ -1,5 +1,7 @@
 //! The parameters of metric paths, such as the operation, statistic or delay, with their parsing and formatting.
 
+use serde::{Deserialize, Serialize};
+
 use super::Metric;
 use crate::kernel::time::Span;
 use crate::protocol::coverage::CoveragePoint;
@@ -63,6 +65,7 @@ part! {
 }
 part! {
     /// Why an operation failed.
+    #[derive(Serialize, Deserialize)]
     pub enum FailureReason "<reason>" { Timeout = "timeout", TooFewReplicas = "too_few_replicas", NoCoordinator = "no_coordinator", Refused = "refused" }
 }
 part! {
@@ -75,6 +78,7 @@ part! {
 }
 part! {
     /// Why an acknowledged write is lost.
+    #[derive(Serialize, Deserialize)]
     pub enum LossCause "<cause>" {
         LastWriteWins = "last_write_wins", ClockCollision = "clock_collision", Truncation = "truncation", StandInCrash = "stand_in_crash",
         HintExpired = "hint_expired", DiskLoss = "disk_loss", Unflushed = "unflushed", Tombstone = "tombstone", Unexplained = "unexplained",

@@ -9,7 +9,7 @@ use crate::protocol::disk::DiskFate;
 use crate::spec::{Chaos, CrashScope, Select};
 
 /// A kind of fault that a check may try.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum FaultKind {
     Crash,
     PowerFailure,
@@ -24,6 +24,7 @@ pub enum FaultKind {
 }
 
 use FaultKind::*;
+use serde::{Deserialize, Serialize};
 
 impl FaultKind {
     pub const ALL: [FaultKind; 10] =

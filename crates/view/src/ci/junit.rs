@@ -4,13 +4,17 @@
 //! therefore an error, because CI systems show skipped cases as green. Reporters require the `time` attribute, which is
 //! always 0 so that identical runs produce identical reports.
 
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::omissions::Explanation;
-use std::fmt::Write;
+use std::io;
+
+use quick_xml::events::attributes::Attribute;
+use quick_xml::events::{BytesDecl, BytesText, Event};
+use quick_xml::name::QName;
 
 use crate::campaign::Status;
+use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use crate::campaign::verdicts::decision::Decision;
 use crate::encoding::record;
+use crate::omissions::Explanation;
 use crate::plot::escaped;
 use crate::results::provenance::program;
 
@@ -73,6 +77,30 @@ impl TestCase {
             _ => unreachable!("every variant is listed"),
         }
     }
+
+    fn write(&self, writer: &mut Writer, suite: &str) -> io::Result<()> {
+        let attributes = [attribute("classname", suite), attribute("name", &self.name), attribute("time", "0")];
+        let element = writer.create_element("testcase").with_attributes(attributes);
+        if self.element_name().is_none() && self.text.is_empty() {
+            element.write_empty()?;
+        } else {
+            element.write_inner_content(|writer| self.write_details(writer))?;
+        }
+        Ok(())
+    }
+
+    fn write_details(&self, writer: &mut Writer) -> io::Result<()> {
+        let message = attribute("message", self.text.lines().next().unwrap_or(""));
+        let element = match self.element_name() {
+            None => writer.create_element("system-out"),
+            Some("skipped") => {
+                writer.create_element("skipped").with_attribute(message).write_empty()?.create_element("system-out")
+            }
+            Some(name) => writer.create_element(name).with_attribute(message),
+        };
+        element.write_text_content(text(&self.text))?;
+        Ok(())
+    }
 }
 
 impl Suite {
@@ -102,46 +130,62 @@ impl Suite {
         self.cases.iter().filter(|case| case.element_name() == Some(element)).count()
     }
 
-    fn render_element(&self) -> String {
-        let suite = escaped(&self.name);
-        let totals = total_attributes(&[self]);
-        let skipped = self.count("skipped");
-        let mut out = String::new();
+    fn write(&self, writer: &mut Writer) -> io::Result<()> {
+        let element = writer.create_element("testsuite").with_attribute(attribute("name", &self.name));
         // The schema of Jenkins' xUnit plugin allows the `skipped` attribute on `<testsuite>`, but not on
         // `<testsuites>`.
-        let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals} skipped=\"{skipped}\">\n    <properties>");
+        let skipped = attribute("skipped", &self.count("skipped").to_string());
+        element.with_attributes(total_attributes(&[self])).with_attribute(skipped).write_inner_content(|writer| {
+            writer.create_element("properties").write_inner_content(|writer| self.write_properties(writer))?;
+            for case in &self.cases {
+                case.write(writer, &self.name)?;
+            }
+            if !self.output.is_empty() {
+                writer.create_element("system-out").write_text_content(text(&self.output))?;
+            }
+            Ok(())
+        })?;
+        Ok(())
+    }
+
+    fn write_properties(&self, writer: &mut Writer) -> io::Result<()> {
         for (name, value) in [&("program".into(), program())].into_iter().chain(&self.properties) {
-            let _ = writeln!(out, r#"      <property name="{}" value="{}"/>"#, escaped(name), escaped(value));
+            let attributes = [attribute("name", name), attribute("value", value)];
+            writer.create_element("property").with_attributes(attributes).write_empty()?;
         }
-        out.push_str("    </properties>\n");
-        for case in &self.cases {
-            let _ = write!(out, r#"    <testcase classname="{suite}" name="{}" time="0""#, escaped(&case.name));
-            let message = escaped(case.text.lines().next().unwrap_or(""));
-            let text = escaped(&case.text);
-            let body = match case.element_name() {
-                None if text.is_empty() => None,
-                None => Some(format!("<system-out>{text}</system-out>")),
-                Some("skipped") => Some(format!(r#"<skipped message="{message}"/><system-out>{text}</system-out>"#)),
-                Some(element) => Some(format!(r#"<{element} message="{message}">{text}</{element}>"#)),
-            };
-            out += &body.map_or("/>\n".into(), |body| format!(">\n      {body}\n    </testcase>\n"));
-        }
-        if !self.output.is_empty() {
-            let _ = writeln!(out, "    <system-out>{}</system-out>", escaped(&self.output));
-        }
-        out + "  </testsuite>\n"
+        Ok(())
     }
 }
 
+type Writer = quick_xml::Writer<Vec<u8>>;
+
 pub(super) fn render_document(suites: &[&Suite]) -> String {
-    let root = format!(r#"<testsuites {} name="{}">"#, total_attributes(suites), program());
-    let elements: String = suites.iter().map(|suite| suite.render_element()).collect();
-    format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{root}\n{elements}</testsuites>\n")
+    let mut writer = Writer::new_with_indent(Vec::new(), ' ', 2);
+    write_document(&mut writer, suites).expect("writing to a Vec cannot fail");
+    String::from_utf8(writer.into_inner()).expect("only text was written") + "\n"
 }
 
-fn total_attributes(suites: &[&Suite]) -> String {
-    let case_count: usize = suites.iter().map(|suite| suite.cases.len()).sum();
+fn write_document(writer: &mut Writer, suites: &[&Suite]) -> io::Result<()> {
+    writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
+    let root = writer.create_element("testsuites").with_attributes(total_attributes(suites));
+    root.with_attribute(attribute("name", &program()))
+        .write_inner_content(|writer| suites.iter().try_for_each(|suite| suite.write(writer)))?;
+    Ok(())
+}
+
+fn total_attributes(suites: &[&Suite]) -> [Attribute<'static>; 4] {
+    let tests: usize = suites.iter().map(|suite| suite.cases.len()).sum();
     let [failures, errors] =
         ["failure", "error"].map(|kind| suites.iter().map(|suite| suite.count(kind)).sum::<usize>());
-    format!(r#"tests="{case_count}" failures="{failures}" errors="{errors}" time="0""#)
+    [("tests", tests), ("failures", failures), ("errors", errors), ("time", 0)]
+        .map(|(name, number)| attribute(name, &number.to_string()))
+}
+
+/// Escapes as figures and pages do. The library's own escaping keeps control characters, which XML cannot hold.
+fn attribute(name: &'static str, value: &str) -> Attribute<'static> {
+    Attribute { key: QName(name), value: escaped(value).into() }
+}
+
+fn text(content: &str) -> BytesText<'static> {
+    BytesText::from_escaped(escaped(content))
 }

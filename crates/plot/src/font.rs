@@ -79,7 +79,7 @@ pub fn truncate(text: &str, size: f64, max_width: f64) -> String {
 }
 
 /// Wraps `text` to `max_width`, breaking between words but not at no-break spaces. An overlong word is broken after its
-/// underscores, or else truncated.
+/// underscores, or else truncated. `textwrap` cannot apply these rules to widths in pixels.
 pub fn wrapped(text: &str, size: f64, max_width: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_ascii_whitespace() {

@@ -4,11 +4,13 @@ mod diagnosis;
 mod scope;
 mod summary;
 
+use super::wrap::wrap_words;
 use crate::campaign::nines::refers_to_nines;
 use crate::search::diagnosis::Diagnosis;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
+use textwrap::core::display_width;
 
 use super::check_format::{
     coverage_line, decision_line, inconclusive_line, property_table, totals_line, violation_line,
@@ -467,31 +469,26 @@ fn describe_remedy(remedy: &Remedy) -> String {
 
 /// Wraps a heading and its items into lines. Returns no lines if there are no items.
 pub(super) fn wrap_list(heading: &str, items: Vec<String>) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for item in items {
-        match lines.last_mut() {
-            None => lines.push(format!("{heading} {item}")),
-            Some(line) if line.len() + item.len() + 3 <= WIDTH => *line += &format!(", {item}"),
-            Some(line) => {
-                line.push(',');
-                lines.push(format!("  {item}"));
-            }
-        }
+    if items.is_empty() {
+        return Vec::new();
     }
+    let items: Vec<String> = items.iter().map(|item| format!("{item},")).collect();
+    let items: Vec<&str> = items.iter().map(String::as_str).collect();
+    let mut lines = wrap_indented(&format!("{heading} "), 2, &items);
+    lines.last_mut().and_then(String::pop);
     lines
 }
 
 /// Formats `text` after `label`, wrapped to `WIDTH` with a hanging indent.
 pub(super) fn wrap_with_label(label: &str, text: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    let mut line = label.to_string();
-    for word in text.split(' ') {
-        if line.chars().count() + word.chars().count() > WIDTH {
-            lines.push(std::mem::replace(&mut line, " ".repeat(label.chars().count().max(2))));
-        }
-        line += &format!("{word} ");
-    }
-    lines.iter().chain([&line]).map(|line| line.trim_end().into()).collect()
+    wrap_indented(label, display_width(label).max(2), &text.split(' ').collect::<Vec<_>>())
+}
+
+fn wrap_indented(label: &str, indent: usize, words: &[&str]) -> Vec<String> {
+    let lines = wrap_words(words, [display_width(label), indent].map(|margin| WIDTH.saturating_sub(margin)));
+    let indent = " ".repeat(indent);
+    let margins = std::iter::once(label).chain(std::iter::repeat(indent.as_str()));
+    margins.zip(lines).map(|(margin, line)| format!("{margin}{line}").trim_end().into()).collect()
 }
 
 /// Formats sentences as a numbered list.

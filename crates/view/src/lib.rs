@@ -37,6 +37,7 @@ mod tail;
 #[cfg(feature = "cli")]
 pub mod terminal;
 mod topics;
+mod wrap;
 
 use dynamo_sim_campaign as campaign;
 use dynamo_sim_core::{cluster, kernel, measure, network, node, protocol, ring, version, workload};

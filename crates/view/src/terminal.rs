@@ -27,8 +27,9 @@ use crate::scenario::text::escape_control_chars;
 use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
-use unicode_width::UnicodeWidthStr;
+use textwrap::core::display_width;
 
+use super::wrap::wrap_words;
 use crate::measure::humanize::pluralize;
 use crate::results::summary::script::ScriptLine;
 pub use comparison::render_comparison;
@@ -82,13 +83,6 @@ pub struct Title<'a> {
     pub width: usize,
 }
 
-/// Returns the display width of `text`, ignoring ANSI styles.
-fn display_width(text: &str) -> usize {
-    let mut pieces = text.split('\u{1b}');
-    let first = pieces.next().map_or(0, |piece| piece.width());
-    first + pieces.filter_map(|piece| piece.split_once('m')).map(|(_, rest)| rest.width()).sum::<usize>()
-}
-
 /// Returns the spaces that pad `text` to `width` columns. `format!` pads by characters, but some take two columns.
 fn padding(text: &str, width: usize) -> String {
     " ".repeat(width.saturating_sub(display_width(text)))
@@ -96,23 +90,14 @@ fn padding(text: &str, width: usize) -> String {
 
 /// Wraps `text` into lines of at most `width` columns.
 fn wrap_text(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = vec![String::new()];
     let is_unit = |word: &&str| ["ms", "s", "min", "h", "%"].contains(&word.trim_end_matches([',', ';', ':', ')']));
     let mut words = text.split_whitespace().peekable();
+    let mut unbroken = Vec::new();
     while let Some(word) = words.next() {
         // A unit stays with its number.
-        let word = &words.next_if(is_unit).map_or(word.to_string(), |unit| format!("{word} {unit}"));
-        let line = lines.last_mut().expect("there is a first");
-        if !line.is_empty() && display_width(line) + 1 + display_width(word) > width {
-            lines.push(word.to_string());
-            continue;
-        }
-        if !line.is_empty() {
-            line.push(' ');
-        }
-        line.push_str(word);
+        unbroken.push(words.next_if(is_unit).map_or(word.to_string(), |unit| format!("{word} {unit}")));
     }
-    lines
+    wrap_words(&unbroken.iter().map(String::as_str).collect::<Vec<_>>(), [width; 2])
 }
 
 /// Writes a wrapped paragraph. The first line starts with `prefix`, and the others are indented by `indent`.

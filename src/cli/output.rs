@@ -147,13 +147,6 @@ pub(super) fn write_stderr_line(text: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{}", escape_control_characters(text.trim_end()));
 }
 
-/// Replaces the current status line. An empty `text` removes it.
-pub(super) fn replace_status_line(text: &str) {
-    let mut stream = anstream::stderr().lock();
-    let _ = write!(stream, "\r\x1b[K{text}");
-    let _ = stream.flush();
-}
-
 /// Returns the terminal width in columns, or 100 without a terminal, so that files and pipes always get the same text.
 pub(super) fn terminal_width() -> usize {
     // The output of a suite's child process is printed by its parent.

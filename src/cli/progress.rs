@@ -6,7 +6,9 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::output::{is_stderr_terminal, replace_status_line, write_stderr_line};
+use indicatif::{ProgressBar, ProgressStyle};
+
+use super::output::{is_stderr_terminal, write_stderr_line};
 use crate::duration_ms;
 
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
@@ -32,7 +34,8 @@ struct ProgressLine {
     phase_start: (Duration, f64),
     /// The elapsed time at which anything was last printed, or `Duration::MAX` while printing.
     last_output_at: Duration,
-    is_visible: bool,
+    /// The line on a terminal, while it is visible.
+    bar: Option<ProgressBar>,
 }
 
 /// `None` while the progress line is disabled.
@@ -50,7 +53,7 @@ pub(super) fn start(on_tick: impl Fn() + Send + 'static) {
         state,
         phase_start,
         last_output_at: Duration::ZERO,
-        is_visible: false,
+        bar: None,
     });
     let is_terminal = is_stderr_terminal();
     // If no thread can be spawned, the work continues without a progress line.
@@ -90,8 +93,8 @@ pub(super) fn update(state: ProgressState) {
 /// Clears the progress line and calls `print`. The line returns after another period of silence.
 pub(super) fn with_line_cleared<T>(print: impl FnOnce() -> T) -> T {
     if let Some(meter) = &mut *lock_progress_line() {
-        if std::mem::take(&mut meter.is_visible) {
-            replace_status_line("");
+        if let Some(bar) = meter.bar.take() {
+            bar.finish_and_clear();
         }
         meter.last_output_at = Duration::MAX;
     }
@@ -110,13 +113,17 @@ impl ProgressLine {
         }
         let line = format_line(&self.state, self.phase_start, now);
         if is_terminal {
-            self.is_visible = true;
-            replace_status_line(&line);
+            self.bar.get_or_insert_with(new_bar).set_message(line);
         } else {
             self.last_output_at = now;
             write_stderr_line(&line);
         }
     }
+}
+
+/// Returns a line that is cut to the width of the terminal.
+fn new_bar() -> ProgressBar {
+    ProgressBar::no_length().with_style(ProgressStyle::with_template("{wide_msg}").expect("the template is valid"))
 }
 
 /// Formats the progress line, extrapolating the time left from the rate since the start of the phase.

@@ -89,11 +89,12 @@ fn quote_for_unix(word: &str) -> String {
             |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\{byte:03o}") };
         return format!("$'{}'", word.bytes().map(escaped).collect::<String>());
     }
+    // `shlex` would also quote `=` and `,`, which most overrides contain and which are harmless in an argument.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:@+".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         return word.to_string();
     }
-    format!("'{}'", word.replace('\'', "'\\''"))
+    shlex::try_quote(word).expect("a NUL is a control character").into_owned()
 }
 
 /// Formats a message asking the user to choose among the settings at `indices`.
@@ -112,6 +113,14 @@ pub fn choices(settings: &[Setting], indices: &[usize]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unix_shell_reads_quoted_word_unchanged() {
+        for word in ["", "r=1,2", "my cart", "ann's $HOME", r#"a\b "c" ^!"#, "größe\n"] {
+            assert_eq!(shlex::split(&quote_for_unix(word)), Some(vec![word.to_string()]));
+        }
+        assert_eq!(["r=1,2", r#"chaos=["crash"]"#].map(quote_for_unix), ["r=1,2", r#"'chaos=["crash"]'"#]);
+    }
 
     #[test]
     fn windows_uses_double_quotes_unless_shell_would_expand() {

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
@@ -12,6 +11,7 @@ from . import _native
 from ._play import MAX_MEMORY, _stoppable, _value
 from ._policies import Policies, read
 from ._results import Result
+from ._screen import without_styles
 
 
 class Replay:
@@ -19,7 +19,7 @@ class Replay:
 
     def __init__(self, digest: str, stored_digest: str | None, caveats: list[str], text: str) -> None:
         self.digest, self.stored_digest, self.caveats = digest, stored_digest, caveats
-        self._text = re.sub(r"\x1b\[\d+m", "", text)
+        self._text = without_styles(text)
 
     @property
     def ok(self) -> bool:

@@ -3,6 +3,10 @@
 import re
 
 
+def without_styles(screen: str) -> str:
+    return re.sub(r"\x1b\[[\d;]*m", "", screen)
+
+
 def plain(screen: str) -> str:
     """A screen without its colours, and without the last line break, which `print` adds."""
-    return re.sub(r"\x1b\[[\d;]*m", "", screen).rstrip("\n")
+    return without_styles(screen).rstrip("\n")

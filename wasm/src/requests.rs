@@ -250,18 +250,12 @@ fn export_figure(results: &Results, request: &Json) -> Result<Json, Error> {
 fn check_properties(scenario: &Scenario) -> Result<Json, Error> {
     let check = scenario.check()?;
     let failing: Vec<_> = check.failing().iter().map(|run| run.seed.to_string()).collect();
-    let text = strip_ansi_styles(&check.text());
+    let text = anstream::adapter::strip_str(&check.text()).to_string();
     Ok(json!({
         "digest": format!("{:032x}", xxh3_128(format!("{} {failing:?}", check.status()).as_bytes())), "text": text,
         "status": check.status().to_string(), "failing": failing, "markdown": check.markdown(),
         "drawsFaults": scenario.check_draws_faults(),
     }))
-}
-
-/// Removes the ANSI color codes from terminal output.
-fn strip_ansi_styles(text: &str) -> String {
-    let mut parts = text.split('\u{1b}');
-    parts.next().into_iter().chain(parts.filter_map(|part| Some(part.split_once('m')?.1))).collect()
 }
 
 fn results_to_json(plan: &Plan, results: &Results) -> Result<Json, Error> {

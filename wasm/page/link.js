@@ -4,19 +4,12 @@ async function through(stream, bytes) {
   return new Uint8Array(await new Response(new Blob([bytes]).stream().pipeThrough(stream)).arrayBuffer());
 }
 
-const to64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-
-export function from64(text) {
-  const letters = atob(text);
-  return new Uint8Array(letters.length).map((_, index) => letters.charCodeAt(index));
-}
-
 /** Bytes that were packed by gzip and written as base 64. */
-export const unpacked = (text) => through(new DecompressionStream("gzip"), from64(text));
+export const unpacked = (text) => through(new DecompressionStream("gzip"), Uint8Array.fromBase64(text));
 
 export async function toLink(shared) {
   const packed = await through(new CompressionStream("deflate-raw"), new TextEncoder().encode(JSON.stringify(shared)));
-  return `#run=${to64(packed).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}`;
+  return `#run=${packed.toBase64({ alphabet: "base64url", omitPadding: true })}`;
 }
 
 /** What a link carries; nothing if it is none, or damaged. */
@@ -24,7 +17,7 @@ export async function fromLink(hash) {
   const [, packed] = /^#run=([\w-]+)$/.exec(hash) ?? [];
   if (!packed) return undefined;
   try {
-    const bytes = await through(new DecompressionStream("deflate-raw"), from64(packed.replaceAll("-", "+").replaceAll("_", "/")));
+    const bytes = await through(new DecompressionStream("deflate-raw"), Uint8Array.fromBase64(packed, { alphabet: "base64url" }));
     const shared = JSON.parse(new TextDecoder().decode(bytes));
     const [first, last] = (shared.seeds ?? [0, 0]).map(BigInt);
     return first <= last && [shared.text, shared.name].every((text) => typeof text === "string") ? shared : undefined;

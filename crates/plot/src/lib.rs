@@ -157,16 +157,7 @@ fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
 
 /// Inserts commas as thousands separators into a formatted number.
 pub fn group_digits(number: &str) -> String {
-    let (integer_part, rest) = number.find('.').map_or((number, ""), |point| number.split_at(point));
-    let (sign, digits) = integer_part.strip_prefix('-').map_or(("", integer_part), |digits| ("-", digits));
-    let mut text = String::from(sign);
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index) % 3 == 0 {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text + rest
+    thousands::Separable::separate_with_commas(number)
 }
 
 /// Escapes text for XML and HTML. Characters that they cannot hold, such as most control characters, are replaced.

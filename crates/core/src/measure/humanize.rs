@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use thousands::Separable;
+
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
@@ -14,20 +16,9 @@ const DAY_NS: u64 = 24 * HOUR_NS;
 /// The default number of significant digits.
 const SIGNIFICANT_DIGITS: usize = 3;
 
-/// Inserts thousands separators.
-fn group_thousands(number: &str) -> String {
-    let mut text = number.to_string();
-    let first = usize::from(number.starts_with('-'));
-    let point = number.find('.').unwrap_or(number.len());
-    for index in (first + 1..point).rev().skip(2).step_by(3) {
-        text.insert(index, ',');
-    }
-    text
-}
-
 /// Formats an integer with a regularly pluralised noun: `1 run`, `1,200 runs`.
 pub fn pluralize(number: impl Display, noun: &str) -> String {
-    let number = group_thousands(&number.to_string());
+    let number = number.separate_with_commas();
     format!("{number} {noun}{}", if number == "1" { "" } else { "s" })
 }
 
@@ -96,7 +87,7 @@ pub fn compact_number(value: f64) -> String {
     if rounded == 0.0 && value != 0.0 {
         return plain(value);
     }
-    group_thousands(&plain(rounded))
+    plain(rounded).separate_with_commas()
 }
 
 /// Formats a percentage for tables, with at most two decimals. Never rounds to 0 or 100.
@@ -116,7 +107,7 @@ pub fn round_significant(value: f64, digits: usize) -> f64 {
 
 /// Formats an integer with thousands separators: `25,687`.
 pub fn with_commas(number: u64) -> String {
-    group_thousands(&number.to_string())
+    number.separate_with_commas()
 }
 
 /// Formats a fraction as a percentage, never rounding to 0 or 100.
@@ -165,7 +156,7 @@ fn rounded_number(digits: usize, value: f64) -> String {
     // Like `compact_number`, and unlike `round_significant`, this rounds halves up when rounding to an integer.
     let rounded = if whole_digits >= digits { value.round() } else { round_significant(value, digits) };
     // Adding 0 normalises -0, which an empty sum produces.
-    group_thousands(&(rounded + 0.0).to_string())
+    (rounded + 0.0).separate_with_commas()
 }
 
 /// Formats a confidence interval. A negligible lower bound, as caused by one event in a few runs, is shown as `≈0`.
@@ -197,7 +188,7 @@ mod tests {
     fn formats_plurals_and_thousands_separators() {
         assert_eq!([0, 1, 2].map(|count| pluralize(count, "hint")), ["0 hints", "1 hint", "2 hints"]);
         assert_eq!(
-            ["999", "1000", "-123456.7891", "1234567"].map(group_thousands),
+            ["999", "1000", "-123456.7891", "1234567"].map(|number| number.separate_with_commas()),
             ["999", "1,000", "-123,456.7891", "1,234,567"]
         );
         assert_eq!([1, 2].map(occurrences), ["once", "2 times"]);

@@ -3,6 +3,7 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use super::medians::rank_for_tail;
 use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
 use crate::measure::share::{design_effect, student_t_critical};
 
@@ -75,11 +76,9 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
 /// too few.
 pub fn median(values: &[f64], tail: f64) -> Estimate {
     let mut sorted = values.to_vec();
-    let count = values.len() as f64;
     sorted.sort_unstable_by(f64::total_cmp);
-    let is_outside = |below: &usize| upper_limit(*below as f64 / count, count, tail) <= 0.5;
-    let interval = match (0..values.len()).take_while(is_outside).last() {
-        Some(below) => (sorted[below], sorted[values.len() - 1 - below]),
+    let interval = match rank_for_tail(values.len(), tail) {
+        Some((below, _)) => (sorted[below], sorted[values.len() - 1 - below]),
         None => (0.0, f64::INFINITY),
     };
     Estimate { value: crate::check::evaluate::median(values), interval: Some(interval) }

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use super::estimate::TAIL_95;
 use crate::check::evaluate::median;
-use crate::kernel::math::{normal_cdf, sqrt};
 use crate::scenario::Loaded;
 
 /// A median over seeds with a distribution-free confidence interval from order statistics: the narrowest with at least
@@ -42,34 +42,39 @@ pub fn level(seeds: usize) -> f64 {
     interval_rank(seeds).1
 }
 
-/// Returns how many values lie outside the interval at each end, and the interval's confidence level. That number is
-/// the largest k for which `count` tosses of a fair coin show at most k heads with a probability of at most 2.5 %.
+/// Returns how many values lie outside the 95 % interval at each end, and the interval's confidence level.
 fn interval_rank(count: usize) -> (usize, f64) {
-    if count > 1_000 {
-        // Use the normal approximation, which agrees with the exact result at a thousand values.
-        let half = 0.5 * sqrt(count as f64);
-        let rank = (count as f64 / 2.0 - 1.96 * half).floor();
-        return (rank as usize, 1.0 - 2.0 * normal_cdf((rank + 0.5 - count as f64 / 2.0) / half));
-    }
+    // The interval from the minimum to the maximum is used even if its confidence level is under 95 %.
+    let (rank, tail) = rank_for_tail(count, TAIL_95).unwrap_or_else(|| (0, halved(1.0, count)));
+    (rank, (1.0 - 2.0 * tail).max(0.0))
+}
+
+/// Returns the largest k for which `count` tosses of a fair coin show at most k heads with a probability of at most
+/// `tail`, and that probability. The median's interval leaves out k values at each end.
+pub(super) fn rank_for_tail(count: usize, tail: f64) -> Option<(usize, f64)> {
+    // The sum of binomial coefficients would overflow, so it is divided by 2^count bit by bit, as it grows.
+    let mut halvings_left = count;
     let mut term = 1.0;
-    for _ in 0..count {
-        term /= 2.0;
-    }
-    // Start at rank 0, where the interval runs from the minimum to the maximum. That interval is used even if its
-    // confidence level is under 95 %.
-    let mut rank = 0;
-    let mut tail = term;
-    let mut cumulative = term;
-    for heads in 1..count / 2 {
-        term = term * (count + 1 - heads) as f64 / heads as f64;
-        cumulative += term;
-        if cumulative > 0.025 {
+    let mut sum = 0.0;
+    let mut largest = None;
+    for heads in 0..count / 2 {
+        sum += term;
+        while sum > tail && halvings_left > 0 {
+            sum /= 2.0;
+            term /= 2.0;
+            halvings_left -= 1;
+        }
+        if sum > tail {
             break;
         }
-        rank = heads;
-        tail = cumulative;
+        largest = Some((heads, sum, halvings_left));
+        term = term * (count - heads) as f64 / (heads + 1) as f64;
     }
-    (rank, (1.0 - 2.0 * tail).max(0.0))
+    largest.map(|(rank, sum, halvings_left)| (rank, halved(sum, halvings_left)))
+}
+
+fn halved(value: f64, times: usize) -> f64 {
+    (0..times).fold(value, |value, _| value / 2.0)
 }
 
 /// Returns the median of `a - b` over the seeds that have both values. Two infinite values differ by 0.
@@ -122,8 +127,9 @@ mod tests {
         assert_eq!(ranks(20), (6.0, 15.0, "95.9 %".into()));
         assert_eq!(ranks(50), (18.0, 33.0, "96.7 %".into()));
         assert_eq!(ranks(1_000), (469.0, 532.0, "95.4 %".into()));
-        let [exact, limit] = [1_000, 1_001].map(level);
-        assert!((exact - limit).abs() < 0.005, "{exact} and {limit}");
+        // From sums of binomial coefficients. Leaving out one more value would give less than 95 %.
+        assert_eq!(ranks(2_000), (956.0, 1_045.0, "95.3 %".into()));
+        assert_eq!(ranks(1_002), (470.0, 533.0, "95.3 %".into()));
     }
 
     #[test]

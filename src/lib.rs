@@ -10,7 +10,6 @@ pub mod history;
 
 use dynamo_sim_campaign as campaign;
 use dynamo_sim_core::{check, cluster, kernel, measure, protocol, workload};
-use dynamo_sim_data::encoding;
 use dynamo_sim_import as import;
 use dynamo_sim_plot as plot;
 use dynamo_sim_results as results;

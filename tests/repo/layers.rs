@@ -264,7 +264,6 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "check::expectation::{Query, QueryFilter}",
     "results::lookup::",
     "scenario::show::",
-    "encoding::Encoded",
     "encoding::Named",
     "kernel::",
     "measure::Metric;",

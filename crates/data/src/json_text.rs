@@ -2,15 +2,6 @@
 
 use serde_json::Value as Json;
 
-/// Parses JSON.
-///
-/// # Errors
-/// Fails if the bytes are not valid JSON.
-#[inline(never)]
-pub fn parse(bytes: &[u8]) -> serde_json::Result<Json> {
-    serde_json::from_slice(bytes)
-}
-
 /// Formats JSON for result files: indented by two spaces, with a final newline.
 pub fn pretty(json: &Json) -> String {
     let mut text = serde_json::to_string_pretty(json).expect("serialising a JSON value cannot fail");

@@ -9,7 +9,6 @@
 pub mod column_encoding;
 pub mod csv_writer;
 pub mod decimal;
-mod encoded_core;
 pub mod encoding;
 pub mod files;
 pub mod history;

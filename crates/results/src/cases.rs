@@ -9,13 +9,17 @@ pub use assumptions::CaseAssumptions;
 use std::cmp::Ordering;
 use std::io;
 
+use schemars::JsonSchema;
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
+
 use super::summary::round_to_six_decimals;
 use crate::campaign::advice::axes::Contender;
 use crate::campaign::advice::cases::group_by_candidate;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::NoticeKind;
 use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::encoding::record;
+use crate::encoding::{computed, is_default, null_as_infinity, rounded};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, truncated_list};
 use crate::measure::metrics::HintCount;
@@ -30,96 +34,104 @@ use crate::scenario::{Loaded, Setting};
 const MIN_READS: u64 = 100;
 const MIN_SAMPLED_EVENTS: u64 = 1_000;
 
-record! {
-    /// The results of all cases, such as drills, for one configuration.
-    #[doc(alias = "drill")]
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct CaseTable {
-        /// The name of the configuration, such as `N=3 R=2 W=2`.
-        pub candidate: String,
-        pub rows: Vec<CaseRow>,
-        pub assumptions: CaseAssumptions,
-    }
+/// The results of all cases, such as drills, for one configuration.
+#[doc(alias = "drill")]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CaseTable {
+    /// The name of the configuration, such as `N=3 R=2 W=2`.
+    pub candidate: String,
+    pub rows: Vec<CaseRow>,
+    pub assumptions: CaseAssumptions,
 }
 
-record! {
-    /// The results of one case, such as a drill. Each number is the worst over the case's regions and seeds.
-    #[derive(Clone, PartialEq, Debug, Default)]
-    #[non_exhaustive]
-    pub struct CaseRow {
-        pub setting: usize,
-        /// The part of the case's label before the colon. For example, the cases `rack-down` and `rack-down:r2` are one
-        /// drill with two targets, and both have the name `rack-down`.
-        pub name: String,
-        /// The node, rack or region targeted by the first fault.
-        pub target: String,
-        /// The duration of the first fault.
-        pub lasts_s: Option<f64>,
-        /// Whether the fault rolls through its nodes one at a time.
-        pub in_turn: bool,
-        /// The number of cases with this name.
-        pub tried: usize,
-        /// Whether this is the worst case with this name, by failed operations, then stale reads, then P99.
-        pub worst: bool,
-        pub seeds: usize,
-        /// The number of real operations per simulated one. Failure and read counts are not scaled up.
-        pub sample: u64,
-        pub failed: u64,
-        /// The failed operations summed over all regions. This and the next field exist since format 14.
-        pub failed_in_all_regions: u64 [Defaulted],
-        /// The number of regions with clients.
-        pub regions: usize [Defaulted],
-        /// The fraction of operations that failed during the outage.
-        pub failed_fraction: f64 [Rounded],
-        pub outage_s: f64,
-        /// Stale reads during the fault; null with too few reads.
-        pub stale_during: Option<StaleReads>,
-        /// Stale reads between the end of the fault and recovery.
-        pub stale_in_recovery: Option<StaleReads>,
-        /// Stale reads since the start of the fault, summed over all regions and seeds.
-        pub stale_total: u64,
-        /// The stale reads that missed only writes from clients in other regions.
-        pub stale_remote: u64,
-        /// The P99 of successful reads in the worst phase; null in a sampled run. The next field covers writes.
-        pub read_p99_ms: Option<f64>,
-        pub write_p99_ms: Option<f64>,
-        pub moved_bytes: Option<f64>,
-        /// `movement.time`, if all membership changes completed before the run ended.
-        pub movement_ms: Option<f64>,
-        pub still_moving: bool,
-        /// `recovered.after`, if the cluster had recovered when the run ended.
-        pub recovered_ms: Option<f64>,
-        pub not_recovered: bool,
-        /// Whether a sampled run has too few hints to measure the recovery time accurately.
-        pub recovered_is_rough: bool,
-        /// How long the load continued after the last fault or recovery began. Null unless the scenario keeps the load
-        /// running until the cluster has recovered.
-        pub waited_s: Option<f64>,
-        /// The number of keys whose replicas still differ at the end.
-        pub divergent_keys: u64,
-        /// Whether hints or anti-entropy might still have repaired these keys. Since format 14.
-        pub may_converge: bool [Sparse],
-        pub lost_writes: u64,
-        /// The writes that got no hint because the target node's hint window had expired.
-        pub unhinted_writes: u64,
-        /// How long tombstones are kept; null without unhinted writes, or if they are kept forever.
-        pub tombstones_last_s: Option<f64>,
-        /// The time left for a repair once the node returns. If it is 0, deleted data can reappear.
-        pub repair_within_s: Option<f64>,
-    }
+/// The results of one case, such as a drill. Each number is the worst over the case's regions and seeds.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CaseRow {
+    pub setting: usize,
+    /// The part of the case's label before the colon. For example, the cases `rack-down` and `rack-down:r2` are one
+    /// drill with two targets, and both have the name `rack-down`.
+    pub name: String,
+    /// The node, rack or region targeted by the first fault.
+    pub target: String,
+    /// The duration of the first fault.
+    pub lasts_s: Option<f64>,
+    /// Whether the fault rolls through its nodes one at a time.
+    pub in_turn: bool,
+    /// The number of cases with this name.
+    pub tried: usize,
+    /// Whether this is the worst case with this name, by failed operations, then stale reads, then P99.
+    pub worst: bool,
+    pub seeds: usize,
+    /// The number of real operations per simulated one. Failure and read counts are not scaled up.
+    pub sample: u64,
+    pub failed: u64,
+    /// The failed operations summed over all regions. This and the next field exist since format 14.
+    #[serde(default)]
+    pub failed_in_all_regions: u64,
+    /// The number of regions with clients.
+    #[serde(default)]
+    pub regions: usize,
+    /// The fraction of operations that failed during the outage.
+    #[serde(serialize_with = "rounded", deserialize_with = "null_as_infinity")]
+    pub failed_fraction: f64,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub outage_s: f64,
+    /// Stale reads during the fault; null with too few reads.
+    pub stale_during: Option<StaleReads>,
+    /// Stale reads between the end of the fault and recovery.
+    pub stale_in_recovery: Option<StaleReads>,
+    /// Stale reads since the start of the fault, summed over all regions and seeds.
+    pub stale_total: u64,
+    /// The stale reads that missed only writes from clients in other regions.
+    pub stale_remote: u64,
+    /// The P99 of successful reads in the worst phase; null in a sampled run. The next field covers writes.
+    pub read_p99_ms: Option<f64>,
+    pub write_p99_ms: Option<f64>,
+    pub moved_bytes: Option<f64>,
+    /// `movement.time`, if all membership changes completed before the run ended.
+    pub movement_ms: Option<f64>,
+    pub still_moving: bool,
+    /// `recovered.after`, if the cluster had recovered when the run ended.
+    pub recovered_ms: Option<f64>,
+    pub not_recovered: bool,
+    /// Whether a sampled run has too few hints to measure the recovery time accurately.
+    pub recovered_is_rough: bool,
+    /// How long the load continued after the last fault or recovery began. Null unless the scenario keeps the load
+    /// running until the cluster has recovered.
+    pub waited_s: Option<f64>,
+    /// The number of keys whose replicas still differ at the end.
+    pub divergent_keys: u64,
+    /// Whether hints or anti-entropy might still have repaired these keys. Since format 14.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub may_converge: bool,
+    pub lost_writes: u64,
+    /// The writes that got no hint because the target node's hint window had expired.
+    pub unhinted_writes: u64,
+    /// How long tombstones are kept; null without unhinted writes, or if they are kept forever.
+    pub tombstones_last_s: Option<f64>,
+    /// The time left for a repair once the node returns. If it is 0, deleted data can reappear.
+    pub repair_within_s: Option<f64>,
 }
 
-record! {
-    /// The stale reads among a region's successful reads.
-    #[derive(Clone, Copy, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct StaleReads {
-        pub stale: u64,
-        pub reads: u64,
-    }
-    and {
-        fraction: f64,
+/// The stale reads among a region's successful reads.
+#[derive(Clone, Copy, PartialEq, Debug, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[schemars(transform = computed("fraction", "number", "`stale` divided by `reads`."))]
+pub struct StaleReads {
+    pub stale: u64,
+    pub reads: u64,
+}
+
+/// Writes the fields, and the computed `fraction`.
+impl Serialize for StaleReads {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut object = serializer.serialize_struct("StaleReads", 3)?;
+        object.serialize_field("stale", &self.stale)?;
+        object.serialize_field("reads", &self.reads)?;
+        object.serialize_field("fraction", &self.fraction())?;
+        object.end()
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::manifest::{FORMAT, MANIFEST};
 use super::provenance::Build;
-use crate::encoding::SchemaMismatch;
+use crate::scenario::text::escape_control_chars;
 
 /// An error in a stored file or directory.
 #[derive(Debug)]
@@ -22,7 +22,6 @@ pub enum Cause {
     Io(std::io::Error),
     Json(serde_json::Error),
     Csv(csv::Error),
-    Mismatch(SchemaMismatch),
     NotANumber {
         column: String,
         cell: String,
@@ -147,9 +146,9 @@ impl fmt::Display for Cause {
         const AGAIN: &str = "rerun the scenario";
         match self {
             Cause::Io(error) => error.fmt(f),
+            Cause::Json(error) if error.is_data() => write!(f, "{}; {AGAIN}", escape_control_chars(&error.to_string())),
             Cause::Json(error) => error.fmt(f),
             Cause::Csv(error) => error.fmt(f),
-            Cause::Mismatch(mismatch) => write!(f, "{mismatch}; {AGAIN}"),
             Cause::NotANumber { column, cell } => write!(f, "{column} must be a number, got {cell:?}"),
             Cause::MissingColumn(column) => write!(f, "missing column `{column}`; {AGAIN}"),
             Cause::Missing => f.write_str("is missing"),

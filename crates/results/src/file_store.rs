@@ -4,12 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use serde_json::Value as Json;
-
 use super::error::{Cause, StoredError, io_error};
 use super::run_dir::{MANIFEST, StoredResults};
 use super::{line_endings, untrusted};
-use crate::encoding::Encoded;
 use std::sync::Arc;
 
 /// The files of a run or a sweep. Files from a directory are verified against the hashes in its manifest.
@@ -69,17 +66,8 @@ impl Store {
         io::read_to_string(self.reader(name)?).map_err(io_error(&self.file_path(name)))
     }
 
-    pub fn read_json(&self, name: &str) -> Result<Json, StoredError> {
-        dynamo_sim_data::json_text::parse(&self.read_bytes(name)?)
-            .map_err(|error| Cause::Json(error).at(self.file_path(name)))
-    }
-
-    /// Decodes `json`, attributing any error to the file `name`.
-    pub fn decode_json<T: Encoded>(&self, name: &str, json: &Json) -> Result<T, StoredError> {
-        T::decode(json).map_err(|mismatch| Cause::Mismatch(mismatch).at(self.file_path(name)))
-    }
-
-    pub fn read_value<T: Encoded>(&self, name: &str) -> Result<T, StoredError> {
-        self.decode_json(name, &self.read_json(name)?)
+    /// Reads a JSON file with `parse`.
+    pub fn read_with<T>(&self, name: &str, parse: fn(&[u8]) -> serde_json::Result<T>) -> Result<T, StoredError> {
+        parse(&self.read_bytes(name)?).map_err(|error| Cause::Json(error).at(self.file_path(name)))
     }
 }

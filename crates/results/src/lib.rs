@@ -16,6 +16,7 @@ pub mod folders;
 mod histograms;
 mod ineffective_axes;
 pub mod journal;
+mod json_files;
 pub mod legacy_text;
 mod line_endings;
 mod lock;

@@ -6,11 +6,13 @@ use super::provenance::{
     Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, describe_sampling,
     sanitize_for_terminal,
 };
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::campaign::SummaryOptions;
 use crate::campaign::advice::sampling::Sampling;
-use crate::encoding::{Named, keyed, record};
+use crate::encoding::{Named, is_default, null_as_some};
 use crate::scenario::policies::HASH_PREFIX;
 
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
@@ -36,91 +38,94 @@ pub(super) fn is_format_1(manifest: &Json) -> bool {
     })
 }
 
-record! {
-    /// The manifest of a results directory.
-    #[derive(Clone, PartialEq, Debug, Default)]
-    pub struct ManifestFile {
-        /// The format version; missing in formats 1 and 2.
-        pub format: Option<u64> [Sparse],
-        /// The hash of the scenario and its overrides.
-        pub scenario_hash: String,
-        /// Name and version of the program that simulated the runs.
-        pub program: String,
-        /// The build ID, which identifies what that program simulates and measures.
-        pub build: Option<String> [Sparse],
-        /// The revision of the stored messages. It distinguishes programs that differ only in their wording.
-        pub(crate) message_revision: Option<u64> [Sparse],
-        /// The value of each override, by path.
-        pub set: Named<String> [Sparse],
-        /// All overrides in order, if a path was set twice, which `set` cannot represent. Since format 8.
-        pub set_in_order: Vec<(String, String)> [Sparse],
-        /// Whether the runs had `--chaos`. Since format 16.
-        pub chaos: bool [Sparse],
-        /// The 1-based shard number and the shard count.
-        pub shard: Option<(u32, u32)> [Sparse],
-        /// The seeds that ran in at least one setting.
-        pub seeds: Vec<u64>,
-        /// The run digests, ordered by setting and then seed.
-        pub digests: Vec<String>,
-        /// The build that merged the runs, if a different build simulated them.
-        pub merged_by: Option<String> [Sparse],
-        /// The hash of each data file; null if they were not recorded.
-        pub data: Option<Option<DataHashes>> [Sparse],
-        /// The hash of the code of each policy in use.
-        pub policies: DataHashes [Sparse],
-        /// Present if runs are missing.
-        pub partial: Option<PartialRuns> [Sparse],
-        /// Present if seeds were added adaptively.
-        pub sampling: Option<SamplingRule> [Sparse],
-        /// The series and metrics that the runs recorded on demand. Since format 10.
-        pub recorded: Vec<String> [Sparse],
-        /// The `--by` and `--show` options, if any. Since format 13.
-        pub request: Option<SummaryOptions> [Sparse],
-        /// The hash of each other file.
-        pub files: Named<String> [Sparse],
-        /// The hash of the manifest without this field. Format 1 has none.
-        pub xxh3: Option<String> [Sparse],
-    }
+/// The manifest of a results directory.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ManifestFile {
+    /// The format version; missing in formats 1 and 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<u64>,
+    /// The hash of the scenario and its overrides.
+    pub scenario_hash: String,
+    /// Name and version of the program that simulated the runs.
+    pub program: String,
+    /// The build ID, which identifies what that program simulates and measures.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
+    /// The revision of the stored messages. It distinguishes programs that differ only in their wording.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) message_revision: Option<u64>,
+    /// The value of each override, by path.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub set: Named<String>,
+    /// All overrides in order, if a path was set twice, which `set` cannot represent. Since format 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set_in_order: Vec<(String, String)>,
+    /// Whether the runs had `--chaos`. Since format 16.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub chaos: bool,
+    /// The 1-based shard number and the shard count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<(u32, u32)>,
+    /// The seeds that ran in at least one setting.
+    pub seeds: Vec<u64>,
+    /// The run digests, ordered by setting and then seed.
+    pub digests: Vec<String>,
+    /// The build that merged the runs, if a different build simulated them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merged_by: Option<String>,
+    /// The hash of each data file; null if they were not recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "null_as_some")]
+    pub data: Option<Option<DataHashes>>,
+    /// The hash of the code of each policy in use.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub policies: DataHashes,
+    /// Present if runs are missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial: Option<PartialRuns>,
+    /// Present if seeds were added adaptively.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sampling: Option<SamplingRule>,
+    /// The series and metrics that the runs recorded on demand. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recorded: Vec<String>,
+    /// The `--by` and `--show` options, if any. Since format 13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<SummaryOptions>,
+    /// The hash of each other file.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub files: Named<String>,
+    /// The hash of the manifest without this field. Format 1 has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub xxh3: Option<String>,
 }
 
-record! {
-    /// How many of the planned runs are present.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct PartialRuns {
-        pub runs: u64,
-        pub of: u64,
-    }
+/// How many of the planned runs are present.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct PartialRuns {
+    pub runs: u64,
+    pub of: u64,
 }
 
-record! {
-    /// The rule by which seeds were added.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SamplingRule {
-        rule: RuleName,
-        /// The requested precision.
-        target: Option<f64> [Sparse],
-        /// The number of seeds in the first round.
-        first: Option<usize> [Sparse],
-        /// The first and the last seed that the budget allows.
-        seeds: Option<(u64, u64)> [Sparse],
-    }
+/// The rule by which seeds were added.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SamplingRule {
+    rule: RuleName,
+    /// The requested precision.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    target: Option<f64>,
+    /// The number of seeds in the first round.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    first: Option<usize>,
+    /// The first and the last seed that the budget allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seeds: Option<(u64, u64)>,
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 enum RuleName {
     Choice,
     Precision,
-}
-
-keyed!(RuleName, [RuleName::Choice, RuleName::Precision], RuleName::key);
-
-impl RuleName {
-    const fn key(self) -> &'static str {
-        match self {
-            RuleName::Choice => "choice",
-            RuleName::Precision => "precision",
-        }
-    }
 }
 
 impl SamplingRule {

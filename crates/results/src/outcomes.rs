@@ -12,10 +12,13 @@ mod window;
 
 pub use window::Window;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, falls_among_failures};
-use crate::encoding::record;
+use crate::encoding::is_default;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
 pub const GETS: OpClass = OpClass::Single(MetricOp::Get);
@@ -34,63 +37,74 @@ pub const OPERATIONS_MIN: u64 = 20;
 /// this many operations failed, even in a small run.
 pub(super) const TAIL_SAMPLES_MIN: u64 = 10;
 
-record! {
-    /// What some clients observed in one window, pooled over a setting's runs. Counts are scaled to real operations in
-    /// sampled runs.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct Outcome {
-        pub setting: usize,
-        /// The part of the runs that is covered. A run in which no random fault occurred counts entirely as `before`.
-        pub window: Window,
-        /// A group, or `region:NAME`; missing for all clients.
-        pub clients: String [Sparse],
-        pub count: u64,
-        /// The operations that failed or never finished.
-        pub failed: u64,
-        /// The reads that succeeded and were checked for staleness.
-        pub reads: u64,
-        pub stale: u64,
-        /// Whether some puts are parts of updates, which fail if their get does.
-        pub has_updates: bool [Sparse],
-        pub operations: Vec<OperationOutcome>,
-        /// This and the fields below exist since format 14.
-        pub runs_with_failures: u64 [Sparse],
-        pub runs_with_stale_reads: u64 [Sparse],
-        /// Stale reads and failures with their intervals, if figures compare the phases.
-        pub harms: Vec<Harm> [Sparse],
-        /// The successful operations per second, in a sweep with closed-loop clients. Since format 17.
-        pub throughput_per_s: Option<f64> [Sparse],
-    }
+/// What some clients observed in one window, pooled over a setting's runs. Counts are scaled to real operations in
+/// sampled runs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Outcome {
+    pub setting: usize,
+    /// The part of the runs that is covered. A run in which no random fault occurred counts entirely as `before`.
+    pub window: Window,
+    /// A group, or `region:NAME`; missing for all clients.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub clients: String,
+    pub count: u64,
+    /// The operations that failed or never finished.
+    pub failed: u64,
+    /// The reads that succeeded and were checked for staleness.
+    pub reads: u64,
+    pub stale: u64,
+    /// Whether some puts are parts of updates, which fail if their get does.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_updates: bool,
+    pub operations: Vec<OperationOutcome>,
+    /// This and the fields below exist since format 14.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub runs_with_failures: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub runs_with_stale_reads: u64,
+    /// Stale reads and failures with their intervals, if figures compare the phases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harms: Vec<Harm>,
+    /// The successful operations per second, in a sweep with closed-loop clients. Since format 17.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub throughput_per_s: Option<f64>,
 }
 
-record! {
-    /// The gets, puts, deletes or multi-gets of an outcome.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct OperationOutcome {
-        pub op: String,
-        pub count: u64,
-        pub failed: u64,
-        /// P50, P99 and P99.9 of the successes; null with too few samples. Missing if latencies were not measured.
-        pub latencies_ms: Vec<Option<f64>> [Sparse],
-        /// In a sweep with failures, the percentiles when failed operations rank as slower than all successes. Null
-        /// with too few samples, or if the percentile falls among the failures.
-        pub with_failures_ms: Vec<Option<f64>> [Sparse],
-        /// For each percentile in `latencies_ms`, the lowest and highest per-seed value if the seeds are far apart, and
-        /// otherwise an empty list. Missing if all lists would be empty.
-        pub seeds_ms: Vec<Vec<Option<f64>>> [Sparse],
-        /// The maximum latency of a successful operation. This and the fields below exist since format 14.
-        pub max_ms: Option<f64> [Sparse],
-        pub runs_with_failures: u64 [Sparse],
-        /// If figures compare the phases, the 95 % interval of each percentile including failures, or nothing.
-        pub intervals_ms: Vec<Vec<Option<f64>>> [Sparse],
-        /// For each of `intervals_ms`, whether its upper end is approximate. Missing if none is. Since format 17.
-        pub is_approximate: Vec<bool> [Sparse],
-        /// The requests that waited for a peer timeout, only in outcomes for all clients. Puts include deletes. Since
-        /// format 15.
-        pub peer_timeouts: u64 [Sparse],
-        /// In a sweep, P90 of the successes, if there are enough samples. Since format 17.
-        pub p90_ms: Option<f64> [Sparse],
-    }
+/// The gets, puts, deletes or multi-gets of an outcome.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct OperationOutcome {
+    pub op: String,
+    pub count: u64,
+    pub failed: u64,
+    /// P50, P99 and P99.9 of the successes; null with too few samples. Missing if latencies were not measured.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub latencies_ms: Vec<Option<f64>>,
+    /// In a sweep with failures, the percentiles when failed operations rank as slower than all successes. Null
+    /// with too few samples, or if the percentile falls among the failures.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub with_failures_ms: Vec<Option<f64>>,
+    /// For each percentile in `latencies_ms`, the lowest and highest per-seed value if the seeds are far apart, and
+    /// otherwise an empty list. Missing if all lists would be empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seeds_ms: Vec<Vec<Option<f64>>>,
+    /// The maximum latency of a successful operation. This and the fields below exist since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_ms: Option<f64>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub runs_with_failures: u64,
+    /// If figures compare the phases, the 95 % interval of each percentile including failures, or nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub intervals_ms: Vec<Vec<Option<f64>>>,
+    /// For each of `intervals_ms`, whether its upper end is approximate. Missing if none is. Since format 17.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub is_approximate: Vec<bool>,
+    /// The requests that waited for a peer timeout, only in outcomes for all clients. Puts include deletes. Since
+    /// format 15.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub peer_timeouts: u64,
+    /// In a sweep, P90 of the successes, if there are enough samples. Since format 17.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub p90_ms: Option<f64>,
 }
 
 impl Outcome {

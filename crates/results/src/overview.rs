@@ -3,12 +3,15 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use super::summary::run_summary::scope_metrics;
 use super::summary::{Value, round_to_six_decimals};
 use crate::campaign::runs::names::scope;
 use crate::cluster::config::RunConfig;
-use crate::encoding::{Named, record};
+use crate::encoding::{Named, is_default, null_as_infinity};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
 use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
@@ -16,108 +19,114 @@ use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 /// The statistics in [`OperationRow::latencies_ms`], in order.
 pub const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
 
-record! {
-    /// An overview of a run. Counts are scaled to real operations in sampled runs.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct RunOverview {
-        pub sessions: u64,
-        pub events: u64,
-        /// The number of real operations per simulated one.
-        pub sample: u64,
-        pub operations: Vec<OperationRow>,
-        /// A description of what the `during` window covers; missing if the rows have no phases.
-        pub during: String [Sparse],
-        /// The main metrics of each client group in that window, if there are several groups. Since format 8.
-        pub clients_during: Named<Named<Value>> [Sparse],
-        /// The main metrics of each region's clients, if there are several regions. Since format 10.
-        pub regions: Named<Named<Value>> [Sparse],
-        /// The main metrics of each region in the window `during`.
-        pub regions_during: Named<Named<Value>> [Sparse],
-        /// The number of extra and shed requests, by kind; missing in a sampled run.
-        pub requests: Named<u64> [Sparse],
-        /// Present if any read returned several siblings.
-        pub siblings: Option<SiblingCounts> [Sparse],
-        /// Present if there were any hints.
-        pub hints: Option<HintCounts> [Sparse],
-        /// Present if the membership changed.
-        pub moved: Option<MovedReplicas> [Sparse],
-        pub busiest_disk: Option<BusiestNode> [Sparse],
-        pub busiest_cpu: Option<BusiestNode> [Sparse],
-        /// The CPU time per request, as written in the scenario.
-        pub cpu_per_request: String [Sparse],
-    }
+/// An overview of a run. Counts are scaled to real operations in sampled runs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RunOverview {
+    pub sessions: u64,
+    pub events: u64,
+    /// The number of real operations per simulated one.
+    pub sample: u64,
+    pub operations: Vec<OperationRow>,
+    /// A description of what the `during` window covers; missing if the rows have no phases.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub during: String,
+    /// The main metrics of each client group in that window, if there are several groups. Since format 8.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub clients_during: Named<Named<Value>>,
+    /// The main metrics of each region's clients, if there are several regions. Since format 10.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub regions: Named<Named<Value>>,
+    /// The main metrics of each region in the window `during`.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub regions_during: Named<Named<Value>>,
+    /// The number of extra and shed requests, by kind; missing in a sampled run.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub requests: Named<u64>,
+    /// Present if any read returned several siblings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub siblings: Option<SiblingCounts>,
+    /// Present if there were any hints.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hints: Option<HintCounts>,
+    /// Present if the membership changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved: Option<MovedReplicas>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub busiest_disk: Option<BusiestNode>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub busiest_cpu: Option<BusiestNode>,
+    /// The CPU time per request, as written in the scenario.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cpu_per_request: String,
 }
 
-record! {
-    /// One kind of operation in the whole run or in a phase.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct OperationRow {
-        pub op: String,
-        /// `before`, `during` or `after`; missing for the whole run.
-        pub phase: String [Sparse],
-        /// Whether the row excludes failures. It follows a row whose percentiles the failures distort.
-        pub ok_only: bool [Sparse],
-        pub count: u64,
-        pub success: f64,
-        /// P50, P99, P99.9 and the maximum; null with too few samples. Empty in a sampled run.
-        pub latencies_ms: Vec<Value>,
-        /// The indices of the latencies that are only lower bounds, because some operations never finished.
-        pub lower_bounds: Vec<usize> [Sparse],
-    }
+/// One kind of operation in the whole run or in a phase.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct OperationRow {
+    pub op: String,
+    /// `before`, `during` or `after`; missing for the whole run.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub phase: String,
+    /// Whether the row excludes failures. It follows a row whose percentiles the failures distort.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub ok_only: bool,
+    pub count: u64,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub success: f64,
+    /// P50, P99, P99.9 and the maximum; null with too few samples. Empty in a sampled run.
+    pub latencies_ms: Vec<Value>,
+    /// The indices of the latencies that are only lower bounds, because some operations never finished.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lower_bounds: Vec<usize>,
 }
 
-record! {
-    /// Sibling counts of the reads that found their key.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SiblingCounts {
-        pub mean: f64,
-        pub max: u64,
-        /// Whether other reads found nothing.
-        pub some_not_found: bool,
-    }
+/// Sibling counts of the reads that found their key.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SiblingCounts {
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub mean: f64,
+    pub max: u64,
+    /// Whether other reads found nothing.
+    pub some_not_found: bool,
 }
 
-record! {
-    /// Hint counts for the measured period. `stored` plus `from_warmup` equals the sum of the next five fields.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct HintCounts {
-        pub stored: u64,
-        pub from_warmup: u64,
-        pub delivered: u64,
-        pub replaced: u64,
-        pub expired: u64,
-        pub lost: u64,
-        /// The hints pending when the clients stopped.
-        pub pending: u64,
-        pub pending_at_end: u64,
-        /// The hints not stored because a hint store was full.
-        pub dropped: u64,
-    }
+/// Hint counts for the measured period. `stored` plus `from_warmup` equals the sum of the next five fields.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct HintCounts {
+    pub stored: u64,
+    pub from_warmup: u64,
+    pub delivered: u64,
+    pub replaced: u64,
+    pub expired: u64,
+    pub lost: u64,
+    /// The hints pending when the clients stopped.
+    pub pending: u64,
+    pub pending_at_end: u64,
+    /// The hints not stored because a hint store was full.
+    pub dropped: u64,
 }
 
-record! {
-    /// The replicas moved by membership changes.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct MovedReplicas {
-        /// The replicas sent, counting each transfer.
-        pub copies: u64,
-        /// The replicas moved while clients were being measured.
-        pub while_measured: u64,
-        pub changes: usize,
-        /// The changes that were not complete when the run ended.
-        pub incomplete: usize,
-        /// The replicas that completed changes assigned to a new owner. Since format 14.
-        pub reassigned: Option<u64> [Sparse],
-    }
+/// The replicas moved by membership changes.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct MovedReplicas {
+    /// The replicas sent, counting each transfer.
+    pub copies: u64,
+    /// The replicas moved while clients were being measured.
+    pub while_measured: u64,
+    pub changes: usize,
+    /// The changes that were not complete when the run ended.
+    pub incomplete: usize,
+    /// The replicas that completed changes assigned to a new owner. Since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reassigned: Option<u64>,
 }
 
-record! {
-    /// The node with the highest disk or CPU utilization.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct BusiestNode {
-        pub node: String,
-        pub utilization: f64,
-    }
+/// The node with the highest disk or CPU utilization.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct BusiestNode {
+    pub node: String,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub utilization: f64,
 }
 
 impl RunOverview {

@@ -3,14 +3,18 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::outcomes::{ALL_CLIENTS, OperationOutcome, Outcome, QUORUM_OPS, TAIL_SAMPLES_MIN, Window, find};
 use crate::campaign::advice::latency::COMPARED_PERCENTILES;
 use crate::campaign::harms::total::Harm;
-use crate::encoding::{keyed, record};
+use crate::encoding::{is_default, rounded_option};
 use crate::measure::metrics::{OpClass, Stat};
 
 /// A phase of a setting's runs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum PhaseKind {
     /// The entire run, in a setting without faults.
     Healthy,
@@ -20,48 +24,38 @@ pub enum PhaseKind {
     FromFault,
 }
 
-keyed!(PhaseKind, [PhaseKind::Healthy, PhaseKind::Before, PhaseKind::FromFault], PhaseKind::key);
-
-record! {
-    /// What a setting's clients observed in one phase, pooled over its runs.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct Phase {
-        pub setting: usize,
-        pub kind: PhaseKind,
-        /// Whether some writes are parts of updates, which fail if their read does.
-        pub has_updates: bool [Sparse],
-        pub latencies: Vec<PhaseLatency>,
-        /// Stale reads and failed operations.
-        pub harms: Vec<Harm>,
-    }
+/// What a setting's clients observed in one phase, pooled over its runs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Phase {
+    pub setting: usize,
+    pub kind: PhaseKind,
+    /// Whether some writes are parts of updates, which fail if their read does.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_updates: bool,
+    pub latencies: Vec<PhaseLatency>,
+    /// Stale reads and failed operations.
+    pub harms: Vec<Harm>,
 }
 
-record! {
-    /// A percentile in milliseconds with failures ranked last. With too few samples, `value` and `failed` are missing.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct PhaseLatency {
-        /// The path of the metric.
-        pub of: String,
-        pub operations: u64,
-        pub value: Option<f64> [Sparse, Rounded],
-        /// The bounds of the 95 % interval. The upper bound is missing if it is infinite.
-        pub low: Option<f64> [Sparse, Rounded],
-        pub high: Option<f64> [Sparse, Rounded],
-        /// Whether `high` is approximate. Since format 17.
-        pub is_approximate: bool [Sparse],
-        /// The failure rate, which is stored instead of `value` if the percentile falls among the failed operations.
-        pub failed: Option<f64> [Sparse, Rounded],
-    }
-}
-
-impl PhaseKind {
-    const fn key(self) -> &'static str {
-        match self {
-            PhaseKind::Healthy => "healthy",
-            PhaseKind::Before => "before",
-            PhaseKind::FromFault => "from_fault",
-        }
-    }
+/// A percentile in milliseconds with failures ranked last. With too few samples, `value` and `failed` are missing.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct PhaseLatency {
+    /// The path of the metric.
+    pub of: String,
+    pub operations: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub value: Option<f64>,
+    /// The bounds of the 95 % interval. The upper bound is missing if it is infinite.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub low: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub high: Option<f64>,
+    /// Whether `high` is approximate. Since format 17.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_approximate: bool,
+    /// The failure rate, which is stored instead of `value` if the percentile falls among the failed operations.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub failed: Option<f64>,
 }
 
 /// Returns the phases of all settings. Empty unless both fault-free and faulty phases have latencies.

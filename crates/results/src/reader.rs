@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use csv::{Position, StringRecord};
-use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
@@ -17,7 +16,6 @@ use super::provenance::Build;
 use super::run_dir::{MANIFEST, Manifest, StoredResults};
 use super::summary::{SUMMARY_FILE, SingleRunSummary, Summary, SweepSummary};
 use super::upgrade;
-use crate::encoding::Encoded;
 use crate::scenario::files::cell_escape::unescape_formula;
 use crate::scenario::files::column_index::ColumnIndex;
 
@@ -127,9 +125,6 @@ impl<'a> Row<'a> {
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunFiles {
     pub path: PathBuf,
-    /// `manifest.json`, which records what was run and by which build.
-    pub manifest: Json,
-    pub summary: Json,
     /// `timeline.csv`.
     pub timeline: Table,
     /// `latency.csv`.
@@ -149,10 +144,6 @@ pub struct RunFiles {
 #[derive(Clone, PartialEq, Debug)]
 pub struct SweepFiles {
     pub path: PathBuf,
-    /// `manifest.json`, which records what was run and by which build.
-    pub manifest: Json,
-    /// `summary.json`: axes, settings, verdicts, frontier.
-    pub summary: Json,
     /// `runs.csv`: one row per run.
     pub runs: Table,
     /// `summary.csv`: one row per setting.
@@ -274,11 +265,9 @@ impl Results {
 
     pub fn from_store(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
         let path = store.path().unwrap_or(Path::new("")).into();
-        let manifest = origin.encode();
-        let summary = store.read_json(SUMMARY_FILE)?;
         if !is_sweep {
             let mut run = RunFiles {
-                values: store.decode_json(SUMMARY_FILE, &summary)?,
+                values: store.read_with(SUMMARY_FILE, SingleRunSummary::parse)?,
                 timeline: read_table(store, "timeline.csv", &[])?,
                 latency: read_table(store, "latency.csv", &[])?,
                 histograms: if store.contains(histograms::RUN_FILE) {
@@ -290,15 +279,13 @@ impl Results {
                 scenario: store.read_text("scenario.json")?,
                 store: store.clone(),
                 path,
-                manifest,
-                summary,
                 origin,
             };
             upgrade::upgrade_run(&mut run);
             return Ok(Results::Run(Box::new(run)));
         }
 
-        let values: SweepSummary = store.decode_json(SUMMARY_FILE, &summary)?;
+        let values = store.read_with(SUMMARY_FILE, SweepSummary::parse)?;
         let axes: Vec<&str> = values.axes.iter().map(|axis| axis.name.as_str()).collect();
         let has_cases = values.has_cases();
         let mut sweep = SweepFiles {
@@ -321,8 +308,6 @@ impl Results {
             scenario: store.read_text("scenario.json")?,
             store: store.clone(),
             path,
-            manifest,
-            summary,
             origin,
             values,
             window: None,

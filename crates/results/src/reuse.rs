@@ -102,7 +102,7 @@ pub fn read_digests(path: &Path, campaign: &Campaign, expected: Option<&Provenan
 
 /// Returns whether stored results have exactly the requested columns and figures.
 fn has_same_columns_and_figures(path: &Path, shown: &ShowConfig) -> bool {
-    let Ok(stored) = Store::open(path).and_then(|store| store.read_value::<SweepSummary>(SUMMARY_FILE)) else {
+    let Ok(stored) = Store::open(path).and_then(|store| store.read_with(SUMMARY_FILE, SweepSummary::parse)) else {
         return true;
     };
     let columns = stored.columns.iter().filter(|column| column.asked).filter_map(|column| column.query());

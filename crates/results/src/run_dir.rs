@@ -9,7 +9,6 @@ use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 pub use super::manifest::MANIFEST;
-use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::files::{self, OutputError, StagedFile, output_error};
@@ -19,7 +18,7 @@ use super::manifest::{FORMAT, MESSAGE_REVISION, ManifestFile};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
 pub use super::stored::{StoredResults, sealed};
 use super::unfinished;
-use crate::encoding::{Encoded, Named};
+use crate::encoding::Named;
 
 /// A results directory that this process has locked for writing. The operating system releases the lock even if the
 /// process is killed.
@@ -198,7 +197,7 @@ impl RunDir {
     /// Like [`RunDir::finish`], with the manifest of other results whose files have been copied here.
     pub fn finish_like(&mut self, original: &ManifestFile) -> Result<(), OutputError> {
         let manifest = ManifestFile { files: file_list(&self.hashes()), xxh3: None, ..original.clone() };
-        self.write(MANIFEST, sealed(&manifest.encode()).as_bytes())
+        self.write(MANIFEST, sealed(&manifest).as_bytes())
     }
 
     /// Returns the hashes of the files written so far, sorted by name.
@@ -234,12 +233,7 @@ impl Manifest<'_> {
         let mut manifest = self.to_manifest_file();
         manifest.set_provenance(runs);
         manifest.files = file_list(files);
-        sealed(&manifest.encode())
-    }
-
-    /// Returns the manifest as JSON, including this program's name and build ID.
-    pub fn json(&self) -> Json {
-        self.to_manifest_file().encode()
+        sealed(&manifest)
     }
 
     pub(super) fn to_manifest_file(&self) -> ManifestFile {

@@ -20,6 +20,9 @@ use std::io;
 use subset_columns::DURING;
 use varying::VaryingMetric;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_fit_axis;
@@ -30,7 +33,7 @@ use crate::campaign::harms::HarmKind;
 use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, UnfinishedDuration};
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Query, QueryFilter};
-use crate::encoding::{keyed, record};
+use crate::encoding::{is_default, rounded_option};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::scenario::Loaded;
@@ -40,74 +43,93 @@ const DISTINCT_RATIO: f64 = 1.25;
 /// Once this many columns distinguish the settings, more are added only for a mechanism that an axis sets.
 const ENOUGH_DISTINGUISHING_COLUMNS: usize = 3;
 
-record! {
-    /// One metric, with a value for each setting.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct Column {
-        /// The path of a metric, or the kind of harm whose rate the column shows.
-        pub of: String,
-        /// The window, clients or nodes that the column is restricted to, such as `in before`.
-        pub narrowed: String [Sparse],
-        pub average: Average,
-        /// The limit of the bound on this metric.
-        pub limit: Option<f64> [Sparse],
-        /// Whether `show` or `--show` requested the column.
-        pub asked: bool [Sparse],
-        /// A count omits the events during `settle`. If some setting omits a large part, this is the highest number
-        /// omitted per run in any setting. Since format 10.
-        pub in_settle: Option<f64> [Sparse],
-        /// The window and clients where settings or groups differ most, if that is why the column was added. Since
-        /// format 9.
-        pub apart: Option<ColumnScope> [Sparse],
-        /// Whether the column is stored only for programs, because another is displayed in its place or it is an
-        /// uninformative metric of a topic. Since format 9.
-        pub is_hidden: bool [Sparse],
-        /// Whether the metric varies with the settings. Such columns come first and get figures. Since format 12.
-        pub leads: bool [Sparse],
-        /// One cell per setting.
-        pub cells: Vec<StoredCell>,
-    }
+/// One metric, with a value for each setting.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Column {
+    /// The path of a metric, or the kind of harm whose rate the column shows.
+    pub of: String,
+    /// The window, clients or nodes that the column is restricted to, such as `in before`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub narrowed: String,
+    pub average: Average,
+    /// The limit of the bound on this metric.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<f64>,
+    /// Whether `show` or `--show` requested the column.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub asked: bool,
+    /// A count omits the events during `settle`. If some setting omits a large part, this is the highest number
+    /// omitted per run in any setting. Since format 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_settle: Option<f64>,
+    /// The window and clients where settings or groups differ most, if that is why the column was added. Since
+    /// format 9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub apart: Option<ColumnScope>,
+    /// Whether the column is stored only for programs, because another is displayed in its place or it is an
+    /// uninformative metric of a topic. Since format 9.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_hidden: bool,
+    /// Whether the metric varies with the settings. Such columns come first and get figures. Since format 12.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub leads: bool,
+    /// One cell per setting.
+    pub cells: Vec<StoredCell>,
 }
 
-record! {
-    /// The stored form of a cell, in the unit of its metric. All fields are missing if there is no data.
-    #[derive(Clone, Copy, PartialEq, Debug, Default)]
-    pub struct StoredCell {
-        pub value: Option<f64> [Sparse],
-        /// Whether the value is a duration that had not ended when the runs did.
-        pub never: bool [Sparse],
-        /// The failure rate, which is stored instead of `value` if a percentile falls among the failed operations.
-        pub failed: Option<f64> [Sparse, Rounded],
-        /// If the column's `average` is `precise`, the 95 % margin of error relative to the value; missing if it is
-        /// infinite.
-        pub reach: Option<f64> [Sparse, Rounded],
-        /// Whether the measured mechanism is off. This and the fields below exist since format 11.
-        pub off: bool [Sparse],
-        /// The lowest and highest per-seed values, if they are far from the pooled value. The highest is missing if
-        /// that seed's percentile falls among its failed operations.
-        pub lowest_seed: Option<f64> [Sparse],
-        pub highest_seed: Option<f64> [Sparse],
-        /// The failure rate, if the value includes failed operations with the time that they took.
-        pub includes_failed: Option<f64> [Sparse, Rounded],
-        /// The runs that the value omits because they had no such event.
-        pub runs_without: Option<usize> [Sparse],
-        /// With `never`, a lower bound on the duration, if known. This and the next field exist since format 12.
-        pub at_least: Option<f64> [Sparse],
-        /// The number of runs in which the duration had not ended, unless that applies to all.
-        pub runs_unfinished: Option<usize> [Sparse],
-        /// Whether the runs had too few samples. This and the next field exist since format 13.
-        pub too_few: bool [Sparse],
-        /// Whether none of the measured events occurred.
-        pub no_event: bool [Sparse],
-        /// With `never`, the time elapsed when the runs ended. This and the next field exist since format 14.
-        pub lasted_ms: Option<f64> [Sparse],
-        /// Whether no mechanism that could end the duration was still active.
-        pub is_stalled: bool [Sparse],
-    }
+/// The stored form of a cell, in the unit of its metric. All fields are missing if there is no data.
+#[derive(Clone, Copy, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct StoredCell {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<f64>,
+    /// Whether the value is a duration that had not ended when the runs did.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub never: bool,
+    /// The failure rate, which is stored instead of `value` if a percentile falls among the failed operations.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub failed: Option<f64>,
+    /// If the column's `average` is `precise`, the 95 % margin of error relative to the value; missing if it is
+    /// infinite.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub reach: Option<f64>,
+    /// Whether the measured mechanism is off. This and the fields below exist since format 11.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub off: bool,
+    /// The lowest and highest per-seed values, if they are far from the pooled value. The highest is missing if
+    /// that seed's percentile falls among its failed operations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lowest_seed: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub highest_seed: Option<f64>,
+    /// The failure rate, if the value includes failed operations with the time that they took.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub includes_failed: Option<f64>,
+    /// The runs that the value omits because they had no such event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runs_without: Option<usize>,
+    /// With `never`, a lower bound on the duration, if known. This and the next field exist since format 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_least: Option<f64>,
+    /// The number of runs in which the duration had not ended, unless that applies to all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runs_unfinished: Option<usize>,
+    /// Whether the runs had too few samples. This and the next field exist since format 13.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub too_few: bool,
+    /// Whether none of the measured events occurred.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub no_event: bool,
+    /// With `never`, the time elapsed when the runs ended. This and the next field exist since format 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lasted_ms: Option<f64>,
+    /// Whether no mechanism that could end the duration was still active.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_stalled: bool,
 }
 
 /// How the runs of a setting are reduced to one value.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Average {
     Median,
     Mean,
@@ -117,20 +139,6 @@ pub enum Average {
     Precise,
     /// A harm or percentile pooled over all runs.
     Pooled,
-}
-
-keyed!(Average, [Average::Median, Average::Mean, Average::Verdict, Average::Precise, Average::Pooled], Average::key);
-
-impl Average {
-    const fn key(self) -> &'static str {
-        match self {
-            Average::Median => "median",
-            Average::Mean => "mean",
-            Average::Verdict => "verdict",
-            Average::Precise => "precise",
-            Average::Pooled => "pooled",
-        }
-    }
 }
 
 impl Column {

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::overrides;
 use super::random_faults::{describe_random_faults, has_random_faults};
 use super::summary::{SingleRunSummary, SweepSummary};
 use crate::campaign::ClientLevels;
-use crate::encoding::record;
+use crate::encoding::is_default;
 use crate::measure::humanize::{compact_number, pluralize, span};
 use crate::protocol::config::Quorum;
 use crate::scenario::Loaded;
@@ -16,27 +19,32 @@ use crate::scenario::display::step_descriptions;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
 
-record! {
-    /// A human-readable description of what was simulated. Programs should read the scenario instead.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub struct Setup {
-        /// The store, the nodes, N, R and W, and the load.
-        pub facts: Vec<String>,
-        /// A sentence for each fault and command in the script.
-        pub steps: Vec<String> [Sparse],
-        /// How many random faults of each kind were generated.
-        pub drawn: String [Sparse],
-        /// A label for the `during` window, such as `n2 down`, if it covers a single fault.
-        pub during: String [Sparse],
-        /// Whether `during` spans several faults, including the time between them.
-        pub has_several_faults: bool [Sparse],
-        /// Whether the script has a fault that it never ends. Since format 14.
-        pub has_endless_fault: bool [Sparse],
-        /// The overrides that change the simulation, as `path=value`. Since format 15.
-        pub overrides: Vec<String> [Sparse],
-        /// Whether `about` describes a shipped example without these overrides. Since format 15.
-        pub is_about_outdated: bool [Sparse],
-    }
+/// A human-readable description of what was simulated. Programs should read the scenario instead.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Setup {
+    /// The store, the nodes, N, R and W, and the load.
+    pub facts: Vec<String>,
+    /// A sentence for each fault and command in the script.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<String>,
+    /// How many random faults of each kind were generated.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub drawn: String,
+    /// A label for the `during` window, such as `n2 down`, if it covers a single fault.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub during: String,
+    /// Whether `during` spans several faults, including the time between them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_several_faults: bool,
+    /// Whether the script has a fault that it never ends. Since format 14.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_endless_fault: bool,
+    /// The overrides that change the simulation, as `path=value`. Since format 15.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
+    /// Whether `about` describes a shipped example without these overrides. Since format 15.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_about_outdated: bool,
 }
 
 const VARYING_LOAD: &str = "a varying load";

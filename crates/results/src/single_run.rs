@@ -8,8 +8,6 @@ use crate::check::ExpectationResult;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
 use crate::cluster::notice::Notice;
-use crate::encoding::Encoded;
-use crate::files::pretty;
 use crate::measure::metrics::Unit;
 use crate::measure::{MetricValue, Scope};
 use crate::summary::run_summary::build_summary;
@@ -47,7 +45,7 @@ impl<'a> SingleRun<'a> {
 
     /// Renders `summary.json`.
     pub fn summary(&self) -> String {
-        pretty(&build_summary(self.campaign, self.notices, self.config, self.run, &self.judgements).encode())
+        build_summary(self.campaign, self.notices, self.config, self.run, &self.judgements).to_file()
     }
 
     /// Builds all files except the history and the manifest, with their names.

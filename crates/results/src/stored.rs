@@ -3,23 +3,23 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use serde::Serialize;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::error::{Cause, StoredError, io_error};
-use super::files::pretty;
 use super::manifest::{FORMAT, MANIFEST, ManifestFile, is_format_1};
 use super::provenance::{Build, Header, Provenance};
 use super::untrusted::{self, is_file_name, read_metadata_file};
 use super::{line_endings, unfinished};
-use crate::encoding::Encoded;
+use crate::encoding::to_text;
 
 /// Renders a manifest with its own hash as the last field.
 ///
 /// # Panics
 /// Panics unless `manifest` is a non-empty object.
-pub fn sealed(manifest: &Json) -> String {
-    let text = pretty(manifest);
+pub fn sealed(manifest: &impl Serialize) -> String {
+    let text = to_text(manifest);
     let body = text.strip_suffix(END).expect("a manifest is an object with fields");
     format!("{body}{}", hash_trailer(text.as_bytes()))
 }
@@ -43,8 +43,6 @@ fn has_valid_hash(text: &str) -> bool {
 #[derive(Clone, PartialEq, Debug)]
 pub struct StoredResults {
     path: PathBuf,
-    /// The manifest as JSON.
-    pub manifest: Json,
     /// The decoded manifest.
     pub decoded: ManifestFile,
 }
@@ -77,11 +75,11 @@ impl StoredResults {
         if !is_format_1(&manifest) && !has_valid_hash(&text) {
             return Err(Cause::ManifestHashMismatch.at(file));
         }
-        let declared = ManifestFile::decode(&manifest).map_err(|mismatch| Cause::Mismatch(mismatch).at(&file))?;
+        let declared = ManifestFile::parse(text.as_bytes()).map_err(|error| Cause::Json(error).at(&file))?;
         if let Some(name) = declared.files.names().find(|name| !is_file_name(name)) {
             return Err(Cause::InvalidFileName(name.into()).at(file));
         }
-        Ok(StoredResults { path: path.to_path_buf(), manifest, decoded: declared })
+        Ok(StoredResults { path: path.to_path_buf(), decoded: declared })
     }
 
     pub(super) fn path(&self) -> &Path {

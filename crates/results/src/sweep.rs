@@ -28,7 +28,7 @@ use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, ClientLevels, Replication, Results};
 use crate::check::{ExpectationResult, Property};
 use crate::cluster::notice::Notice;
-use crate::encoding::{Encoded, Named};
+use crate::encoding::Named;
 use crate::files::{OutputError, pretty};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
@@ -141,7 +141,7 @@ impl Sweep<'_> {
         let summary = self.build_summary()?;
         let mut files = vec![
             ("summary.csv", to_csv(settings)),
-            ("summary.json", pretty(&summary.encode()).into_bytes()),
+            ("summary.json", summary.to_file().into_bytes()),
             ("latency.csv", self.latency_csv()),
             super::histograms::build_file(&self.campaign.loaded, aggregate),
             ("staleness.csv", self.staleness_csv()),
@@ -162,7 +162,7 @@ impl Sweep<'_> {
     /// # Panics
     /// Panics if the run data cannot be read.
     pub fn summary(&self) -> String {
-        pretty(&self.build_summary().expect("the runs can be read").encode())
+        self.build_summary().expect("the runs can be read").to_file()
     }
 
     fn build_summary(&self) -> io::Result<SweepSummary> {
@@ -608,7 +608,7 @@ pub fn unfinished(campaign: &Campaign, runs: usize, aggregate: &Aggregate) -> Re
     })?;
     let settings = loaded.settings.iter().zip(metrics).map(|(setting, metrics)| {
         let seeds: Vec<u64> = (seeds.0..=seeds.1).filter(|seed| aggregate.has(setting.number, *seed)).collect();
-        json!({ "setting": setting.number, "values": labels_by_axis(&setting.values).encode(), "seeds_done": seeds, "metrics": metrics })
+        json!({ "setting": setting.number, "values": labels_by_axis(&setting.values), "seeds_done": seeds, "metrics": metrics })
     });
     Ok(pretty(&json!({
         "complete": false,

@@ -38,7 +38,6 @@ use crate::campaign::verdicts::expect::expectations;
 use crate::campaign::{Campaign, ClientLevels, Replication, Status};
 use crate::check::expectation::{Query, QueryFilter};
 use crate::check::{PropertyResult, Verdict};
-use crate::encoding::Encoded;
 use crate::legacy_text::{
     add_run_fields_from_legacy_text, add_sweep_fields_from_legacy_text, decision_from_legacy_text,
     kinds_from_legacy_text, rankings_from_legacy_text,
@@ -362,9 +361,9 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
     if was_chosen && sweep.values.status != Status::Failed {
         sweep.values.status = sweep.values.answer.as_ref().map_or(Status::Inconclusive, |answer| answer.status());
     }
-    sweep.summary = sweep.values.encode();
     // Round-trip through JSON, so that numbers are rounded as in newly written results.
-    sweep.values = Encoded::decode(&sweep.summary).expect("what was encoded can be decoded");
+    sweep.values =
+        crate::summary::SweepSummary::parse(sweep.values.to_file().as_bytes()).expect("what was written can be read");
 }
 
 /// Recomputes the advice from a sweep's journal, if that is present and intact. `order` is the ranking of the stored

@@ -1,13 +1,11 @@
 //! Formats the per-seed results of `check` as text and JSON. The full report in `view::check` builds on these parts.
 
-use crate::encoding::Encoded;
 use std::fmt::Write;
 
 use serde_json::{Value as Json, json};
 
 use crate::campaign::verdicts::decision::ExpectationDecision;
 use crate::measure::humanize::{occurrences, pluralize};
-use crate::results::summary::run_summary::verdict_to_bool;
 use crate::scenario::syntax::json::Node;
 use crate::search::check::{Failure, Outcome, Row, Seeds, Violation};
 use dynamo_sim_core::check::Property;
@@ -156,9 +154,10 @@ pub fn json(
     });
     let marks = seeds.coverage.iter();
     let marks = marks.map(|(point, (runs, times))| (point.name(), json!({ "runs": runs, "times": times })));
-    let expect = outcome.decisions.iter().map(
-        |ruling| json!({ "text": ruling.text, "held": verdict_to_bool(ruling.decision.verdict()), "because": ruling.reason }),
-    );
+    let expect = outcome
+        .decisions
+        .iter()
+        .map(|ruling| json!({ "text": ruling.text, "held": ruling.decision.verdict(), "because": ruling.reason }));
     let unjudged = seeds
         .inconclusive
         .iter()
@@ -174,7 +173,7 @@ pub fn json(
         "properties": properties.collect::<Vec<_>>(),
         "expect": expect.collect::<Vec<_>>(),
         "not_judged": unjudged.collect::<Vec<_>>(),
-        "left_out": outcome.omissions().to_vec().encode(),
+        "left_out": outcome.omissions(),
         "marks": marks.collect::<Json>(),
         "marks_missing": outcome.unreached.iter().map(|point| point.name()).collect::<Vec<_>>(),
         "notices": notices,

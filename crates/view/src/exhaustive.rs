@@ -12,7 +12,6 @@ use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, OmissionKind};
-use crate::encoding::Encoded;
 use crate::measure::humanize::pluralize;
 use crate::scenario::defaults::version_1::converted_json;
 use crate::scenario::generate::swarm::{FaultKind, PinnedField};
@@ -284,7 +283,7 @@ impl Report {
             "digest": self.digest(),
             "findings": findings.collect::<Json>(),
             "faults": { "tried": self.tried_faults().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried_faults() },
-            "left_out": self.checklist.omissions.encode(),
+            "left_out": self.checklist.omissions,
             "notices": self.notices,
         })
     }

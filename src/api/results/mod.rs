@@ -26,7 +26,6 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::files::overwrite_guard::{check_no_data_file_in, is_same_path};
 use super::{Answer, CaseTable, Destination, Error, Existing, Frontier, Harm, Plan, Precision, Setting, Status};
-use crate::encoding::Encoded;
 use crate::results::error::Cause;
 use crate::results::file_store::Store;
 use crate::results::manifest::ManifestFile;
@@ -113,8 +112,8 @@ impl Plan {
             data_copies::contents(&self.campaign.loaded).into_iter().map(|(name, bytes)| (name, bytes.to_vec())),
         );
         // A sweep that stops early has fewer seeds than its plan.
-        let summary = files.get(SUMMARY_FILE).and_then(|bytes| serde_json::from_slice(bytes).ok());
-        let seeds = summary.and_then(|json| SweepSummary::decode(&json).ok()).map(|summary| summary.seeds);
+        let summary = files.get(SUMMARY_FILE).and_then(|bytes| SweepSummary::parse(bytes).ok());
+        let seeds = summary.map(|summary| summary.seeds);
         let hash = self.hash();
         let seeds = seeds.unwrap_or_else(|| self.seeds().collect());
         let manifest = Manifest { scenario_hash: &hash, set: &self.scenario.set, shard: None, seeds: &seeds, digests };
@@ -163,11 +162,11 @@ impl Results {
     }
 
     fn from_store(store: Store) -> Result<Results, Error> {
-        let manifest: ManifestFile = store.read_value(MANIFEST)?;
+        let manifest = store.read_with(MANIFEST, ManifestFile::parse)?;
         let summary = if manifest.is_sweep() {
-            Summary::Sweep(Box::new(store.read_value(SUMMARY_FILE)?))
+            Summary::Sweep(Box::new(store.read_with(SUMMARY_FILE, SweepSummary::parse)?))
         } else {
-            Summary::Run(Box::new(store.read_value(SUMMARY_FILE)?))
+            Summary::Run(Box::new(store.read_with(SUMMARY_FILE, crate::results::summary::SingleRunSummary::parse)?))
         };
         Results::new(store, manifest, summary)
     }

@@ -3,8 +3,6 @@
 use std::path::Path;
 
 use crate::api::{Error, Results};
-use crate::encoding::Encoded;
-use crate::results::files::pretty;
 use crate::results::run_dir::StoredResults;
 use crate::results::summary::{SUMMARY_FILE, Summary};
 
@@ -34,10 +32,10 @@ impl Results {
         if !self.manifest.needs_upgrade() {
             return self.file(SUMMARY_FILE);
         }
-        let json = match &self.summary {
-            Summary::Run(run) => run.encode(),
-            Summary::Sweep(sweep) => sweep.encode(),
+        let text = match &self.summary {
+            Summary::Run(run) => run.to_file(),
+            Summary::Sweep(sweep) => sweep.to_file(),
         };
-        Ok(pretty(&json).into())
+        Ok(text.into())
     }
 }

@@ -5,6 +5,9 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::axes::Contender;
 pub use super::bounds::{Bound, BoundFit, Fit};
 use super::bounds::{Reading, format_query, is_guaranteed_zero};
@@ -14,69 +17,71 @@ use super::evidence::Evidence;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::sequential_test::SequentialTest;
-use crate::encoding::record;
+use crate::encoding::is_default;
 use crate::harms::total::few_seeds_warning;
 use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, truncated_list, with_commas};
 use crate::runs::status::Status;
 use crate::statistics::estimate::MIN_SEEDS;
 
-record! {
-    /// The settings of a sweep, evaluated against its bounds.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    #[doc(alias = "Recommendation")]
-    pub struct Answer {
-        /// The answer in one sentence.
-        pub statement: String,
-        /// The number of the best-ranked setting that meets all bounds, one per load if the load varies. Empty if no
-        /// setting meets them, only the load varies, or there are too few samples to rank.
-        pub best: Vec<usize>,
-        /// A description of the ranking; empty if all settings cost the same.
-        pub order: String,
-        pub bounds: Vec<Bound>,
-        /// The passing settings, then the undecided, then the failing ones, each group ranked by `order`.
-        pub settings: Vec<SettingFit>,
-        /// Notes on the confidence of the verdicts.
-        pub notes: Vec<String>,
-        /// In a sweep over load, the loads between which the bounds start to fail.
-        pub load_limits: Vec<LoadLimit> [Defaulted],
-        /// Reasons why the answer may be too optimistic, such as few seeds, or runs that end before recovery from a
-        /// fault.
-        pub warnings: Vec<String> [Defaulted],
-        /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
-        #[doc(hidden)]
-        pub needs_more_seeds: bool [Sparse],
-        /// The best-ranked setting whose values are within the bounds so far, if no setting is confirmed to meet them.
-        /// `statement` names it. Since format 15.
-        #[doc(hidden)]
-        pub best_so_far: Option<usize> [Sparse],
-    }
+/// The settings of a sweep, evaluated against its bounds.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[doc(alias = "Recommendation")]
+pub struct Answer {
+    /// The answer in one sentence.
+    pub statement: String,
+    /// The number of the best-ranked setting that meets all bounds, one per load if the load varies. Empty if no
+    /// setting meets them, only the load varies, or there are too few samples to rank.
+    pub best: Vec<usize>,
+    /// A description of the ranking; empty if all settings cost the same.
+    pub order: String,
+    pub bounds: Vec<Bound>,
+    /// The passing settings, then the undecided, then the failing ones, each group ranked by `order`.
+    pub settings: Vec<SettingFit>,
+    /// Notes on the confidence of the verdicts.
+    pub notes: Vec<String>,
+    /// In a sweep over load, the loads between which the bounds start to fail.
+    #[serde(default)]
+    pub load_limits: Vec<LoadLimit>,
+    /// Reasons why the answer may be too optimistic, such as few seeds, or runs that end before recovery from a
+    /// fault.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+    /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub needs_more_seeds: bool,
+    /// The best-ranked setting whose values are within the bounds so far, if no setting is confirmed to meet them.
+    /// `statement` names it. Since format 15.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub best_so_far: Option<usize>,
 }
 
-record! {
-    /// The verdict on one setting.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    #[doc(alias = "SettingVerdict")]
-    pub struct SettingFit {
-        /// The setting's number.
-        pub setting: usize,
-        /// The setting's name, such as `N=3 R=1 W=2`.
-        pub name: String,
-        /// The worst verdict on any bound.
-        pub fit: Fit,
-        pub seeds: usize,
-        /// A description of the bounds that fail, are undecided, or are violated by individual runs.
-        pub text: String,
-        /// One verdict for each of [`Answer::bounds`].
-        pub bounds: Vec<BoundFit>,
-        /// Whether `choose` spent the remaining seeds on another setting. Since format 8.
-        #[doc(hidden)]
-        pub unconfirmed: bool [Sparse],
-        /// The first reason in `text`, if it has several. Since format 9.
-        #[doc(hidden)]
-        pub first_reason: Option<String> [Sparse],
-    }
+/// The verdict on one setting.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[doc(alias = "SettingVerdict")]
+pub struct SettingFit {
+    /// The setting's number.
+    pub setting: usize,
+    /// The setting's name, such as `N=3 R=1 W=2`.
+    pub name: String,
+    /// The worst verdict on any bound.
+    pub fit: Fit,
+    pub seeds: usize,
+    /// A description of the bounds that fail, are undecided, or are violated by individual runs.
+    pub text: String,
+    /// One verdict for each of [`Answer::bounds`].
+    pub bounds: Vec<BoundFit>,
+    /// Whether `choose` spent the remaining seeds on another setting. Since format 8.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub unconfirmed: bool,
+    /// The first reason in `text`, if it has several. Since format 9.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_reason: Option<String>,
 }
 
 impl SettingFit {

@@ -5,6 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize, de};
+
 use super::axes::Contender;
 pub use super::dominance::dominators;
 use super::dominance::{Advantage, Criterion, MARGIN, PairwiseComparison};
@@ -13,7 +16,6 @@ use super::evidence::{
 };
 use super::ranking::{RankBy, Ranking};
 use crate::aggregate::{Aggregate, Numbers};
-use crate::encoding::record;
 use crate::harms::guarantees::guarantees;
 use crate::harms::{CheckHarmKind, HarmKind};
 use crate::kernel::math::exp;
@@ -29,55 +31,65 @@ const MAX_DOMINATORS: usize = 10;
 
 const UNAVAILABILITY: &str = "unavailability";
 
-record! {
-    /// A setting that another setting dominates.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    pub struct DominatedSetting {
-        /// The number of the dominated setting.
-        pub setting: u32,
-        /// The numbers of up to ten settings that dominate it.
-        pub by: Vec<u32>,
-        /// A sentence that compares it with a dominating setting, preferably one on the frontier.
-        pub text: String,
-    }
+/// A setting that another setting dominates.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DominatedSetting {
+    /// The number of the dominated setting.
+    pub setting: u32,
+    /// The numbers of up to ten settings that dominate it.
+    pub by: Vec<u32>,
+    /// A sentence that compares it with a dominating setting, preferably one on the frontier.
+    pub text: String,
 }
 
-record! {
-    /// A setting that stays on the frontier only because a faster setting guarantees less or did more harm.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    #[non_exhaustive]
-    pub struct TradeOff {
-        /// The number of the slower setting.
-        pub setting: u32,
-        /// The number of the faster setting.
-        pub by: u32,
-        /// The trade-off as a sentence.
-        pub text: String,
-    }
+/// A setting that stays on the frontier only because a faster setting guarantees less or did more harm.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct TradeOff {
+    /// The number of the slower setting.
+    pub setting: u32,
+    /// The number of the faster setting.
+    pub by: u32,
+    /// The trade-off as a sentence.
+    pub text: String,
 }
 
-record! {
-    /// The Pareto frontier: the settings that no other setting dominates.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    #[doc(alias = "ParetoFront")]
-    pub struct Frontier {
-        /// The column names of the compared metrics.
-        pub of: Vec<String>,
-        /// The window in which latency is compared.
-        pub window: &'static str,
-        /// The numbers of the settings on the frontier.
-        pub best: Vec<u32>,
-        /// The settings that are not on the frontier.
-        pub dominated: Vec<DominatedSetting>,
-        /// False if there are too few seeds or no latency, so that nothing could be compared.
-        pub conclusive: bool [Defaulted],
-        /// The reasons why slower settings are on the frontier.
-        pub trade_offs: Vec<TradeOff> [Defaulted],
-        /// For each group of competing settings, a sentence that lists those on the frontier.
-        pub statements: Vec<String> [Defaulted],
-        /// Notes on how the settings were compared.
-        pub notes: Vec<String> [Defaulted],
-    }
+/// The Pareto frontier: the settings that no other setting dominates.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[doc(alias = "ParetoFront")]
+pub struct Frontier {
+    /// The column names of the compared metrics.
+    pub of: Vec<String>,
+    /// The window in which latency is compared.
+    #[serde(deserialize_with = "deserialize_window")]
+    #[schemars(extend("enum" = WINDOWS))]
+    pub window: WindowName,
+    /// The numbers of the settings on the frontier.
+    pub best: Vec<u32>,
+    /// The settings that are not on the frontier.
+    pub dominated: Vec<DominatedSetting>,
+    /// False if there are too few seeds or no latency, so that nothing could be compared.
+    #[serde(default)]
+    pub conclusive: bool,
+    /// The reasons why slower settings are on the frontier.
+    #[serde(default)]
+    pub trade_offs: Vec<TradeOff>,
+    /// For each group of competing settings, a sentence that lists those on the frontier.
+    #[serde(default)]
+    pub statements: Vec<String>,
+    /// Notes on how the settings were compared.
+    #[serde(default)]
+    pub notes: Vec<String>,
+}
+
+/// An alias, since serde would borrow a `&str` from its input.
+type WindowName = &'static str;
+
+const WINDOWS: [&str; 2] = [super::evidence::ALL, super::evidence::BEFORE];
+
+fn deserialize_window<'de, D: Deserializer<'de>>(deserializer: D) -> Result<WindowName, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    WINDOWS.into_iter().find(|window| *window == name).ok_or_else(|| de::Error::unknown_variant(&name, &WINDOWS))
 }
 
 /// Computes the frontier of a finished sweep. Returns `None` if no two settings compete.

@@ -2,26 +2,26 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::answer::{Answer, Bound, BoundFit, Fit};
 use super::axes::Contender;
 use super::load_axis::LoadPoint;
-use crate::encoding::record;
 use crate::measure::humanize::truncated_list;
 
-record! {
-    /// The load at which one bound starts to fail, with all other axes fixed.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    #[non_exhaustive]
-    pub struct LoadLimit {
-        /// The index of the bound in [`Answer::bounds`].
-        pub bound: usize,
-        /// The setting with the highest load that meets the bound. Only loads below that of `beyond` count.
-        pub within: Option<usize>,
-        /// The setting with the lowest load that violates the bound.
-        pub beyond: Option<usize>,
-        /// The limit as a sentence.
-        pub text: String,
-    }
+/// The load at which one bound starts to fail, with all other axes fixed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct LoadLimit {
+    /// The index of the bound in [`Answer::bounds`].
+    pub bound: usize,
+    /// The setting with the highest load that meets the bound. Only loads below that of `beyond` count.
+    pub within: Option<usize>,
+    /// The setting with the lowest load that violates the bound.
+    pub beyond: Option<usize>,
+    /// The limit as a sentence.
+    pub text: String,
 }
 
 /// A setting on a load curve, with its verdicts.

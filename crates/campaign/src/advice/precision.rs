@@ -5,10 +5,13 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::bounds::Requirement;
 use super::evidence::{ALL, ComparedLatencies, RunMeasurements, find_pooled};
 use super::latency::{COMPARED_PERCENTILES, PooledLatency};
-use crate::encoding::record;
+use crate::encoding::{null_as_infinity, rounded, rounded_option};
 use crate::measure::metrics::{MetricOp, OpClass};
 
 /// The number of seeds that run before the precision is first checked. With only 10, a third of the sweeps that have a
@@ -19,47 +22,46 @@ pub const FIRST_ANALYSIS_SEEDS: usize = 40;
 /// its precision to be tracked. The highest such percentile is the headline latency.
 const MIN_TAIL_OPERATIONS: f64 = 100.0;
 
-record! {
-    /// The requested precision, and the precision that each setting reached.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct Precision {
-        /// The maximum distance from an estimate to either end of its interval, as a fraction of the estimate.
-        pub target: f64,
-        pub settings: Vec<SettingPrecision>,
-    }
+/// The requested precision, and the precision that each setting reached.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Precision {
+    /// The maximum distance from an estimate to either end of its interval, as a fraction of the estimate.
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub target: f64,
+    pub settings: Vec<SettingPrecision>,
 }
 
-record! {
-    /// The headline latencies of one setting.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct SettingPrecision {
-        pub setting: usize,
-        pub seeds: usize,
-        /// Whether the target was reached. False if the seeds ran out first, there are fewer than 40 seeds, too many
-        /// operations failed for a percentile to have a value, or there is no latency.
-        pub reached: bool,
-        pub latencies: Vec<LatencyEstimate>,
-    }
+/// The headline latencies of one setting.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SettingPrecision {
+    pub setting: usize,
+    pub seeds: usize,
+    /// Whether the target was reached. False if the seeds ran out first, there are fewer than 40 seeds, too many
+    /// operations failed for a percentile to have a value, or there is no latency.
+    pub reached: bool,
+    pub latencies: Vec<LatencyEstimate>,
 }
 
-record! {
-    /// A latency percentile pooled over all runs, with its 95 % interval, in milliseconds. Failed operations count as
-    /// infinitely slow, so the percentile is infinite if too many failed.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct LatencyEstimate {
-        /// The metric's column.
-        pub metric: String,
-        pub window: String,
-        pub value: f64 [Rounded],
-        pub low: f64 [Rounded],
-        pub high: f64 [Rounded],
-        /// The fraction of operations that failed or never ended, if it is large enough to make the percentile infinite
-        /// (over 1 % for P99).
-        pub failed: Option<f64> [Sparse, Rounded],
-    }
+/// A latency percentile pooled over all runs, with its 95 % interval, in milliseconds. Failed operations count as
+/// infinitely slow, so the percentile is infinite if too many failed.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct LatencyEstimate {
+    /// The metric's column.
+    pub metric: String,
+    pub window: String,
+    #[serde(serialize_with = "rounded", deserialize_with = "null_as_infinity")]
+    pub value: f64,
+    #[serde(serialize_with = "rounded", deserialize_with = "null_as_infinity")]
+    pub low: f64,
+    #[serde(serialize_with = "rounded", deserialize_with = "null_as_infinity")]
+    pub high: f64,
+    /// The fraction of operations that failed or never ended, if it is large enough to make the percentile infinite
+    /// (over 1 % for P99).
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub failed: Option<f64>,
 }
 
 impl LatencyEstimate {

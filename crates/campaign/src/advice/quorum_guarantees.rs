@@ -2,15 +2,18 @@
 //!
 //! Durability is compared by configuration here, because no affordable number of seeds would measure it.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::cluster::config::RunConfig;
-use crate::encoding::keyed;
 use crate::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
 use crate::protocol::level::{ReplicaCounts, Scope};
 use crate::scenario::analysis::quorums::quotas_intersect;
 use crate::scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread};
 
 /// Which reads are guaranteed to share a replica with which writes, assuming that only owners respond.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Overlap {
     /// A read can miss any write.
     None,
@@ -19,8 +22,6 @@ pub enum Overlap {
     /// Every read overlaps with every write.
     Always,
 }
-
-keyed!(Overlap, [Overlap::None, Overlap::WithinRegion, Overlap::Always], Overlap::key);
 
 impl Overlap {
     /// Computes the overlap of these quorum settings. `per_region` is empty unless replication is set per region.

@@ -1,25 +1,25 @@
 //! Counts each client group's outcomes in a run, because totals would hide a small group whose operations all fail.
 
+use serde::{Deserialize, Serialize};
+
 use crate::check::expectation::QueryFilter;
 use crate::cluster::config::RunConfig;
-use crate::encoding::record;
 use crate::measure::RunMetrics;
 use crate::measure::metrics::MetricOp;
 use crate::runs::names::scope;
 
-record! {
-    /// The operation counts of one client group, not scaled up by `sample`. In a drill they cover the time during
-    /// faults, and otherwise the whole run.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    pub struct GroupCounts {
-        pub name: String,
-        pub window: Option<String> [Sparse],
-        pub operations: u64,
-        pub failed: u64,
-        /// The number of reads that got a response.
-        pub reads: u64,
-        pub stale: u64,
-    }
+/// The operation counts of one client group, not scaled up by `sample`. In a drill they cover the time during
+/// faults, and otherwise the whole run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct GroupCounts {
+    pub name: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
+    pub operations: u64,
+    pub failed: u64,
+    /// The number of reads that got a response.
+    pub reads: u64,
+    pub stale: u64,
 }
 
 /// Returns the counts of each group. Empty if there is only one, since its counts equal the run's.

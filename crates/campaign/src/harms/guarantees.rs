@@ -1,8 +1,10 @@
 //! Derives a configuration's guarantees to its clients from the assumptions of the properties.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::check::Property;
 use crate::check::assumptions::ViolatedPrecondition;
-use crate::encoding::{keyed, record};
 use crate::scenario::analysis::guarantees::Threats;
 use crate::scenario::spec::Spec;
 
@@ -18,36 +20,35 @@ pub const CLIENT_VISIBLE: [Property; 8] = [
     Property::MergesKeepItems,
 ];
 
-record! {
-    /// Whether a configuration, with the faults of its scenario, guarantees a property.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    #[non_exhaustive]
-    pub struct PropertyGuarantee {
-        /// The name of the property.
-        pub property: String,
-        /// Whether all its assumptions are met, and no run of the setting has violated it.
-        pub guaranteed: bool,
-        /// The first assumption that is not met.
-        pub because: String [Sparse],
-        /// All assumptions that are not met. Since format 8.
-        #[doc(hidden)]
-        pub reasons: Vec<Reason> [Sparse],
-    }
+/// Whether a configuration, with the faults of its scenario, guarantees a property.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PropertyGuarantee {
+    /// The name of the property.
+    pub property: String,
+    /// Whether all its assumptions are met, and no run of the setting has violated it.
+    pub guaranteed: bool,
+    /// The first assumption that is not met.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub because: String,
+    /// All assumptions that are not met. Since format 8.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<Reason>,
 }
 
-record! {
-    /// An assumption of a property that a scenario does not meet.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    pub struct Reason {
-        /// A stable identifier, which does not change when `text` is reworded.
-        pub kind: String,
-        pub origin: Origin,
-        pub text: String,
-    }
+/// An assumption of a property that a scenario does not meet.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Reason {
+    /// A stable identifier, which does not change when `text` is reworded.
+    pub kind: String,
+    pub origin: Origin,
+    pub text: String,
 }
 
 /// The part of a scenario that invalidates a guarantee.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Origin {
     /// The cluster or its clients, even without faults.
     Configuration,
@@ -57,19 +58,6 @@ pub enum Origin {
     Settle,
     /// No assumption is known to be unmet, but a run has violated the property.
     Runs,
-}
-
-keyed!(Origin, [Origin::Configuration, Origin::Faults, Origin::Settle, Origin::Runs], Origin::key);
-
-impl Origin {
-    const fn key(self) -> &'static str {
-        match self {
-            Origin::Configuration => "configuration",
-            Origin::Faults => "faults",
-            Origin::Settle => "settle",
-            Origin::Runs => "runs",
-        }
-    }
 }
 
 /// Returns the guarantees of a setting.

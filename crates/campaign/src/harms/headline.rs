@@ -1,12 +1,15 @@
 //! The three headline harms, which results report as fractions with confidence intervals.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::CheckHarmKind;
-use crate::encoding::keyed;
 
 /// A kind of anomaly or failure that a client's operation can suffer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 #[doc(alias = "AnomalyKind")]
+#[serde(rename_all = "snake_case")]
 pub enum HarmKind {
     /// Lost writes, counted among the acknowledged writes.
     LostWrites,
@@ -15,8 +18,6 @@ pub enum HarmKind {
     /// Operations that failed or never ended, counted among all operations.
     FailedOperations,
 }
-
-keyed!(HarmKind, HarmKind::ALL, HarmKind::key);
 
 impl HarmKind {
     /// All kinds, in the order of result files.

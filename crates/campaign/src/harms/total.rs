@@ -2,39 +2,60 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use schemars::JsonSchema;
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
+
 use super::HarmKind;
-use crate::encoding::record;
+use crate::encoding::{computed, null_as_infinity, round_for_storage};
 use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::measure::share::clopper_pearson;
 use crate::statistics::cell::{Cell, Statistic, ZeroMeaning};
 use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, TAIL_95, pooled_fraction};
 
-record! {
-    /// The total of one kind of harm over all runs of a setting.
-    #[derive(Clone, Copy, PartialEq, Debug)]
-    #[non_exhaustive]
-    #[doc(alias = "Anomaly")]
-    pub struct Harm {
-        pub setting: usize,
-        pub kind: HarmKind,
-        pub total: u64,
-        /// The number of operations that the harm could have affected.
-        pub operations: u64,
-        /// The number of runs in which it occurred.
-        pub runs_with: usize,
-        /// The number of runs with operations that it could have affected.
-        pub runs: usize,
-        /// `total` divided by `operations`.
-        pub fraction: f64 [Rounded],
-        /// The lower end of the 95 % interval of `fraction`.
-        pub low: f64 [Rounded],
-        /// The upper end. If `total` is 0, it bounds the fraction of affected runs, since one bad run may harm all its
-        /// operations.
-        pub high: f64 [Rounded],
-    }
-    and {
-        /// A description of the total and the number of affected runs.
-        text: String,
+/// The total of one kind of harm over all runs of a setting.
+#[derive(Clone, Copy, PartialEq, Debug, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[doc(alias = "Anomaly")]
+#[schemars(transform = computed("text", "string", "A description of the total and the number of affected runs."))]
+pub struct Harm {
+    pub setting: usize,
+    pub kind: HarmKind,
+    pub total: u64,
+    /// The number of operations that the harm could have affected.
+    pub operations: u64,
+    /// The number of runs in which it occurred.
+    pub runs_with: usize,
+    /// The number of runs with operations that it could have affected.
+    pub runs: usize,
+    /// `total` divided by `operations`.
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub fraction: f64,
+    /// The lower end of the 95 % interval of `fraction`.
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub low: f64,
+    /// The upper end. If `total` is 0, it bounds the fraction of affected runs, since one bad run may harm all its
+    /// operations.
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub high: f64,
+}
+
+/// Writes the fields, and the computed `text`.
+impl Serialize for Harm {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Harm { setting, kind, total, operations, runs_with, runs, fraction, low, high } = self;
+        let mut object = serializer.serialize_struct("Harm", 10)?;
+        object.serialize_field("setting", setting)?;
+        object.serialize_field("kind", kind)?;
+        object.serialize_field("total", total)?;
+        object.serialize_field("operations", operations)?;
+        object.serialize_field("runs_with", runs_with)?;
+        object.serialize_field("runs", runs)?;
+        object.serialize_field("fraction", &round_for_storage(*fraction))?;
+        object.serialize_field("low", &round_for_storage(*low))?;
+        object.serialize_field("high", &round_for_storage(*high))?;
+        object.serialize_field("text", &self.text())?;
+        object.end()
     }
 }
 

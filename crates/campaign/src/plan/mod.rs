@@ -6,8 +6,10 @@ mod idle_axes;
 pub mod rounds;
 mod sample_counts;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::verdicts::checklist::{Checklist, Omission};
-use crate::encoding::record;
 use crate::kernel::digest::ContextHash;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -43,17 +45,18 @@ use crate::scenario::{Loaded, build};
 /// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;
 
-record! {
-    /// Options that affect the summary of results but no run.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub struct SummaryOptions {
-        /// The ranking given with `--by`.
-        pub by: Option<String> [Sparse],
-        /// The metrics given with `--show`.
-        pub show: Vec<String> [Sparse],
-        /// The items that drills or `--require` removed from the user's scenario.
-        pub left_out: Vec<Omission> [Sparse],
-    }
+/// Options that affect the summary of results but no run.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct SummaryOptions {
+    /// The ranking given with `--by`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+    /// The metrics given with `--show`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub show: Vec<String>,
+    /// The items that drills or `--require` removed from the user's scenario.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<Omission>,
 }
 
 /// A validated plan to run each setting of a scenario with each seed.

@@ -3,12 +3,14 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use serde::{Deserialize, Serialize};
+
 use super::names::region_group_id;
 use super::notices::ineffective_faults;
 use super::notices::kind::{Notice, NoticeKinds};
 use super::result::RunResult;
 use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::encoding::record;
+use crate::encoding::is_default;
 use crate::kernel::time::SimTime;
 use crate::measure::RunMetrics;
 use crate::measure::metrics::MetricOp;
@@ -17,57 +19,55 @@ use crate::measure::regions::RegionBucket;
 /// A timeline bucket belongs to an outage if its failure rate is at least this fraction of the worst bucket's.
 const OUTAGE_THRESHOLD: f64 = 0.1;
 
-record! {
-    /// The timelines of one run, by region. Times are in nanoseconds, and counts are of simulated operations.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub struct RegionTimeline {
-        pub bucket: u64,
-        pub load_ends: u64,
-        /// The start and end of each fault and membership change.
-        pub faults: Vec<(u64, u64)>,
-        /// The start and end of each recovery from a fault or membership change.
-        pub recoveries: Vec<(u64, u64)>,
-        /// The regions that have clients; empty unless the run measures regions.
-        pub regions: Vec<RegionSeries>,
-        pub notices: Vec<String> [Sparse],
-        pub notice_kinds: NoticeKinds [Sparse],
-        /// The names of the faults that had no effect.
-        pub ineffective_faults: Vec<String> [Sparse],
-    }
+/// The timelines of one run, by region. Times are in nanoseconds, and counts are of simulated operations.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct RegionTimeline {
+    pub bucket: u64,
+    pub load_ends: u64,
+    /// The start and end of each fault and membership change.
+    pub faults: Vec<(u64, u64)>,
+    /// The start and end of each recovery from a fault or membership change.
+    pub recoveries: Vec<(u64, u64)>,
+    /// The regions that have clients; empty unless the run measures regions.
+    pub regions: Vec<RegionSeries>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notices: Vec<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub notice_kinds: NoticeKinds,
+    /// The names of the faults that had no effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ineffective_faults: Vec<String>,
 }
 
-record! {
-    /// The operations of one region's clients. The lists of numbers have one entry per timeline bucket.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub struct RegionSeries {
-        /// The name of the region; empty for clients without a region.
-        pub name: String,
-        pub windows: Vec<RegionWindow>,
-        pub operations: Vec<u64>,
-        pub failed: Vec<u64>,
-        pub reads: Vec<u64>,
-        pub stale: Vec<u64>,
-        /// The stale reads that missed only writes of other regions. Journals before format 9 lack them.
-        pub stale_remote: Vec<u64> [Defaulted],
-        pub read_p99: Vec<Option<u64>>,
-    }
+/// The operations of one region's clients. The lists of numbers have one entry per timeline bucket.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct RegionSeries {
+    /// The name of the region; empty for clients without a region.
+    pub name: String,
+    pub windows: Vec<RegionWindow>,
+    pub operations: Vec<u64>,
+    pub failed: Vec<u64>,
+    pub reads: Vec<u64>,
+    pub stale: Vec<u64>,
+    /// The stale reads that missed only writes of other regions. Journals before format 9 lack them.
+    #[serde(default)]
+    pub stale_remote: Vec<u64>,
+    pub read_p99: Vec<Option<u64>>,
 }
 
-record! {
-    /// The operations of one region's clients within a window.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub struct RegionWindow {
-        pub window: String,
-        pub operations: u64,
-        pub failed: u64,
-        /// The number of successful reads.
-        pub reads: u64,
-        pub stale: u64,
-        /// The 99th percentile of the latency of successful reads, however few there are.
-        pub read_p99: Option<u64>,
-        /// The 99th percentile of the latency of successful writes, however few there are.
-        pub write_p99: Option<u64>,
-    }
+/// The operations of one region's clients within a window.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct RegionWindow {
+    pub window: String,
+    pub operations: u64,
+    pub failed: u64,
+    /// The number of successful reads.
+    pub reads: u64,
+    pub stale: u64,
+    /// The 99th percentile of the latency of successful reads, however few there are.
+    pub read_p99: Option<u64>,
+    /// The 99th percentile of the latency of successful writes, however few there are.
+    pub write_p99: Option<u64>,
 }
 
 /// The failures of a region as a severity and a duration. A failure rate over the whole run would depend on its length.

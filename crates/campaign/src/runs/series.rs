@@ -1,21 +1,21 @@
 //! The time series of one run, and the fault intervals that figures shade.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::names::{scope, step_name};
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
-use crate::encoding::record;
 use crate::kernel::time::SimTime;
 use crate::measure::series::BucketValue;
 use crate::measure::{RunMetrics, Scope};
 
-record! {
-    /// The time interval of a fault or a membership change.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    pub struct FaultSpan {
-        pub step: String,
-        pub from_ns: u64,
-        pub to_ns: u64,
-    }
+/// The time interval of a fault or a membership change.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct FaultSpan {
+    pub step: String,
+    pub from_ns: u64,
+    pub to_ns: u64,
 }
 
 /// The time series that a run recorded.

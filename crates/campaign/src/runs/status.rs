@@ -2,29 +2,29 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::check::{ExpectationResult, Verdict};
-use crate::encoding::keyed;
 
 /// The overall verdict on the expectations.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
+#[serde(rename_all = "snake_case")]
 pub enum Status {
     /// All expectations passed.
+    #[serde(rename = "held")]
     Passed,
     /// No expectation was violated, but at least one could not be evaluated, for example for lack of samples.
     Inconclusive,
     /// At least one expectation was violated.
+    #[serde(rename = "broken")]
     Violated,
     /// The simulator itself failed in a run. This takes precedence over the verdicts of the other runs.
     Failed,
 }
 
-keyed!(Status, Status::ALL, Status::key);
-
 impl Status {
-    #[doc(hidden)]
-    pub const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
-
     /// Returns the worst status among the expectations and the script steps.
     #[doc(hidden)]
     pub fn from_judgements<'a>(

@@ -2,28 +2,32 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::names::scope;
 use super::notices::recovery::ended_during_recovery;
 use super::result::RunResult;
 use super::series::resolve_queries;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::cluster::config::RunConfig;
-use crate::encoding::record;
+use crate::encoding::{is_default, null_as_infinity};
 use crate::measure::checker_metrics::Converged;
 use crate::measure::sync::SyncState;
 use crate::measure::{Metric, RunMetrics, Scope};
 use crate::statistics::cell::UnfinishedDuration;
 
-record! {
-    /// A duration that was still running when its run ended.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct UnfinishedTime {
-        pub metric: String,
-        pub step: Option<String> [Sparse],
-        pub lasted_ms: f64,
-        /// Whether no mechanism that could restore the missing copies was still active.
-        pub is_stalled: bool [Sparse],
-    }
+/// A duration that was still running when its run ended.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct UnfinishedTime {
+    pub metric: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<String>,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub lasted_ms: f64,
+    /// Whether no mechanism that could restore the missing copies was still active.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_stalled: bool,
 }
 
 /// Collects the unfinished durations of the whole run, and of each step that a query refers to.

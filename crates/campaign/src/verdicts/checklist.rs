@@ -5,11 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::sampling_caveats::case_name;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{ExpectationResult, Property};
-use crate::encoding::{keyed, record};
 use crate::runs::status::Status;
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::matches;
@@ -18,48 +20,35 @@ use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting, spec};
 
 /// The cause of an omission, which determines whether it affects the status.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum OmissionKind {
     /// There is no acceptable cause, so the result is inconclusive.
+    #[serde(rename = "none")]
     Unexcused,
     /// The command cannot evaluate it. The result is inconclusive only if nothing else was evaluated.
+    #[serde(rename = "design")]
     Unsupported,
     /// The user excluded it.
+    #[serde(rename = "user")]
     ExcludedByUser,
     /// The combination of axis values is not a valid scenario.
+    #[serde(rename = "invalid")]
     InvalidSetting,
 }
 
-keyed!(
-    OmissionKind,
-    [OmissionKind::Unexcused, OmissionKind::Unsupported, OmissionKind::ExcludedByUser, OmissionKind::InvalidSetting],
-    OmissionKind::key
-);
-
-impl OmissionKind {
-    const fn key(self) -> &'static str {
-        match self {
-            OmissionKind::Unexcused => "none",
-            OmissionKind::Unsupported => "design",
-            OmissionKind::ExcludedByUser => "user",
-            OmissionKind::InvalidSetting => "invalid",
-        }
-    }
-}
-
-record! {
-    /// A requested check that has no verdict.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    pub struct Omission {
-        /// The omitted expectation, step, setting or results directory.
-        pub what: String,
-        /// The settings that lack a verdict. Empty if the omission applies to all settings.
-        pub settings: Vec<String> [Sparse],
-        pub because: String,
-        /// The kind of cause: `design` if the command cannot evaluate it, `user` if the user excluded it, `invalid` for
-        /// an invalid setting, or `none` if there is no acceptable cause, which makes the result inconclusive.
-        pub excuse: OmissionKind,
-    }
+/// A requested check that has no verdict.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Omission {
+    /// The omitted expectation, step, setting or results directory.
+    pub what: String,
+    /// The settings that lack a verdict. Empty if the omission applies to all settings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<String>,
+    pub because: String,
+    /// The kind of cause: `design` if the command cannot evaluate it, `user` if the user excluded it, `invalid` for
+    /// an invalid setting, or `none` if there is no acceptable cause, which makes the result inconclusive.
+    pub excuse: OmissionKind,
 }
 
 impl Omission {

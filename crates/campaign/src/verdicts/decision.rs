@@ -1,10 +1,13 @@
 //! The decision on an expectation, which distinguishes a pass from an expectation that was never tested.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::check::Verdict;
-use crate::encoding::keyed;
 use crate::runs::status::Status;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Decision {
     Passed,
     /// No run could have violated the expectation, and the scenario accepts that as a pass.
@@ -13,20 +16,7 @@ pub enum Decision {
     Violated,
 }
 
-keyed!(Decision, Decision::ALL, Decision::key);
-
 impl Decision {
-    const ALL: [Decision; 4] = [Decision::Passed, Decision::NotTested, Decision::Inconclusive, Decision::Violated];
-
-    fn key(self) -> &'static str {
-        match self {
-            Decision::Passed => "passed",
-            Decision::NotTested => "not_tested",
-            Decision::Inconclusive => "inconclusive",
-            Decision::Violated => "violated",
-        }
-    }
-
     /// Returns the verdict that determines the exit status.
     pub fn verdict(self) -> Verdict {
         match self {

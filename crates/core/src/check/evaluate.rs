@@ -4,6 +4,9 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::expectation::{
     Bound, BoundKind, Comparison, Expectation, Query, SeedAggregation, Subject, Tolerance, shown,
 };
@@ -18,12 +21,34 @@ use crate::measure::share;
 use crate::staleness::MISSED_SHOWN;
 
 /// The verdict on an expectation.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(from = "Option<bool>", into = "Option<bool>")]
 pub enum Verdict {
     Held,
     /// Inconclusive: there is no value to check, or too few samples.
     NotJudged,
     Broken,
+}
+
+/// The stored form of a verdict, which is `None` if it is inconclusive.
+impl From<Verdict> for Option<bool> {
+    fn from(verdict: Verdict) -> Option<bool> {
+        match verdict {
+            Verdict::Held => Some(true),
+            Verdict::Broken => Some(false),
+            Verdict::NotJudged => None,
+        }
+    }
+}
+
+impl From<Option<bool>> for Verdict {
+    fn from(held: Option<bool>) -> Verdict {
+        match held {
+            Some(true) => Verdict::Held,
+            Some(false) => Verdict::Broken,
+            None => Verdict::NotJudged,
+        }
+    }
 }
 
 /// The run results that expectations are evaluated against.

@@ -3,6 +3,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::measure::humanize::{exact_with_unit, round_significant};
@@ -12,7 +13,8 @@ use crate::measure::number::plain;
 use super::properties::Property;
 
 /// The comparison operator of a bound.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum BoundKind {
     AtLeast,
     AtMost,
@@ -20,6 +22,8 @@ pub enum BoundKind {
     Below,
     Equals,
     /// Equal up to the tolerance given by `within`.
+    #[serde(skip_deserializing)]
+    #[schemars(skip)]
     CloseTo,
 }
 

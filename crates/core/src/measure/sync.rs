@@ -1,5 +1,8 @@
 //! Reports whether owners caught up with acknowledged writes after a run's faults.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::checker_metrics::Recovery;
 use super::formulas::recovery_time;
 use super::{MetricValue, RunMetrics};
@@ -20,8 +23,9 @@ pub struct SyncStatus {
 }
 
 /// The progress of the owners towards holding all acknowledged writes.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
+#[serde(rename_all = "snake_case")]
 pub enum SyncState {
     /// Every owner can serve the writes.
     CaughtUp,

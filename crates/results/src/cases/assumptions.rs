@@ -4,35 +4,39 @@
 
 use std::io;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::max_over_runs;
 use crate::campaign::aggregate::Aggregate;
-use crate::encoding::record;
+use crate::encoding::{is_default, rounded_option};
 use crate::measure::Metric;
 use crate::measure::humanize::{pluralize, with_commas};
 use crate::protocol::disk::DiskFate;
 use crate::scenario::Setting;
 use crate::scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};
 
-record! {
-    /// The assumptions about workload and resources that the results of the cases depend on.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct CaseAssumptions {
-        /// A description of each client group's keys, such as `10,000 keys, equally likely`.
-        pub keys: Vec<String>,
-        /// The utilization of the busiest disk or CPU in the fault-free case. It is 0 if requests use neither, and
-        /// null if there is no such case.
-        pub utilization: Option<f64> [Rounded],
-        /// Whether any clients are closed-loop, and so send nothing while they wait for a response.
-        pub closed_clients: bool,
-        /// Whether data is streamed between nodes without using disk time.
-        pub free_streams: bool,
-        /// Whether some clients learn immediately which nodes a fault makes unreachable. This and the next field
-        /// exist since format 14.
-        pub failures_known_at_once: bool [Sparse],
-        /// Whether crashed nodes lose their unflushed writes.
-        pub loses_unflushed_writes: bool [Sparse],
-    }
+/// The assumptions about workload and resources that the results of the cases depend on.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CaseAssumptions {
+    /// A description of each client group's keys, such as `10,000 keys, equally likely`.
+    pub keys: Vec<String>,
+    /// The utilization of the busiest disk or CPU in the fault-free case. It is 0 if requests use neither, and
+    /// null if there is no such case.
+    #[serde(serialize_with = "rounded_option")]
+    pub utilization: Option<f64>,
+    /// Whether any clients are closed-loop, and so send nothing while they wait for a response.
+    pub closed_clients: bool,
+    /// Whether data is streamed between nodes without using disk time.
+    pub free_streams: bool,
+    /// Whether some clients learn immediately which nodes a fault makes unreachable. This and the next field
+    /// exist since format 14.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub failures_known_at_once: bool,
+    /// Whether crashed nodes lose their unflushed writes.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub loses_unflushed_writes: bool,
 }
 
 impl CaseAssumptions {

@@ -6,7 +6,6 @@ use serde_json::Value as Json;
 
 use super::backup;
 use crate::command::assignments;
-use crate::encoding::Encoded;
 use crate::files::{OutputError, is_ignorable, output_error, sorted_entries};
 use crate::journal;
 use crate::manifest::{MANIFEST, ManifestFile};
@@ -59,7 +58,7 @@ impl<'a> FolderContents<'a> {
         Ok(FolderContents {
             path,
             runs,
-            manifest: ManifestFile::decode(&manifest).ok(),
+            manifest: read_metadata_file(&path.join(MANIFEST)).ok().and_then(|bytes| ManifestFile::parse(&bytes).ok()),
             files_to_remove,
             is_effectively_empty: is_free,
             has_interrupted_sweep: journal::has_runs(&path.join(journal::NAME)),

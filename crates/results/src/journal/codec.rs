@@ -9,6 +9,7 @@ use dynamo_sim_data::packed_run::{
     is_plausible_count, pack_freshness, pack_latency, pack_series, tag_freshness_samples, unpack_freshness,
     unpack_latency, unpack_metric_values, unpack_series, with_parsed_json,
 };
+use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::header_line::Schema;
@@ -23,7 +24,6 @@ use crate::campaign::runs::series::RunSeries;
 use crate::campaign::statistics::latencies::{LatencyPool, Population};
 use crate::check::expectation::{Query, Subject};
 use crate::check::{Property, PropertyResult};
-use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
@@ -179,7 +179,7 @@ impl Codec {
         line.put("pools", distributions.pools.iter().map(encode_pool).collect());
 
         line.put("tail", super::tail::encode(&distributions.tail));
-        line.put("groups", row.groups.encode());
+        line.put("groups", json!(row.groups));
         line.put("parts", row.parts.iter().map(|part| self.encode_part(part)).collect());
         line.put("weights", row.weights.iter().map(|part| self.encode_part(part)).collect());
         line.put("asked", row.asked.iter().map(encode_answer).collect());
@@ -189,9 +189,9 @@ impl Codec {
             line.put("series", encode_series(series));
         }
         line.put("unrecovered", json!(row.unrecovered));
-        line.put("unfinished_times", row.unfinished_times.encode());
+        line.put("unfinished_times", json!(row.unfinished_times));
         if let Some(timeline) = &row.course {
-            line.put("course", timeline.encode());
+            line.put("course", json!(timeline));
         }
         Json::Object(line.0).to_string()
     }
@@ -271,13 +271,13 @@ pub(super) fn decode_packed_row(json: &Json, layout: &Layout) -> Option<StoredRo
     let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
     stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
     if !json["unfinished_times"].is_null() {
-        stored.row.unfinished_times = Encoded::decode(&json["unfinished_times"]).ok()?;
+        stored.row.unfinished_times = Vec::deserialize(&json["unfinished_times"]).ok()?;
     }
     if !json["groups"].is_null() {
-        stored.row.groups = Encoded::decode(&json["groups"]).ok()?;
+        stored.row.groups = Vec::deserialize(&json["groups"]).ok()?;
     }
     if !json["course"].is_null() {
-        let timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_well_formed)?;
+        let timeline = RegionTimeline::deserialize(&json["course"]).ok().filter(RegionTimeline::is_well_formed)?;
         stored.row.course = Some(Box::new(timeline));
     }
     Some(stored)
@@ -305,7 +305,7 @@ pub(super) fn decode_full_row(json: &Json, layout: &Layout) -> Option<Row> {
     if let series @ Json::Array(_) = &json["series"] {
         let bucket_ns = series[0].as_u64()?;
         let until_ns = series[1].as_u64()?;
-        let faults = Encoded::decode(&series[2]).ok()?;
+        let faults = Vec::deserialize(&series[2]).ok()?;
         let values = decode_by_query(&series[3], |text| unpack_series(text, formats::series_have_weights(layout)))?;
         row.series = Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values }));
     }
@@ -373,7 +373,7 @@ fn encode_series(series: &RunSeries) -> Json {
     let values = values
         .iter()
         .map(|(query, points)| json!([query.to_string(), pack_to_json(&|packer| pack_series(packer, points))]));
-    json!([bucket_ns, until_ns, faults.encode(), Json::from_iter(values)])
+    json!([bucket_ns, until_ns, faults, Json::from_iter(values)])
 }
 
 fn encode_pool((population, pool): (&Population, &LatencyPool)) -> Json {

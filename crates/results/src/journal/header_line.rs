@@ -1,5 +1,6 @@
 //! The first line of a journal: its format, the provenance of its runs, and the names of the values in later lines.
 
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -7,7 +8,6 @@ use crate::campaign::aggregate::stored_window_metrics;
 use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Query, QueryFilter};
-use crate::encoding::Encoded;
 use crate::error::Cause;
 use crate::manifest::SamplingRule;
 use crate::measure::Metric;
@@ -171,10 +171,10 @@ impl HeaderLine {
             "window_columns": schema.window_columns,
         });
         if !recorded.is_empty() {
-            json["recorded"] = recorded.encode();
+            json["recorded"] = json!(recorded);
         }
         if let Some(sampling) = SamplingRule::from_sampling(*sampling, None) {
-            json["sampling"] = sampling.encode();
+            json["sampling"] = json!(sampling);
         }
         json
     }
@@ -220,9 +220,9 @@ impl HeaderLine {
             }
             format => return Err(Cause::UnsupportedJournalFormat { program, format }),
         };
-        let data = DataHashes::decode(&json["data"]).ok();
-        let sampling = SamplingRule::decode_sampling(SamplingRule::decode(&json["sampling"]).ok().as_ref());
-        let recorded = Vec::decode(&json["recorded"]).unwrap_or_default();
+        let data = DataHashes::deserialize(&json["data"]).ok();
+        let sampling = SamplingRule::decode_sampling(SamplingRule::deserialize(&json["sampling"]).ok().as_ref());
+        let recorded = Vec::deserialize(&json["recorded"]).unwrap_or_default();
         let provenance = Provenance { mark: mark.into(), recorded, data, sampling, ..header.into() };
         Ok(HeaderLine { provenance, schema })
     }

@@ -1,9 +1,9 @@
 //! Encodes a run's latency breakdown in a journal line.
 
 use dynamo_sim_data::packed_tail::{pack, unpack};
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::encoding::Encoded;
 use crate::measure::tail::TailSums;
 
 /// Returns `null` for a run that did not record the breakdown.
@@ -23,8 +23,8 @@ pub(super) fn decode(json: &Json) -> Option<TailSums> {
     }
     sums.runs = 1;
     for group in json["groups"].as_array()? {
-        let class = usize::decode(&group[0]).ok()?;
-        let windows = Vec::decode(&group[1]).ok()?;
+        let class = usize::deserialize(&group[0]).ok()?;
+        let windows = Vec::deserialize(&group[1]).ok()?;
         sums.groups.insert((class, windows), unpack(group[2].as_str()?)?);
     }
     Some(sums)

@@ -1,19 +1,23 @@
 //! The time windows that the outcome table distinguishes.
 
-use crate::check::expectation::QueryFilter;
-use crate::encoding::keyed;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+use crate::check::expectation::QueryFilter;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Window {
+    #[serde(rename = "all")]
     Whole,
     Before,
     During,
     After,
     /// `During` and `After` combined. Stored only under the `phases` key of a summary.
+    #[serde(skip_deserializing)]
+    #[schemars(skip)]
     FromFault,
 }
-
-keyed!(Window, [Window::Whole, Window::Before, Window::During, Window::After], Window::key);
 
 impl Window {
     pub const PHASES: [Window; 3] = [Window::Before, Window::During, Window::After];

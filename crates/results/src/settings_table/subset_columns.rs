@@ -1,5 +1,8 @@
 //! Builds columns for the window, group or region in which the settings differ most, which totals would hide.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::campaign::advice::latency::PooledLatency;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,7 +14,6 @@ use crate::campaign::harms::HarmKind;
 use crate::campaign::statistics::estimate::EventCount;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Query, QueryFilter};
-use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::{MessageClass, MetricOp, Stat};
 use crate::overview::significantly_exceeds;
@@ -23,16 +25,16 @@ pub(super) const DURING: &str = "during";
 /// The failure rate that a window must exceed to count as an outage.
 const MIN_OUTAGE_RATE: f64 = 0.05;
 
-record! {
-    /// A subset of each run's operations, selected by window and by clients.
-    #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-    pub struct ColumnScope {
-        /// A group, or `region:NAME`; missing for all clients.
-        pub clients: Option<String> [Sparse],
-        pub window: String,
-        /// The step whose window is open at the same time.
-        pub step: Option<String> [Sparse],
-    }
+/// A subset of each run's operations, selected by window and by clients.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ColumnScope {
+    /// A group, or `region:NAME`; missing for all clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients: Option<String>,
+    pub window: String,
+    /// The step whose window is open at the same time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<String>,
 }
 
 impl ColumnScope {

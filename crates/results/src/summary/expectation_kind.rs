@@ -1,26 +1,33 @@
 //! The subject of a stored expectation: a metric or a property.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::check::expectation::{BoundKind, Expectation, QueryFilter, SeedAggregation, Subject};
-use crate::encoding::record;
+use crate::encoding::is_default;
 
 const ALL_PROPERTIES: &str = "all properties";
 
-record! {
-    /// The metric or the property of an expectation.
-    #[derive(Clone, PartialEq, Debug, Default)]
-    pub struct ExpectationSubject {
-        pub metric: Option<String> [Sparse],
-        /// The name of the property, or `all properties`.
-        pub property: Option<String> [Sparse],
-        /// Whether a run must violate the property.
-        pub must_break: bool [Sparse],
-        /// Whether the expectation applies to the mean across seeds. Since format 9.
-        pub is_of_mean: bool [Sparse],
-        /// The upper limit on the metric, if it is the same in all settings and covers all clients. Since format 16.
-        pub upper_limit: Option<f64> [Sparse],
-        /// The window of `upper_limit`, unless it is the whole run.
-        pub window: Option<String> [Sparse],
-    }
+/// The metric or the property of an expectation.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ExpectationSubject {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metric: Option<String>,
+    /// The name of the property, or `all properties`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub property: Option<String>,
+    /// Whether a run must violate the property.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub must_break: bool,
+    /// Whether the expectation applies to the mean across seeds. Since format 9.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_of_mean: bool,
+    /// The upper limit on the metric, if it is the same in all settings and covers all clients. Since format 16.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upper_limit: Option<f64>,
+    /// The window of `upper_limit`, unless it is the whole run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
 }
 
 impl ExpectationSubject {

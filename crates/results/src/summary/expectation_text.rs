@@ -1,42 +1,43 @@
 //! Formats a metric expectation for display: the measure, its value and the target.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::campaign::Campaign;
 use crate::campaign::advice::bounds::COMPARISONS;
 use crate::campaign::runs::facts::RunsWithFacts;
 use crate::campaign::verdicts::bound_rule;
 use crate::check::ExpectationResult;
 use crate::check::expectation::{BoundKind, Comparison, Query, SeedAggregation, Subject, Tolerance};
-use crate::encoding::record;
 use crate::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
 use crate::measure::metrics::Unit;
 use crate::scenario::Setting;
 use crate::scenario::sweep::original_axis_name;
 
-record! {
-    /// The formatted parts of an expectation's output line.
-    #[derive(Clone, PartialEq, Eq, Debug, Default)]
-    pub struct ExpectationText {
-        /// The metric, with its baseline if any: `get.latency.p99, buffer=on / buffer=off`.
-        pub measure: String,
-        /// The metric alone; empty if its baseline is a different metric. Since format 15.
-        pub query: String [Sparse],
-        /// The axes on which the baseline differs.
-        pub compared_axes: Vec<String> [Sparse],
-        /// The value with its unit, and with enough digits to distinguish it from its limit.
-        pub measured: String [Sparse],
-        /// The bounds, such as `≤ 20 ms`.
-        pub target: String,
-    }
+/// The formatted parts of an expectation's output line.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ExpectationText {
+    /// The metric, with its baseline if any: `get.latency.p99, buffer=on / buffer=off`.
+    pub measure: String,
+    /// The metric alone; empty if its baseline is a different metric. Since format 15.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub query: String,
+    /// The axes on which the baseline differs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub compared_axes: Vec<String>,
+    /// The value with its unit, and with enough digits to distinguish it from its limit.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub measured: String,
+    /// The bounds, such as `≤ 20 ms`.
+    pub target: String,
 }
 
-record! {
-    /// The value that an expectation measured in one seed.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SeedValue {
-        /// Null for a duration that never ended.
-        pub value: Option<f64>,
-        pub words: String,
-    }
+/// The value that an expectation measured in one seed.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SeedValue {
+    /// Null for a duration that never ended.
+    pub value: Option<f64>,
+    pub words: String,
 }
 
 impl SeedValue {

@@ -16,7 +16,9 @@ use crate::check::query::REGION_PREFIX;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value as Json, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Number, Value as Json, json};
 
 use super::cases::CaseTable;
 use super::manifest::ManifestFile;
@@ -40,7 +42,7 @@ use crate::campaign::runs::unfinished::UnfinishedTime;
 use crate::campaign::verdicts::decision::Decision;
 use crate::check::{Property, Verdict};
 use crate::cluster::notice::Notice;
-use crate::encoding::{Encoded, Named, SchemaMismatch, record};
+use crate::encoding::{Named, is_default, null_as_infinity, null_as_some, schema_of};
 use crate::measure::Metric;
 use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::Unit;
@@ -58,274 +60,345 @@ pub enum Summary {
     Sweep(Box<SweepSummary>),
 }
 
-record! {
-    /// The metrics and verdicts of one run.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SingleRunSummary {
-        /// Always 1; the format version of the results is in the manifest.
-        pub format: u32,
-        pub scenario: String,
-        pub seed: u64,
-        /// The hash of all events.
-        pub digest: String,
-        pub status: Status,
-        pub virtual_ms: f64,
-        /// The setting's value on each axis.
-        pub setting: Named<String>,
-        /// Whole-run metrics. A metric with too few samples is null, and one without data is missing.
-        pub metrics: Named<Value>,
-        pub windows: Named<Named<Value>>,
-        pub clients: Named<Named<Value>>,
-        pub nodes: Named<Named<Value>>,
-        /// The sample count of each distribution.
-        pub samples: Named<u64>,
-        pub faults: Vec<FaultOutcome>,
-        pub steps: Vec<StepOutcome>,
-        pub expect: Vec<RunExpectation>,
-        /// The requested checks that have no verdict. Since format 13.
-        pub left_out: Vec<Omission> [Sparse],
-        /// The properties that the run was checked for.
-        pub properties: Vec<PropertyOutcome>,
-        pub notices: Vec<String>,
-        /// The notices in this file that get special treatment in output, by kind. Since format 8.
-        pub notice_kinds: NoticeKinds [Sparse],
-        /// The guarantees that the configuration gives its clients.
-        pub guarantees: Vec<PropertyGuarantee> [Defaulted],
-        /// The failure domains that acknowledged writes are certain to reach. Present only if a policy places the
-        /// replicas, because otherwise they follow from the scenario. Since format 17.
-        pub write_spreads: Vec<WriteSpread> [Sparse],
-        /// The scenario's description.
-        pub about: String [Sparse],
-        /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
-        pub origins: Named<String> [Sparse],
-        /// The paths of the assumed delays that the latencies depend on.
-        pub assumed_delays: Vec<String> [Sparse],
-        /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
-        pub assumes_one_worker: bool [Sparse],
-        /// Since format 7.
-        pub overview: Option<RunOverview> [Sparse],
-        /// The requested metrics, with one cell each. Since format 10.
-        pub columns: Vec<Column> [Sparse],
-        /// The figures declared in `show`. Since format 10.
-        pub figures: Vec<FigureOptions> [Sparse],
-        /// The rules of `show.style`. Since format 12.
-        pub styles: Vec<String> [Sparse],
-        /// Whether the scenario declares its focus with `show`. Since format 10.
-        pub has_show: bool [Sparse],
-        /// The faults and changes that figures shade, if there are series or membership changes. Since format 10.
-        pub shaded: Vec<FaultSpan> [Sparse],
-        /// The latency breakdown, if requested. Since format 15.
-        pub tail: Option<latency_breakdown::TailSummary> [Sparse],
-        /// The steps of a script with up to 15 operations. Since format 10.
-        pub script: Vec<script::ScriptLine> [Sparse],
-        /// A description of what was simulated. Since format 13.
-        pub setup: Option<Setup> [Sparse],
-        /// Client-observed outcomes, by phase and group. Since format 13.
-        pub outcomes: Vec<Outcome> [Sparse],
-        /// The durations that had not ended when the run did. Since format 14.
-        pub(crate) unfinished_times: Vec<UnfinishedTime> [Sparse],
-        /// Missing if no fault has ended. Since format 15.
-        pub replicas: Option<replicas::ReplicaStatus> [Sparse],
-    }
+/// The metrics and verdicts of one run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SingleRunSummary {
+    /// Always 1; the format version of the results is in the manifest.
+    pub format: u32,
+    pub scenario: String,
+    pub seed: u64,
+    /// The hash of all events.
+    pub digest: String,
+    pub status: Status,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub virtual_ms: f64,
+    /// The setting's value on each axis.
+    pub setting: Named<String>,
+    /// Whole-run metrics. A metric with too few samples is null, and one without data is missing.
+    pub metrics: Named<Value>,
+    pub windows: Named<Named<Value>>,
+    pub clients: Named<Named<Value>>,
+    pub nodes: Named<Named<Value>>,
+    /// The sample count of each distribution.
+    pub samples: Named<u64>,
+    pub faults: Vec<FaultOutcome>,
+    pub steps: Vec<StepOutcome>,
+    pub expect: Vec<RunExpectation>,
+    /// The requested checks that have no verdict. Since format 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<Omission>,
+    /// The properties that the run was checked for.
+    pub properties: Vec<PropertyOutcome>,
+    pub notices: Vec<String>,
+    /// The notices in this file that get special treatment in output, by kind. Since format 8.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub notice_kinds: NoticeKinds,
+    /// The guarantees that the configuration gives its clients.
+    #[serde(default)]
+    pub guarantees: Vec<PropertyGuarantee>,
+    /// The failure domains that acknowledged writes are certain to reach. Present only if a policy places the
+    /// replicas, because otherwise they follow from the scenario. Since format 17.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub write_spreads: Vec<WriteSpread>,
+    /// The scenario's description.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub about: String,
+    /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub origins: Named<String>,
+    /// The paths of the assumed delays that the latencies depend on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub assumed_delays: Vec<String>,
+    /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub assumes_one_worker: bool,
+    /// Since format 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overview: Option<RunOverview>,
+    /// The requested metrics, with one cell each. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<Column>,
+    /// The figures declared in `show`. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<FigureOptions>,
+    /// The rules of `show.style`. Since format 12.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub styles: Vec<String>,
+    /// Whether the scenario declares its focus with `show`. Since format 10.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_show: bool,
+    /// The faults and changes that figures shade, if there are series or membership changes. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shaded: Vec<FaultSpan>,
+    /// The latency breakdown, if requested. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tail: Option<latency_breakdown::TailSummary>,
+    /// The steps of a script with up to 15 operations. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub script: Vec<script::ScriptLine>,
+    /// A description of what was simulated. Since format 13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup: Option<Setup>,
+    /// Client-observed outcomes, by phase and group. Since format 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outcomes: Vec<Outcome>,
+    /// The durations that had not ended when the run did. Since format 14.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unfinished_times: Vec<UnfinishedTime>,
+    /// Missing if no fault has ended. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<replicas::ReplicaStatus>,
 }
 
-record! {
-    /// One occurrence of a fault.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct FaultOutcome {
-        pub step: String,
-        pub kind: String,
-        pub from_ms: f64,
-        /// Null if the fault lasted until the end of the run.
-        pub to_ms: Option<f64>,
-        /// The number of times that the fault took effect.
-        pub hits: u64,
-        /// Whether this is a crash that loses data, so that `hits` includes keys. Since format 7.
-        pub loses_data: bool [Sparse],
-        /// Whether this is a partition of a network that models connections, so that the messages counted in `hits` may
-        /// have arrived later. Since format 7.
-        pub holds_messages: bool [Sparse],
-        /// The number of operations that failed during the fault.
-        pub failures: Option<u64> [Sparse],
-        /// `recovery.time`: from the end of the fault until all replicas were restored; null if they never were.
-        pub recovery_ms: Option<Value> [Sparse],
-        /// Whether the run ended with replicas missing while a mechanism that may restore them was still active.
-        pub cut_short: bool [Sparse],
-        /// `recovered.after`, if the run waits for it: from the end of the fault until its nodes were trusted and had
-        /// their hints; null if that never happened.
-        pub recovered_ms: Option<Value> [Sparse],
-        /// The affected nodes, if there are at most three.
-        pub nodes: Vec<String> [Sparse],
-        /// The number of `failures` that began before the fault.
-        pub failures_begun_before: u64 [Sparse],
-        /// Whether the fault began during warm-up, which `failures` then includes.
-        pub in_warmup: bool [Sparse],
-        /// `sync.time`: from the end of the fault until all owners could serve the acknowledged writes; null if that
-        /// never happened. Since format 15.
-        pub sync_ms: Option<Value> [Sparse],
-    }
+/// One occurrence of a fault.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct FaultOutcome {
+    pub step: String,
+    pub kind: String,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub from_ms: f64,
+    /// Null if the fault lasted until the end of the run.
+    pub to_ms: Option<f64>,
+    /// The number of times that the fault took effect.
+    pub hits: u64,
+    /// Whether this is a crash that loses data, so that `hits` includes keys. Since format 7.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub loses_data: bool,
+    /// Whether this is a partition of a network that models connections, so that the messages counted in `hits` may
+    /// have arrived later. Since format 7.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub holds_messages: bool,
+    /// The number of operations that failed during the fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failures: Option<u64>,
+    /// `recovery.time`: from the end of the fault until all replicas were restored; null if they never were.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "null_as_some")]
+    pub recovery_ms: Option<Value>,
+    /// Whether the run ended with replicas missing while a mechanism that may restore them was still active.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cut_short: bool,
+    /// `recovered.after`, if the run waits for it: from the end of the fault until its nodes were trusted and had
+    /// their hints; null if that never happened.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "null_as_some")]
+    pub recovered_ms: Option<Value>,
+    /// The affected nodes, if there are at most three.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// The number of `failures` that began before the fault.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub failures_begun_before: u64,
+    /// Whether the fault began during warm-up, which `failures` then includes.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub in_warmup: bool,
+    /// `sync.time`: from the end of the fault until all owners could serve the acknowledged writes; null if that
+    /// never happened. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "null_as_some")]
+    pub sync_ms: Option<Value>,
 }
 
-record! {
-    /// The result of a script step.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct StepOutcome {
-        pub step: String,
-        pub outcome: Option<String> [Sparse],
-        pub values: Option<Vec<String>> [Sparse],
-        pub latency_ms: Option<f64> [Sparse],
-        pub coordinator: Option<String> [Sparse],
-        pub stale: Option<bool> [Sparse],
-        /// Whether the step's own expectations passed.
-        pub held: Option<bool> [Sparse],
-        /// The expectations that failed.
-        pub broken: Vec<String> [Sparse],
-        /// Whether the step is an inspection rather than an operation.
-        pub inspects: bool [Sparse],
-    }
+/// The result of a script step.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct StepOutcome {
+    pub step: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values: Option<Vec<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency_ms: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coordinator: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<bool>,
+    /// Whether the step's own expectations passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held: Option<bool>,
+    /// The expectations that failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub broken: Vec<String>,
+    /// Whether the step is an inspection rather than an operation.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub inspects: bool,
 }
 
-record! {
-    /// The verdict on an expectation in a single run.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct RunExpectation {
-        pub text: String,
-        pub value: Option<Value> [Sparse],
-        pub unit: Option<Unit> [Sparse],
-        /// Null if inconclusive.
-        pub held: Verdict,
-        pub because: String [Sparse],
-        pub claim: Option<String> [Sparse],
-        /// Since format 8.
-        pub subject: Option<expectation_kind::ExpectationSubject> [Sparse],
-        /// The display text of a metric expectation. Since format 10.
-        pub words: Option<expectation_text::ExpectationText> [Sparse],
-        /// `because` without the value or property name, if it repeats either. Since format 15.
-        pub short_reason: Option<String> [Sparse],
-        /// A more detailed form of `held`. Since format 11.
-        pub decision: Option<Decision> [Sparse],
-    }
+/// The verdict on an expectation in a single run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RunExpectation {
+    pub text: String,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "null_as_some")]
+    pub value: Option<Value>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<Unit>,
+    /// Null if inconclusive.
+    pub held: Verdict,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub because: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<String>,
+    /// Since format 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<expectation_kind::ExpectationSubject>,
+    /// The display text of a metric expectation. Since format 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub words: Option<expectation_text::ExpectationText>,
+    /// `because` without the value or property name, if it repeats either. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub short_reason: Option<String>,
+    /// A more detailed form of `held`. Since format 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decision: Option<Decision>,
 }
 
-record! {
-    /// A property that a run was checked for.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct PropertyOutcome {
-        pub name: String,
-        pub asserted: bool,
-        /// Null if inconclusive.
-        pub violations: Option<u64>,
-        /// The reason that the property is not asserted, or else what was observed.
-        pub because: Option<String> [Sparse],
-    }
+/// A property that a run was checked for.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct PropertyOutcome {
+    pub name: String,
+    pub asserted: bool,
+    /// Null if inconclusive.
+    pub violations: Option<u64>,
+    /// The reason that the property is not asserted, or else what was observed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub because: Option<String>,
 }
 
-record! {
-    /// The settings, verdicts and advice of a sweep.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SweepSummary {
-        /// Always 1; the format version of the results is in the manifest.
-        pub format: u32,
-        pub scenario: String,
-        pub about: String,
-        pub status: Status,
-        /// The seeds used by any setting.
-        pub seeds: Vec<u64>,
-        /// The confidence level of the interval for a median across all seeds.
-        pub level: Option<f64> [Sparse],
-        pub axes: Vec<AxisSummary>,
-        pub settings: Vec<SettingSummary>,
-        /// Combinations of axis values that are not a valid scenario.
-        pub skipped: Vec<SkippedSetting>,
-        pub expect: Vec<SweepExpectation>,
-        /// The requested checks that have no verdict, other than `skipped`. Since format 13.
-        pub left_out: Vec<Omission> [Sparse],
-        /// The Pareto frontier, if any settings compete.
-        pub frontier: Option<Frontier> [Sparse],
-        /// The sentences that describe the frontier.
-        pub statements: Vec<String>,
-        /// Runs in which the simulator failed.
-        pub failed: Vec<FailedRun> [Sparse],
-        pub notices: Vec<String>,
-        /// The notices in this file that get special treatment in output, by kind. Since format 8.
-        pub notice_kinds: NoticeKinds [Sparse],
-        /// Sorted by setting, then by kind.
-        pub harms: Vec<Harm> [Defaulted],
-        /// The recommendation, if there are bounds.
-        pub answer: Option<Answer> [Sparse],
-        /// Whether views omit `answer`, because no choice was requested and there are too few seeds for one. Since
-        /// format 10.
-        pub is_answer_hidden: bool [Sparse],
-        /// Whether the program chose the number of seeds, to reach a choice or a precision. Since format 14.
-        pub chooses_its_seeds: bool [Sparse],
-        /// Present if a precision was requested.
-        pub precision: Option<Precision> [Sparse],
-        /// The `--details` table, starting with the columns that distinguish the settings.
-        pub columns: Vec<Column> [Sparse],
-        /// For gets and puts, the highest percentile for which every setting has enough samples. Since format 8.
-        pub tail_latencies: Vec<Column> [Sparse],
-        /// If R or W varies and there are faults, each setting's outcomes without faults (before the first fault, or in
-        /// the whole run if the setting has none) and from the first fault on. Since format 12.
-        pub phases: Vec<Phase> [Sparse],
-        /// If R or W varies and there are too few reads or writes for P99.9, the seeds needed. Since format 12.
-        pub seeds_for_p999: Option<u64> [Sparse],
-        /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
-        pub assumes_one_worker: bool [Sparse],
-        /// Whether any run simulated only a sample of its keys and operations. Since format 9.
-        pub is_sampled: bool [Sparse],
-        /// If an axis has cases, the case table of each candidate.
-        pub cases: Vec<CaseTable> [Sparse],
-        /// Totals across all runs, by metric name: failures by reason, losses by cause and the rarer harms. Zeros are
-        /// omitted, except that `resurrected.lasting` is stored even if it is 0 when `resurrected.items` is present.
-        pub totals: Named<Value> [Sparse],
-        /// Whether any script step has its own expectations.
-        pub has_step_expectations: bool [Sparse],
-        /// The first violated step of each run that has one.
-        pub violated_steps: Vec<ViolatedStep> [Sparse],
-        /// The first ten runs that individually violate an expectation or a step. Since format 12.
-        pub violating_runs: Vec<ViolatingRun> [Sparse],
-        /// The latency breakdown, if requested. Since format 15.
-        pub tail: Option<latency_breakdown::TailSummary> [Sparse],
-        /// The figures declared in `show`. Since format 10.
-        pub figures: Vec<FigureOptions> [Sparse],
-        /// The rules of `show.style`. Since format 12.
-        pub styles: Vec<String> [Sparse],
-        /// Whether the scenario declares its focus with `show`. Since format 10.
-        pub has_show: bool [Sparse],
-        /// A description of what was simulated. Since format 13.
-        pub setup: Option<Setup> [Sparse],
-        /// Client-observed outcomes, by setting, phase and group. Since format 13.
-        pub outcomes: Vec<Outcome> [Sparse],
-        /// The metric that ranks the settings, and one for each mechanism that an axis or step involves. Since
-        /// format 13.
-        pub mechanisms: Vec<Column> [Sparse],
-        /// The active topics, most relevant first. Since format 14.
-        pub topics: Vec<String> [Sparse],
-        /// Up to three metrics besides `mechanisms`: those that differ most between the settings. This and the next
-        /// field exist since format 17.
-        pub varying: Vec<Column> [Sparse],
-        /// The column names of the latencies that the frontier also compares during faults.
-        pub frontier_during: Vec<String> [Sparse],
-    }
+/// The settings, verdicts and advice of a sweep.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SweepSummary {
+    /// Always 1; the format version of the results is in the manifest.
+    pub format: u32,
+    pub scenario: String,
+    pub about: String,
+    pub status: Status,
+    /// The seeds used by any setting.
+    pub seeds: Vec<u64>,
+    /// The confidence level of the interval for a median across all seeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level: Option<f64>,
+    pub axes: Vec<AxisSummary>,
+    pub settings: Vec<SettingSummary>,
+    /// Combinations of axis values that are not a valid scenario.
+    pub skipped: Vec<SkippedSetting>,
+    pub expect: Vec<SweepExpectation>,
+    /// The requested checks that have no verdict, other than `skipped`. Since format 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<Omission>,
+    /// The Pareto frontier, if any settings compete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub frontier: Option<Frontier>,
+    /// The sentences that describe the frontier.
+    pub statements: Vec<String>,
+    /// Runs in which the simulator failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed: Vec<FailedRun>,
+    pub notices: Vec<String>,
+    /// The notices in this file that get special treatment in output, by kind. Since format 8.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub notice_kinds: NoticeKinds,
+    /// Sorted by setting, then by kind.
+    #[serde(default)]
+    pub harms: Vec<Harm>,
+    /// The recommendation, if there are bounds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub answer: Option<Answer>,
+    /// Whether views omit `answer`, because no choice was requested and there are too few seeds for one. Since
+    /// format 10.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_answer_hidden: bool,
+    /// Whether the program chose the number of seeds, to reach a choice or a precision. Since format 14.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub chooses_its_seeds: bool,
+    /// Present if a precision was requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub precision: Option<Precision>,
+    /// The `--details` table, starting with the columns that distinguish the settings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<Column>,
+    /// For gets and puts, the highest percentile for which every setting has enough samples. Since format 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tail_latencies: Vec<Column>,
+    /// If R or W varies and there are faults, each setting's outcomes without faults (before the first fault, or in
+    /// the whole run if the setting has none) and from the first fault on. Since format 12.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub phases: Vec<Phase>,
+    /// If R or W varies and there are too few reads or writes for P99.9, the seeds needed. Since format 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seeds_for_p999: Option<u64>,
+    /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub assumes_one_worker: bool,
+    /// Whether any run simulated only a sample of its keys and operations. Since format 9.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_sampled: bool,
+    /// If an axis has cases, the case table of each candidate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cases: Vec<CaseTable>,
+    /// Totals across all runs, by metric name: failures by reason, losses by cause and the rarer harms. Zeros are
+    /// omitted, except that `resurrected.lasting` is stored even if it is 0 when `resurrected.items` is present.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub totals: Named<Value>,
+    /// Whether any script step has its own expectations.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_step_expectations: bool,
+    /// The first violated step of each run that has one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violated_steps: Vec<ViolatedStep>,
+    /// The first ten runs that individually violate an expectation or a step. Since format 12.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violating_runs: Vec<ViolatingRun>,
+    /// The latency breakdown, if requested. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tail: Option<latency_breakdown::TailSummary>,
+    /// The figures declared in `show`. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<FigureOptions>,
+    /// The rules of `show.style`. Since format 12.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub styles: Vec<String>,
+    /// Whether the scenario declares its focus with `show`. Since format 10.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_show: bool,
+    /// A description of what was simulated. Since format 13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup: Option<Setup>,
+    /// Client-observed outcomes, by setting, phase and group. Since format 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outcomes: Vec<Outcome>,
+    /// The metric that ranks the settings, and one for each mechanism that an axis or step involves. Since
+    /// format 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mechanisms: Vec<Column>,
+    /// The active topics, most relevant first. Since format 14.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub topics: Vec<String>,
+    /// Up to three metrics besides `mechanisms`: those that differ most between the settings. This and the next
+    /// field exist since format 17.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub varying: Vec<Column>,
+    /// The column names of the latencies that the frontier also compares during faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub frontier_during: Vec<String>,
 }
 
-record! {
-    /// An axis of a sweep.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct AxisSummary {
-        pub name: String,
-        pub values: Vec<String>,
-        /// For rates, durations and sizes: `per_s`, `ms`, `bytes` or `bytes_per_s`.
-        pub unit: Option<String> [Sparse],
-        /// Each value in that unit.
-        pub numbers: Vec<Option<f64>> [Sparse],
-        /// Whether the axis varies the load.
-        pub load: bool [Sparse],
-        /// Whether the points are cases that must all pass.
-        pub cases: bool [Sparse],
-        /// The path of the field that the axis sets, if the axis is named after that field. Since format 16.
-        pub path: Option<String> [Sparse],
-    }
+/// An axis of a sweep.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct AxisSummary {
+    pub name: String,
+    pub values: Vec<String>,
+    /// For rates, durations and sizes: `per_s`, `ms`, `bytes` or `bytes_per_s`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<String>,
+    /// Each value in that unit.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub numbers: Vec<Option<f64>>,
+    /// Whether the axis varies the load.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub load: bool,
+    /// Whether the points are cases that must all pass.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cases: bool,
+    /// The path of the field that the axis sets, if the axis is named after that field. Since format 16.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
 }
 
 impl SweepSummary {
@@ -366,77 +439,88 @@ impl AxisSummary {
     }
 }
 
-record! {
-    /// A setting of a sweep.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SettingSummary {
-        pub setting: usize,
-        /// The setting's value on each axis.
-        pub values: Named<String>,
-        pub n: u8,
-        pub r: u8,
-        pub w: u8,
-        pub quorum: Quorum,
-        pub nodes: usize,
-        /// Present if R or W is a consistency level.
-        pub levels: Option<Levels> [Sparse],
-        /// The guarantees that the configuration gives its clients.
-        pub guarantees: Vec<PropertyGuarantee> [Defaulted],
-        /// The failure domains that acknowledged writes are certain to reach. Present only if a policy places the
-        /// replicas, because otherwise they follow from the scenario. Since format 17.
-        pub write_spreads: Vec<WriteSpread> [Sparse],
-        /// `N=3 R=1 W=2`, and `axis=value` for other axes.
-        pub name: String [Defaulted],
-        pub runs: usize [Defaulted],
-        /// Whether the runs show no sign of a growing queue. Only then may the interval of a percentile have an
-        /// approximate upper end. Since format 17.
-        pub(crate) has_stable_queues: bool [Sparse],
-        /// The totals of harms not listed in `harms`, by kind. Zeros are omitted. Since format 8.
-        pub other_harms: Named<u64> [Sparse],
-        /// The number of runs with each of those harms. Since format 14.
-        pub runs_with_other_harms: Named<usize> [Sparse],
-        /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs.
-        /// Missing if the runs had no checker. Since format 15.
-        pub keys_in_repair: Option<u64> [Sparse],
-        /// If there are series, the faults that occur at the same time in all runs. Since format 10.
-        pub faults: Vec<FaultSpan> [Sparse],
-        /// Whether there are additional faults that differ between runs.
-        pub has_other_faults: bool [Sparse],
-        /// The number of replicas in each region, if N is given by region. Since format 10.
-        pub per_region: Vec<u32> [Sparse],
-        /// Whether the runs end when their load does. Since format 10.
-        pub lacks_settle: bool [Sparse],
-        /// The steps of a short script, in a sweep of a few single runs. Since format 10.
-        pub script: Vec<script::ScriptLine> [Sparse],
-        /// Notices about this setting and its runs. Of those that differ only in their numbers, the first is kept.
-        pub notices: Vec<String> [Sparse],
-        /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
-        pub origins: Named<String> [Sparse],
-        /// The paths of the assumed delays that the latencies depend on.
-        pub assumed_delays: Vec<String> [Sparse],
-    }
+/// A setting of a sweep.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SettingSummary {
+    pub setting: usize,
+    /// The setting's value on each axis.
+    pub values: Named<String>,
+    pub n: u8,
+    pub r: u8,
+    pub w: u8,
+    pub quorum: Quorum,
+    pub nodes: usize,
+    /// Present if R or W is a consistency level.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub levels: Option<Levels>,
+    /// The guarantees that the configuration gives its clients.
+    #[serde(default)]
+    pub guarantees: Vec<PropertyGuarantee>,
+    /// The failure domains that acknowledged writes are certain to reach. Present only if a policy places the
+    /// replicas, because otherwise they follow from the scenario. Since format 17.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub write_spreads: Vec<WriteSpread>,
+    /// `N=3 R=1 W=2`, and `axis=value` for other axes.
+    #[serde(default)]
+    pub name: String,
+    #[serde(default)]
+    pub runs: usize,
+    /// Whether the runs show no sign of a growing queue. Only then may the interval of a percentile have an
+    /// approximate upper end. Since format 17.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) has_stable_queues: bool,
+    /// The totals of harms not listed in `harms`, by kind. Zeros are omitted. Since format 8.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub other_harms: Named<u64>,
+    /// The number of runs with each of those harms. Since format 14.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub runs_with_other_harms: Named<usize>,
+    /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs.
+    /// Missing if the runs had no checker. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keys_in_repair: Option<u64>,
+    /// If there are series, the faults that occur at the same time in all runs. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<FaultSpan>,
+    /// Whether there are additional faults that differ between runs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_other_faults: bool,
+    /// The number of replicas in each region, if N is given by region. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub per_region: Vec<u32>,
+    /// Whether the runs end when their load does. Since format 10.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub lacks_settle: bool,
+    /// The steps of a short script, in a sweep of a few single runs. Since format 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub script: Vec<script::ScriptLine>,
+    /// Notices about this setting and its runs. Of those that differ only in their numbers, the first is kept.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notices: Vec<String>,
+    /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
+    #[serde(default, skip_serializing_if = "Named::is_empty")]
+    pub origins: Named<String>,
+    /// The paths of the assumed delays that the latencies depend on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub assumed_delays: Vec<String>,
 }
 
-record! {
-    /// A step that violated its own expectations.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct ViolatedStep {
-        pub setting: u32,
-        pub seed: u64,
-        pub step: String,
-    }
+/// A step that violated its own expectations.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ViolatedStep {
+    pub setting: u32,
+    pub seed: u64,
+    pub step: String,
 }
 
-record! {
-    /// R and W as written in the scenario.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct Levels {
-        pub r: String,
-        pub w: String,
-        /// Which read and write quorums intersect.
-        pub overlap: Overlap,
-    }
+/// R and W as written in the scenario.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Levels {
+    pub r: String,
+    pub w: String,
+    /// Which read and write quorums intersect.
+    pub overlap: Overlap,
 }
 
 impl Levels {
@@ -445,63 +529,63 @@ impl Levels {
     pub const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
 }
 
-record! {
-    /// A combination of axis values that was not run.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SkippedSetting {
-        pub values: Named<String>,
-        pub because: String,
-    }
+/// A combination of axis values that was not run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SkippedSetting {
+    pub values: Named<String>,
+    pub because: String,
 }
 
-record! {
-    /// The verdict on an expectation in one setting.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct SweepExpectation {
-        pub text: String,
-        pub setting: usize,
-        pub value: Value,
-        pub unit: Option<Unit> [Sparse],
-        /// Null if inconclusive.
-        pub held: Verdict,
-        pub because: String,
-        pub claim: Option<String>,
-        /// The zero-based index of the expectation in the scenario.
-        pub expectation: usize [Defaulted],
-        /// The first seed that violated it. Since format 8.
-        pub seed: Option<u64> [Sparse],
-        /// Since format 8.
-        pub subject: Option<expectation_kind::ExpectationSubject> [Sparse],
-        /// The display text of a metric expectation. Since format 10.
-        pub words: Option<expectation_text::ExpectationText> [Sparse],
-        /// `because` without the value or property name, if it repeats either. Since format 15.
-        pub short_reason: Option<String> [Sparse],
-        /// A more detailed form of `held`. Since format 11.
-        pub decision: Option<Decision> [Sparse],
-        /// The lowest and highest values, if seeds were checked individually and none is named. Since format 11.
-        pub seeds_range: Vec<expectation_text::SeedValue> [Sparse],
-    }
+/// The verdict on an expectation in one setting.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SweepExpectation {
+    pub text: String,
+    pub setting: usize,
+    pub value: Value,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<Unit>,
+    /// Null if inconclusive.
+    pub held: Verdict,
+    pub because: String,
+    pub claim: Option<String>,
+    /// The zero-based index of the expectation in the scenario.
+    #[serde(default)]
+    pub expectation: usize,
+    /// The first seed that violated it. Since format 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seed: Option<u64>,
+    /// Since format 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<expectation_kind::ExpectationSubject>,
+    /// The display text of a metric expectation. Since format 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub words: Option<expectation_text::ExpectationText>,
+    /// `because` without the value or property name, if it repeats either. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub short_reason: Option<String>,
+    /// A more detailed form of `held`. Since format 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decision: Option<Decision>,
+    /// The lowest and highest values, if seeds were checked individually and none is named. Since format 11.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seeds_range: Vec<expectation_text::SeedValue>,
 }
 
-record! {
-    /// A run that violates an expectation.
-    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    pub struct ViolatingRun {
-        pub setting: usize,
-        pub seed: u64,
-    }
+/// A run that violates an expectation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ViolatingRun {
+    pub setting: usize,
+    pub seed: u64,
 }
 
-record! {
-    /// A run in which the simulator failed.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct FailedRun {
-        pub setting: u32,
-        pub seed: u64,
-        pub because: String,
-        /// The command that replays the run.
-        pub replay: String,
-    }
+/// A run in which the simulator failed.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct FailedRun {
+    pub setting: u32,
+    pub seed: u64,
+    pub because: String,
+    /// The command that replays the run.
+    pub replay: String,
 }
 
 /// Returns the JSON Schema of `summary.json` and `manifest.json`.
@@ -510,7 +594,7 @@ pub fn schema() -> Json {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "dynamo-sim results",
         "anyOf": [{ "$ref": "#/$defs/manifest" }, { "$ref": "#/$defs/run" }, { "$ref": "#/$defs/sweep" }],
-        "$defs": { "manifest": ManifestFile::schema(), "run": SingleRunSummary::schema(), "sweep": SweepSummary::schema() },
+        "$defs": { "manifest": schema_of::<ManifestFile>(), "run": schema_of::<SingleRunSummary>(), "sweep": schema_of::<SweepSummary>() },
     })
 }
 
@@ -691,7 +775,9 @@ fn frontier_sentences(frontier: &Frontier) -> Vec<String> {
 }
 
 /// A metric value as stored in result files.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(untagged, from = "Option<Number>")]
+#[schemars(with = "Option<f64>")]
 pub enum Value {
     /// A count or a number of bytes.
     Integer(i64),
@@ -720,30 +806,16 @@ impl Value {
     }
 }
 
+impl From<Option<Number>> for Value {
+    fn from(number: Option<Number>) -> Value {
+        let Some(number) = number else { return Value::Unknown };
+        number.as_i64().map(Value::Integer).or(number.as_f64().map(Value::Decimal)).unwrap_or(Value::Unknown)
+    }
+}
+
 /// Rounds a duration or fraction to the six decimals of result files.
 pub(super) fn round_to_six_decimals(value: f64) -> f64 {
     plain(value).parse().unwrap_or(value)
-}
-
-impl Encoded for Value {
-    const HAS_NULL: bool = true;
-
-    fn encode(&self) -> Json {
-        match self {
-            Value::Integer(integer) => json!(integer),
-            Value::Decimal(decimal) => decimal.encode(),
-            Value::Unknown => Json::Null,
-        }
-    }
-
-    fn decode(json: &Json) -> Result<Value, SchemaMismatch> {
-        let number = json.as_i64().map(Value::Integer).or(json.as_f64().map(Value::Decimal));
-        number.or(json.is_null().then_some(Value::Unknown)).ok_or(SchemaMismatch::new("a number"))
-    }
-
-    fn schema() -> Json {
-        f64::schema()
-    }
 }
 
 impl SingleRunSummary {

@@ -1,20 +1,22 @@
 //! The stored form of [`SyncStatus`].
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::round_to_six_decimals;
-use crate::encoding::record;
+use crate::encoding::null_as_infinity;
 pub use crate::measure::sync::SyncState;
 use crate::measure::sync::SyncStatus;
 
-record! {
-    /// Whether all owners can serve the writes that were acknowledged before the faults ended.
-    #[derive(Clone, Copy, PartialEq, Debug)]
-    pub struct ReplicaStatus {
-        pub state: SyncState,
-        /// The longest time from the end of a fault until the owners caught up, or else until the end of the run.
-        pub elapsed_ms: f64,
-        /// The value of `sync.keys_behind`.
-        pub keys_behind: u64,
-    }
+/// Whether all owners can serve the writes that were acknowledged before the faults ended.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ReplicaStatus {
+    pub state: SyncState,
+    /// The longest time from the end of a fault until the owners caught up, or else until the end of the run.
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub elapsed_ms: f64,
+    /// The value of `sync.keys_behind`.
+    pub keys_behind: u64,
 }
 
 impl From<SyncStatus> for ReplicaStatus {

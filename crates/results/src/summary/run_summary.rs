@@ -22,11 +22,11 @@ use crate::campaign::verdicts::expect::Inspection;
 use crate::campaign::verdicts::untested::OpportunityCheck;
 use crate::campaign::{Campaign, Status};
 use crate::check::expectation::Subject;
-use crate::check::{ExpectationResult, PropertyResult, Verdict};
+use crate::check::{ExpectationResult, PropertyResult};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
-use crate::encoding::{Encoded, Named};
+use crate::encoding::Named;
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{FilterDimension, Unit};
 use crate::measure::{Metric, RunMetrics, Scope};
@@ -54,22 +54,13 @@ pub struct RunDescription<'a> {
 
 /// Encodes a number for result files: an integer for counts and bytes, and a decimal otherwise.
 pub fn number(value: f64, unit: Unit) -> Json {
-    Value::new(Some(value), unit).encode()
+    serde_json::json!(Value::new(Some(value), unit))
 }
 
 /// Returns the metrics of a scope that `filter` accepts.
 pub(crate) fn scope_metrics(measured: &RunMetrics, scope: &Scope, filter: fn(&Metric) -> bool) -> Named<Value> {
     let values = measured.values_where(scope, filter).into_iter();
     values.map(|(metric, value)| (metric.column(), Value::new(value.number(), metric.unit()))).collect()
-}
-
-/// Converts a verdict to its stored form, which is `null` if inconclusive.
-pub fn verdict_to_bool(verdict: Verdict) -> Option<bool> {
-    match verdict {
-        Verdict::Held => Some(true),
-        Verdict::Broken => Some(false),
-        Verdict::NotJudged => None,
-    }
 }
 
 /// Returns whether a metric describes the nodes as a group, and so has no value for a single node.

@@ -1,5 +1,8 @@
 //! Builds the transcript of a short script, which lists each step with its result.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::round_to_six_decimals;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
@@ -7,7 +10,7 @@ use crate::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedO
 use crate::cluster::known_keys::Literal;
 use crate::cluster::outcome::{RunOutcome, StepResult};
 use crate::cluster::transcript::{self, TranscriptEntry};
-use crate::encoding::record;
+use crate::encoding::null_as_infinity;
 use crate::measure::Metric;
 use crate::measure::humanize::{span, timestamp};
 use crate::protocol::operation::Outcome;
@@ -19,19 +22,20 @@ use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
 const MAX_SETTINGS: usize = 4;
 const MAX_EVENTS: f64 = 100_000.0;
 
-record! {
-    /// A step of a short script.
-    #[derive(Clone, PartialEq, Debug)]
-    pub struct ScriptLine {
-        pub step: String,
-        pub at_ms: f64,
-        /// A description of the action.
-        pub action: String,
-        /// The value that the step returned or found.
-        pub result: String [Sparse],
-        /// Whether the step's own expectations passed.
-        pub held: Option<bool> [Sparse],
-    }
+/// A step of a short script.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ScriptLine {
+    pub step: String,
+    #[serde(deserialize_with = "null_as_infinity")]
+    pub at_ms: f64,
+    /// A description of the action.
+    pub action: String,
+    /// The value that the step returned or found.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub result: String,
+    /// Whether the step's own expectations passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held: Option<bool>,
 }
 
 pub(super) fn run_transcript(config: &RunConfig, end: &RunOutcome) -> Vec<ScriptLine> {

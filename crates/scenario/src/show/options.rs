@@ -1,8 +1,11 @@
 //! Parses the figure options shared by `plot` and `show`.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::custom_figure::OptionError;
 use super::layout::{Layout, parse_length};
-use crate::encoding::record;
+use crate::encoding::is_default;
 use crate::input_error::InputError;
 use crate::plot::figure::{Axis, Scale};
 use crate::plot::{STYLE_NAMES, Style};
@@ -36,39 +39,58 @@ pub const UNWINDOWED_FIGURES: [&str; 17] = [
     "load",
 ];
 
-record! {
-    /// A figure that the scenario requests. The fields are options of `plot`.
-    #[derive(Clone, PartialEq, Debug, Default)]
-    pub struct FigureOptions {
-        /// The stem of the figure's file names.
-        pub name: String,
-        pub figure: Option<String> [Sparse],
-        pub y: Vec<String> [Sparse],
-        pub x: Option<String> [Sparse],
-        pub by: Option<String> [Sparse],
-        pub window: Option<String> [Sparse],
-        /// The axes and values of `where`.
-        pub only: Vec<(String, String)> [Sparse],
-        pub percentile: Option<String> [Sparse],
-        pub rename: Vec<String> [Sparse],
-        pub x_axis: Option<String> [Sparse],
-        pub y_axis: Option<String> [Sparse],
-        pub medians: bool [Sparse],
-        pub tail: bool [Sparse],
-        /// The kind of figure, such as `bars`. This field and those below it were added in version 12 of the results
-        /// format.
-        pub kind: Option<String> [Sparse],
-        /// The axes and values of the baseline.
-        pub baseline: Vec<(String, String)> [Sparse],
-        /// The name and text of each reference file, so that results can be plotted without the files.
-        pub references: Vec<(String, String)> [Sparse],
-        pub width: Option<String> [Sparse],
-        pub height: Option<String> [Sparse],
-        pub font_size: Option<String> [Sparse],
-        pub no_title: bool [Sparse],
-        pub text: bool [Sparse],
-        pub format: Option<String> [Sparse],
-    }
+/// A figure that the scenario requests. The fields are options of `plot`.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct FigureOptions {
+    /// The stem of the figure's file names.
+    pub name: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub figure: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub y: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub x: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
+    /// The axes and values of `where`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub percentile: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rename: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub x_axis: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub y_axis: Option<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub medians: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub tail: bool,
+    /// The kind of figure, such as `bars`. This field and those below it were added in version 12 of the results
+    /// format.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<String>,
+    /// The axes and values of the baseline.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub baseline: Vec<(String, String)>,
+    /// The name and text of each reference file, so that results can be plotted without the files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub references: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub width: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub height: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub font_size: Option<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub no_title: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub text: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<String>,
 }
 
 impl FigureOptions {

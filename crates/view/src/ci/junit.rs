@@ -9,35 +9,33 @@ use std::io;
 use quick_xml::events::attributes::Attribute;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 use quick_xml::name::QName;
+use serde::{Deserialize, Serialize};
 
 use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use crate::campaign::verdicts::decision::Decision;
-use crate::encoding::record;
 use crate::omissions::Explanation;
 use crate::plot::escaped;
 use crate::results::provenance::program;
 
-record! {
-    pub struct Suite {
-        pub(super) name: String,
-        pub(super) cases: Vec<TestCase>,
-        /// Metadata for scripts. CI systems display neither this field nor `output`.
-        pub(super) properties: Vec<(String, String)>,
-        pub(super) output: String,
-    }
+#[derive(Serialize, Deserialize)]
+pub struct Suite {
+    pub(super) name: String,
+    pub(super) cases: Vec<TestCase>,
+    /// Metadata for scripts. CI systems display neither this field nor `output`.
+    pub(super) properties: Vec<(String, String)>,
+    pub(super) output: String,
 }
 
-record! {
-    pub(super) struct TestCase {
-        pub name: String,
-        /// Replaces `name` next to a verdict, which a name such as `PROPERTY holds` could contradict.
-        pub subject: Option<String>,
-        /// `None` for a harm, and for a property that was not tested.
-        pub status: Option<Status>,
-        /// The details of the case. The first line becomes the `message` attribute.
-        pub text: String,
-    }
+#[derive(Serialize, Deserialize)]
+pub(super) struct TestCase {
+    pub name: String,
+    /// Replaces `name` next to a verdict, which a name such as `PROPERTY holds` could contradict.
+    pub subject: Option<String>,
+    /// `None` for a harm, and for a property that was not tested.
+    pub status: Option<Status>,
+    /// The details of the case. The first line becomes the `message` attribute.
+    pub text: String,
 }
 
 impl TestCase {

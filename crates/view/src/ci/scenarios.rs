@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::markdown::status_emoji;
@@ -14,7 +15,6 @@ use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::compare::{ChangeVerdict, Changes};
 use crate::comparison::{comparison_verdict, prefix_with_setting};
-use crate::encoding::{Encoded, record};
 use crate::measure::humanize::{pluralize, truncated_list};
 use crate::results::files::pretty;
 use crate::scenario::text::escape_control_chars;
@@ -28,51 +28,48 @@ const PARTIALLY_PASSED: &str = "passed but only partly evaluated";
 const WITH_ERROR: &str = "ended with an error";
 const NOT_TESTED: &str = "with a property that was not tested";
 
-record! {
-    /// The outcome of one scenario of a suite.
-    pub struct ScenarioReport {
-        /// `Failed` for any error.
-        status: Status,
-        pub exit_status: u8,
-        /// The category under which the suite's verdict counts this scenario, such as `violated`.
-        counted_as: String,
-        /// Whether the scenario does not count as passed although its exit status is 0.
-        is_untested: bool,
-        /// Whether the command, by design, can evaluate nothing in this scenario.
-        is_skipped: bool,
-        verdict: String,
-        /// The JUnit suite, which is named after the file since several scenarios may have the same name.
-        junit: Suite,
-        markdown: String,
-        directory: Option<String>,
-        /// Sentences about the requested checks that have no verdict.
-        left_out: Vec<String>,
-        /// Advice on how to get a verdict.
-        advice: Vec<String>,
-        /// The output for this scenario alone, as JSON and with `--details`.
-        pub json: String,
-        pub details: String,
-    }
+/// The outcome of one scenario of a suite.
+#[derive(Serialize, Deserialize)]
+pub struct ScenarioReport {
+    /// `Failed` for any error.
+    status: Status,
+    pub exit_status: u8,
+    /// The category under which the suite's verdict counts this scenario, such as `violated`.
+    counted_as: String,
+    /// Whether the scenario does not count as passed although its exit status is 0.
+    is_untested: bool,
+    /// Whether the command, by design, can evaluate nothing in this scenario.
+    is_skipped: bool,
+    verdict: String,
+    /// The JUnit suite, which is named after the file since several scenarios may have the same name.
+    junit: Suite,
+    markdown: String,
+    directory: Option<String>,
+    /// Sentences about the requested checks that have no verdict.
+    left_out: Vec<String>,
+    /// Advice on how to get a verdict.
+    advice: Vec<String>,
+    /// The output for this scenario alone, as JSON and with `--details`.
+    pub json: String,
+    pub details: String,
 }
 
-record! {
-    /// A message from a scenario's process to the suite. The folder is sent first, followed by the report or an error.
-    #[derive(Default)]
-    pub struct ScenarioMessage {
-        pub folder: Option<String>,
-        pub report: Option<ScenarioReport>,
-        pub error: Option<String>,
-        pub exit_status: u8,
-    }
+/// A message from a scenario's process to the suite. The folder is sent first, followed by the report or an error.
+#[derive(Default, Serialize, Deserialize)]
+pub struct ScenarioMessage {
+    pub folder: Option<String>,
+    pub report: Option<ScenarioReport>,
+    pub error: Option<String>,
+    pub exit_status: u8,
 }
 
 impl ScenarioMessage {
     pub fn to_line(&self) -> String {
-        self.encode().to_string()
+        serde_json::to_string(self).expect("all keys are strings")
     }
 
     pub fn from_line(line: &str) -> Option<ScenarioMessage> {
-        ScenarioMessage::decode(&serde_json::from_str(line).ok()?).ok()
+        serde_json::from_str(line).ok()
     }
 }
 
@@ -171,7 +168,7 @@ impl ScenarioReport {
         let verdict = case.text.clone();
         let report = Self::new(&omission.what, status, &verdict, Suite::new("", vec![case]), String::new());
         let counted_as = if is_unexcused { "unfinished" } else { "not evaluated" }.into();
-        let json = json!({ "left_out": [omission.encode()] }).to_string();
+        let json = json!({ "left_out": [omission] }).to_string();
         ScenarioReport { counted_as, is_untested: !is_unexcused, json, ..report }
     }
 
@@ -208,7 +205,7 @@ impl ScenarioReport {
         let omission = Omission::new(name, &reason, OmissionKind::Unexcused);
         ScenarioReport {
             counted_as: "undecided".into(),
-            json: json!({ "left_out": [omission.encode()] }).to_string(),
+            json: json!({ "left_out": [omission] }).to_string(),
             advice,
             ..Self::new(name, status, &verdict, suite, page.finish())
         }

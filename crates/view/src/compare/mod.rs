@@ -4,6 +4,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use serde::Serialize;
+
 mod client_groups;
 mod conditions;
 #[cfg(feature = "cli")]
@@ -36,7 +38,7 @@ use crate::campaign::Status;
 use crate::campaign::harms::total::few_seeds_warning;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::encoding::{keyed, record};
+use crate::encoding::is_default;
 use crate::measure::humanize::{pluralize, truncated_list};
 use crate::results::error::{Cause, StoredError};
 use crate::results::settings_table::StoredCell;
@@ -49,8 +51,9 @@ const SIDE_NAMES: [&str; 2] = ["old", "new"];
 const QUANTILES: [f64; 3] = [0.5, 0.99, 0.999];
 
 /// The verdict on one compared measure. Variants are ordered from most to least urgent.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize)]
 #[non_exhaustive]
+#[serde(rename_all = "snake_case")]
 pub enum ChangeVerdict {
     Worse,
     /// One new run is far worse than any old run, there are too few seeds, a result lacks the measure, or the test
@@ -60,16 +63,16 @@ pub enum ChangeVerdict {
     Better,
     /// Only new runs had a harm that is not permanent, such as stale reads, and it was so rare that it may be due to
     /// chance, for example to different seeds.
+    #[serde(rename = "too rare to tell")]
     TooRare,
     /// The difference is within the noise or the tolerance, which does not imply equality.
+    #[serde(rename = "no change seen")]
     NoChangeSeen,
     /// The runs have the same events and the same values.
     Identical,
     /// A cost or a descriptive metric changed significantly. Occurs only in [`Changes::also_changed`].
     Changed,
 }
-
-keyed!(ChangeVerdict, ChangeVerdict::ALL, ChangeVerdict::words);
 
 impl ChangeVerdict {
     const ALL: [Self; 7] =
@@ -98,56 +101,58 @@ impl ChangeVerdict {
     }
 }
 
-record! {
-    /// One row of a comparison: a measure of one setting in the old and new results.
-    #[doc(alias = "ComparisonRow")]
-    #[derive(Clone, PartialEq, Debug, Default)]
-    #[non_exhaustive]
-    pub struct Change {
-        /// The setting's axis values; empty without axes.
-        pub setting: String,
-        /// The name of the measure, such as `lost writes` or `get P99`. Special values are `runs` (the new results lack
-        /// runs), `full load` (a sampled run cannot evaluate the change) and `clients NAME` (a changed group has no
-        /// match).
-        pub measure: String,
-        /// Whether the row counts a harm that repair cannot undo, such as lost writes.
-        pub(crate) is_permanent_harm: bool [Sparse],
-        /// `fraction`, `ms`, `per_s`, `count` (mean per run), `number`, or `guarantee` for a row without values.
-        pub unit: String,
-        /// The value over the paired runs, as shown in tables. If so many operations failed that a percentile falls
-        /// among the failures, this is the percentile of the successful operations. A duration that never ended in some
-        /// run is infinite, or `null` in JSON.
-        pub old: Option<f64>,
-        pub new: Option<f64>,
-        /// For a harm, the number of paired runs in which it occurred.
-        pub old_runs_with: Option<usize>,
-        pub new_runs_with: Option<usize>,
-        /// The number of run pairs.
-        pub seeds: usize,
-        pub verdict: ChangeVerdict,
-        /// The explanation printed after the verdict.
-        pub reason: String,
-        /// Whether `reason` starts with the size of the change and continues the verdict, as in `worse by 20%`.
-        pub(crate) reason_is_size: bool [Sparse],
-        /// The mean difference in standard errors. It is significant if its magnitude exceeds `t_critical`.
-        pub t: Option<f64>,
-        pub t_critical: Option<f64>,
-        /// For a percentile with no change seen, the upper bound on its relative growth.
-        pub at_most: Option<f64>,
-        /// The seed of the worst new run, if the row is worse or that run is an outlier.
-        pub worst_seed: Option<u64>,
-        /// The shell command that replays that run.
-        pub replay: Option<String>,
-        /// Whether the old and new configurations guarantee that this cannot go wrong.
-        pub old_guaranteed: bool,
-        pub new_guaranteed: bool,
-        /// If the change removed a guarantee, what can now go wrong and why.
-        pub lost_guarantee: Option<String>,
-        /// The table cell of each side, where a number cannot express it: a failure rate, a lower bound or a disabled
-        /// mechanism.
-        pub(crate) old_cell: Option<StoredCell> [Sparse],
-        pub(crate) new_cell: Option<StoredCell> [Sparse],
-    }
+/// One row of a comparison: a measure of one setting in the old and new results.
+#[doc(alias = "ComparisonRow")]
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Change {
+    /// The setting's axis values; empty without axes.
+    pub setting: String,
+    /// The name of the measure, such as `lost writes` or `get P99`. Special values are `runs` (the new results lack
+    /// runs), `full load` (a sampled run cannot evaluate the change) and `clients NAME` (a changed group has no
+    /// match).
+    pub measure: String,
+    /// Whether the row counts a harm that repair cannot undo, such as lost writes.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) is_permanent_harm: bool,
+    /// `fraction`, `ms`, `per_s`, `count` (mean per run), `number`, or `guarantee` for a row without values.
+    pub unit: String,
+    /// The value over the paired runs, as shown in tables. If so many operations failed that a percentile falls
+    /// among the failures, this is the percentile of the successful operations. A duration that never ended in some
+    /// run is infinite, or `null` in JSON.
+    pub old: Option<f64>,
+    pub new: Option<f64>,
+    /// For a harm, the number of paired runs in which it occurred.
+    pub old_runs_with: Option<usize>,
+    pub new_runs_with: Option<usize>,
+    /// The number of run pairs.
+    pub seeds: usize,
+    pub verdict: ChangeVerdict,
+    /// The explanation printed after the verdict.
+    pub reason: String,
+    /// Whether `reason` starts with the size of the change and continues the verdict, as in `worse by 20%`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) reason_is_size: bool,
+    /// The mean difference in standard errors. It is significant if its magnitude exceeds `t_critical`.
+    pub t: Option<f64>,
+    pub t_critical: Option<f64>,
+    /// For a percentile with no change seen, the upper bound on its relative growth.
+    pub at_most: Option<f64>,
+    /// The seed of the worst new run, if the row is worse or that run is an outlier.
+    pub worst_seed: Option<u64>,
+    /// The shell command that replays that run.
+    pub replay: Option<String>,
+    /// Whether the old and new configurations guarantee that this cannot go wrong.
+    pub old_guaranteed: bool,
+    pub new_guaranteed: bool,
+    /// If the change removed a guarantee, what can now go wrong and why.
+    pub lost_guarantee: Option<String>,
+    /// The table cell of each side, where a number cannot express it: a failure rate, a lower bound or a disabled
+    /// mechanism.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) old_cell: Option<StoredCell>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) new_cell: Option<StoredCell>,
 }
 
 impl Change {
@@ -165,39 +170,36 @@ impl Change {
     }
 }
 
-record! {
-    /// The result of comparing two stored results.
-    #[doc(alias = "ComparisonReport")]
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    pub struct Changes {
-        /// The directory of the old results; `old` if they are in memory.
-        pub old: String,
-        pub new: String,
-        /// The differences in the scenario, its data files and policies, and the build.
-        pub edits: Vec<String>,
-        /// The minimum and maximum number of run pairs per setting.
-        pub seeds: (usize, usize),
-        pub tolerance: f64,
-        /// The compared measures, grouped by setting.
-        pub rows: Vec<Change>,
-        /// Other significant changes that are not regressions, with one metric per family.
-        pub also_changed: Vec<Change>,
-        /// What was not compared, and why.
-        pub notes: Vec<String>,
-        /// The notes about guarantees that the new side may lack, without setting names.
-        #[doc(hidden)]
-        pub warnings: Vec<String> [Sparse],
-        /// The settings and directories that have no verdict.
-        #[doc(hidden)]
-        pub left_out: Vec<Omission> [Sparse],
-        /// Whether a metric was skipped because the two builds count it differently.
-        pub(crate) recounted: bool [Sparse],
-    }
-    and {
-        status: Status,
-        statement: String,
-    }
+/// The result of comparing two stored results.
+#[doc(alias = "ComparisonReport")]
+#[derive(Clone, PartialEq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Changes {
+    /// The directory of the old results; `old` if they are in memory.
+    pub old: String,
+    pub new: String,
+    /// The differences in the scenario, its data files and policies, and the build.
+    pub edits: Vec<String>,
+    /// The minimum and maximum number of run pairs per setting.
+    pub seeds: (usize, usize),
+    pub tolerance: f64,
+    /// The compared measures, grouped by setting.
+    pub rows: Vec<Change>,
+    /// Other significant changes that are not regressions, with one metric per family.
+    pub also_changed: Vec<Change>,
+    /// What was not compared, and why.
+    pub notes: Vec<String>,
+    /// The notes about guarantees that the new side may lack, without setting names.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// The settings and directories that have no verdict.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<Omission>,
+    /// Whether a metric was skipped because the two builds count it differently.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) recounted: bool,
 }
 
 /// Maps each note to its position within a setting's notes (most urgent first) and to the settings that have it.

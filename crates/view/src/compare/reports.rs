@@ -1,9 +1,10 @@
 //! The text and the reports of a comparison.
 
+use serde::Serialize;
+
 use super::Changes;
 use crate::ci;
-use crate::encoding::Encoded;
-use crate::results::files::pretty;
+use crate::encoding::to_text;
 
 impl Changes {
     /// Returns the comparison as the command line prints it, `width` columns wide, with ANSI styles.
@@ -20,7 +21,14 @@ impl Changes {
 
     /// Returns all fields, the status and the statement as JSON.
     pub fn json(&self) -> String {
-        pretty(&self.encode())
+        #[derive(Serialize)]
+        struct Report<'a> {
+            #[serde(flatten)]
+            changes: &'a Changes,
+            status: crate::campaign::Status,
+            statement: String,
+        }
+        to_text(&Report { changes: self, status: self.status(), statement: self.statement() })
     }
 
     /// Returns a Markdown report for a pull request, with the verdict first.

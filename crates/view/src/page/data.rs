@@ -6,7 +6,6 @@ use serde_json::{Value as Json, json};
 
 use crate::cases::{CaseSelection, CaseSheet};
 use crate::caveats::Caveats;
-use crate::encoding::Encoded;
 use crate::measure::humanize::capitalize;
 use crate::outcome_tables::tail::TailTable;
 use crate::outcome_tables::{self, DetailLevel, Sheet};
@@ -42,8 +41,8 @@ fn run_data(run: &RunFiles) -> Json {
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER_NOTICE),
         "assumed_delays": assumed_delays_notice(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
-        "summary": run.values.encode(),
-        "manifest": run.origin.encode(),
+        "summary": run.values,
+        "manifest": run.origin,
         "scenario": without_addresses(&run.scenario),
         "tail": tail_tables_json(outcome_tables::tail::run_tables(&run.values)),
     })
@@ -76,13 +75,13 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "notices": notices_json(Caveats::from_sweep(&shown)),
         "repeats": replay_commands(sweep),
         "cases": cases_json(&sweep.values, sweep.origin.is_choice()),
-        "manifest": sweep.origin.encode(),
+        "manifest": sweep.origin,
         "scenario": without_addresses(&sweep.scenario),
         "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], original_axis_name(&axis.name))).collect::<Json>(),
         "runs": sweep.run_count(),
     });
     // These large values are assigned separately, because `json!` would copy them.
-    data["summary"] = shown.encode();
+    data["summary"] = json!(shown);
     // The page uses the formatted outcome and tail tables, so it does not need their raw data.
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("outcomes"));
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("tail"));

@@ -9,16 +9,20 @@ mod reading;
 mod requirement;
 mod verdict;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::check::expectation::BoundKind;
-use crate::encoding::{keyed, record};
+use crate::encoding::rounded_option;
 pub use reading::Reading;
 pub(super) use reading::is_guaranteed_zero;
 pub use requirement::{Requirement, format_query, requirements};
 pub use verdict::InterimAnalysis;
 
 /// The verdict on whether a setting meets one bound, or all bounds.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[doc(alias = "Verdict")]
+#[serde(rename_all = "snake_case")]
 pub enum Fit {
     /// The whole confidence interval is within the limit, after all planned seeds.
     Meets,
@@ -27,8 +31,6 @@ pub enum Fit {
     /// The whole confidence interval is beyond the limit.
     Fails,
 }
-
-keyed!(Fit, Fit::ALL, Fit::key);
 
 impl Fit {
     pub const ALL: [Fit; 3] = [Fit::Meets, Fit::Undecided, Fit::Fails];
@@ -43,29 +45,29 @@ impl Fit {
     }
 }
 
-record! {
-    /// A limit on a metric, or a property, that every setting must meet.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    #[doc(alias = "SLO")]
-    pub struct Bound {
-        /// The bound as text, such as `get.latency.p999 in down < 20 ms`.
-        pub text: String,
-        /// The zero-based index of the expectation that defines the bound.
-        pub expectation: usize,
-        /// The metric's column; `None` for a property.
-        pub metric: Option<String>,
-        /// The measurement window; `None` for the whole run.
-        pub window: Option<String>,
-        /// The limit in the metric's unit; `None` for a property.
-        pub limit: Option<f64>,
-        /// Whether the limit is an upper limit.
-        pub is_upper: bool,
-        /// How a value is compared with the limit; `None` for a property.
-        pub comparison: Option<BoundKind> [Sparse],
-        /// The clients, nodes or step that the bound is narrowed to, such as `of app`; `None` if it covers all.
-        pub scope: Option<String> [Sparse],
-    }
+/// A limit on a metric, or a property, that every setting must meet.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[doc(alias = "SLO")]
+pub struct Bound {
+    /// The bound as text, such as `get.latency.p999 in down < 20 ms`.
+    pub text: String,
+    /// The zero-based index of the expectation that defines the bound.
+    pub expectation: usize,
+    /// The metric's column; `None` for a property.
+    pub metric: Option<String>,
+    /// The measurement window; `None` for the whole run.
+    pub window: Option<String>,
+    /// The limit in the metric's unit; `None` for a property.
+    pub limit: Option<f64>,
+    /// Whether the limit is an upper limit.
+    pub is_upper: bool,
+    /// How a value is compared with the limit; `None` for a property.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comparison: Option<BoundKind>,
+    /// The clients, nodes or step that the bound is narrowed to, such as `of app`; `None` if it covers all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scope: Option<String>,
 }
 
 /// The comparisons that a bound supports, with their symbols.
@@ -96,28 +98,30 @@ fn comparison_symbol(comparison: BoundKind) -> Option<&'static str> {
     COMPARISONS.into_iter().find(|(kind, _)| *kind == comparison).map(|(_, symbol)| symbol)
 }
 
-record! {
-    /// The verdict on one bound in one setting.
-    #[derive(Clone, PartialEq, Debug)]
-    #[non_exhaustive]
-    #[doc(alias = "BoundVerdict")]
-    pub struct BoundFit {
-        pub fit: Fit,
-        /// The value shown in tables, or the statistic named by the bound's `over`. For a property, it is the fraction
-        /// of runs that violate it. Absent if so many operations failed that the latency has no value, or if only a
-        /// lower bound of a time is known.
-        pub value: Option<f64> [Rounded],
-        /// The ends of the confidence interval, which is wider than 95 % so that all verdicts jointly have 95 %
-        /// confidence. If the bound applies to each run, they are the range of the runs. A percentile has its own 95 %
-        /// interval, because its verdict tests the fraction of operations beyond the limit.
-        pub low: Option<f64> [Rounded],
-        pub high: Option<f64> [Rounded],
-        /// The number of runs whose own value violates the bound.
-        pub violated_runs: usize,
-        /// The reason why there is no verdict, or how rare a problem the runs may have missed.
-        pub note: String,
-        /// The fraction of operations that failed or never ended, if it is too large for the latency to have a value
-        /// (over 1 % for P99).
-        pub failed: Option<f64> [Sparse, Rounded],
-    }
+/// The verdict on one bound in one setting.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[doc(alias = "BoundVerdict")]
+pub struct BoundFit {
+    pub fit: Fit,
+    /// The value shown in tables, or the statistic named by the bound's `over`. For a property, it is the fraction
+    /// of runs that violate it. Absent if so many operations failed that the latency has no value, or if only a
+    /// lower bound of a time is known.
+    #[serde(serialize_with = "rounded_option")]
+    pub value: Option<f64>,
+    /// The ends of the confidence interval, which is wider than 95 % so that all verdicts jointly have 95 %
+    /// confidence. If the bound applies to each run, they are the range of the runs. A percentile has its own 95 %
+    /// interval, because its verdict tests the fraction of operations beyond the limit.
+    #[serde(serialize_with = "rounded_option")]
+    pub low: Option<f64>,
+    #[serde(serialize_with = "rounded_option")]
+    pub high: Option<f64>,
+    /// The number of runs whose own value violates the bound.
+    pub violated_runs: usize,
+    /// The reason why there is no verdict, or how rare a problem the runs may have missed.
+    pub note: String,
+    /// The fraction of operations that failed or never ended, if it is too large for the latency to have a value
+    /// (over 1 % for P99).
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "rounded_option")]
+    pub failed: Option<f64>,
 }

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 pub use crate::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
-use crate::encoding::{Encoded, Json, Named, SchemaMismatch};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::encoding::Named;
 
 /// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
 /// list.
@@ -93,7 +96,8 @@ const KEYS: [(NoticeKind, &str); 17] = [
 
 /// The kinds and subjects of notices, keyed by message. Result files list notices as plain strings, and store this
 /// table beside those lists.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(from = "Named<Vec<String>>", into = "Named<Vec<String>>")]
 pub struct NoticeKinds {
     kinds: BTreeMap<String, NoticeKind>,
     subjects: BTreeMap<String, NoticeSubject>,
@@ -149,24 +153,29 @@ impl NoticeKinds {
     }
 }
 
-/// Encodes the notices by kind and by subject. A kind from a later version is decoded as [`NoticeKind::Other`].
-impl Encoded for NoticeKinds {
-    fn encode(&self) -> Json {
-        let kind_entry = |(kind, key): (NoticeKind, &'static str)| {
-            let notices: Vec<_> =
-                self.iter().filter(|(_, notice_kind)| *notice_kind == kind).map(|(text, _)| text).collect();
-            (!notices.as_slice().is_empty()).then_some((key, notices))
-        };
-        let mut by_subject = BTreeMap::<String, Vec<&str>>::new();
-        for (text, subject) in self.subjects() {
-            by_subject.entry(subject_key(subject)).or_default().push(text);
+/// Lists the notices by kind and by subject.
+impl From<NoticeKinds> for Named<Vec<String>> {
+    fn from(kinds: NoticeKinds) -> Named<Vec<String>> {
+        let mut stored = Vec::new();
+        for (kind, key) in KEYS {
+            let notices: Vec<String> =
+                kinds.iter().filter(|(_, other)| *other == kind).map(|(text, _)| text.into()).collect();
+            if !notices.is_empty() {
+                stored.push((key.to_string(), notices));
+            }
         }
-        let by_kind = KEYS.into_iter().filter_map(kind_entry).map(|(key, notices)| (key.to_string(), notices));
-        by_kind.chain(by_subject).collect()
+        let mut by_subject = BTreeMap::<String, Vec<String>>::new();
+        for (text, subject) in kinds.subjects() {
+            by_subject.entry(subject_key(subject)).or_default().push(text.into());
+        }
+        stored.extend(by_subject);
+        Named(stored)
     }
+}
 
-    fn decode(json: &Json) -> Result<NoticeKinds, SchemaMismatch> {
-        let stored = Named::<Vec<String>>::decode(json)?;
+/// A kind from a later version is read as [`NoticeKind::Other`].
+impl From<Named<Vec<String>>> for NoticeKinds {
+    fn from(stored: Named<Vec<String>>) -> NoticeKinds {
         let mut kinds = NoticeKinds::default();
         for (kind, key) in KEYS {
             stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.record_kind(kind, text.clone()));
@@ -177,19 +186,7 @@ impl Encoded for NoticeKinds {
                 kinds.record(kinds.notice(text).with_subject(subject.clone()));
             }
         }
-        Ok(kinds)
-    }
-
-    fn schema() -> Json {
-        Named::<Vec<String>>::schema()
-    }
-
-    fn empty() -> Option<NoticeKinds> {
-        Some(NoticeKinds::default())
-    }
-
-    fn is_empty(&self) -> bool {
-        *self == NoticeKinds::default()
+        kinds
     }
 }
 

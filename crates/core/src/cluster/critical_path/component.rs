@@ -1,42 +1,60 @@
 //! The kinds of waits into which an operation's latency is broken down.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 
 /// A kind of wait on an operation's critical path.
 // Journals store the discriminants, so new variants go at the end.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub enum Component {
     /// Waiting before the first attempt is sent.
+    #[serde(rename = "client wait")]
     ClientWait,
     /// Earlier attempts, backoff and a client's hedge delay.
+    #[serde(rename = "client retry")]
     ClientRetry,
     /// In transit between the client and the cluster.
+    #[serde(rename = "client network")]
     ClientNetwork,
     /// In transit between nodes of one region.
+    #[serde(rename = "local network")]
     LocalNetwork,
     /// In transit between nodes of different regions.
+    #[serde(rename = "cross-region network")]
     CrossRegionNetwork,
     /// Held by a connection during packet loss or a partition.
+    #[serde(rename = "retransmission")]
     Retransmission,
     /// Waiting for a coordinator to time out an unresponsive node.
+    #[serde(rename = "peer timeout")]
     PeerTimeout,
     /// Waiting for a coordinator to send a speculative read.
+    #[serde(rename = "hedge delay")]
     HedgeDelay,
     /// Queued at a coordinator that has reached its concurrency limit.
+    #[serde(rename = "admission queue")]
     AdmissionQueue,
     /// Waiting for a node's CPU.
+    #[serde(rename = "CPU")]
     Cpu,
     /// Waiting for a storage worker, or for other accesses' data transfers.
+    #[serde(rename = "disk queue")]
     DiskQueue,
     /// Being served by storage.
+    #[serde(rename = "disk service")]
     DiskService,
     /// Held at a paused node other than the coordinator.
+    #[serde(rename = "pause")]
     Pause,
     /// Held at a paused coordinator.
+    #[serde(rename = "coordinator pause")]
     CoordinatorPause,
     /// In transit between nodes for the second round of a read: after a digest mismatch, or for a blocking repair.
+    #[serde(rename = "second read round")]
     SecondRound,
 }
 

@@ -1,7 +1,11 @@
 //! Metric units, and their notation in result files and expectation bounds.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 /// The unit of a metric.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Unit {
     /// A count.
     Count,
@@ -12,12 +16,15 @@ pub enum Unit {
     /// Bytes; bounds are sizes.
     Bytes,
     /// Events per second; bounds are rates.
+    #[serde(rename = "per_s")]
     PerSecond,
     /// Per client operation.
     PerOp,
     /// A dimensionless ratio.
     Ratio,
     /// A probability, fraction or annual count that may round to zero at six decimals.
+    #[serde(rename(serialize = "ratio"), skip_deserializing)]
+    #[schemars(skip)]
     Risk,
 }
 

@@ -1,11 +1,15 @@
 //! How gets and puts are coordinated: quorums, reads, versions and admission.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::kernel::time::Span;
 use crate::protocol::level::{Count, Level, Scope};
 use crate::version::Scheme;
 
 /// Whether other nodes may stand in for unreachable owners of a key (Dynamo §4.6).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Quorum {
     /// Requests go to the first N healthy nodes of the preference list. Stand-ins keep their copies as hints.
     Sloppy,

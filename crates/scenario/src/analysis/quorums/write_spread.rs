@@ -2,6 +2,9 @@
 //!
 //! Only a key's owners in the initial ring are considered. The stand-ins of a sloppy quorum may be anywhere.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 #[cfg(test)]
 mod tests;
 
@@ -10,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::coordinators::coordinator_regions;
 use super::{QuorumOverride, ReplicationFactors};
-use crate::encoding::record;
+use crate::encoding::is_default;
 use crate::name_table::NameTable;
 use crate::protocol::level::{Quota, Scope, required_in_region, required_responses};
 use crate::ring::{Layout, Spread};
@@ -20,31 +23,30 @@ use crate::workload::config::Failover;
 /// No further ring is examined after this many ranges. Rings of other seeds would repeat the same patterns.
 const ENOUGH_RANGES: usize = 10_000;
 
-record! {
-    /// The least that is certain to hold an acknowledged write of some clients, if it is coordinated in one region.
-    #[derive(Clone, PartialEq, Eq, Debug)]
-    pub struct WriteSpread {
-        /// The client group; missing for the script's writes.
-        pub clients: Option<String> [Sparse],
-        /// The coordinator's region.
-        pub region: String,
-        /// Whether the clients use this region only while their own is unreachable.
-        pub is_failover: bool [Sparse],
-        /// The number of acknowledgements; 0 if a hint is enough.
-        pub acks: u32,
-        /// Missing if the placement is unknown, or if no range has enough replicas for such a write.
-        pub domains: Option<DomainCounts> [Sparse],
-    }
+/// The least that is certain to hold an acknowledged write of some clients, if it is coordinated in one region.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct WriteSpread {
+    /// The client group; missing for the script's writes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients: Option<String>,
+    /// The coordinator's region.
+    pub region: String,
+    /// Whether the clients use this region only while their own is unreachable.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_failover: bool,
+    /// The number of acknowledgements; 0 if a hint is enough.
+    pub acks: u32,
+    /// Missing if the placement is unknown, or if no range has enough replicas for such a write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub domains: Option<DomainCounts>,
 }
 
-record! {
-    /// A number of failure domains of each size.
-    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    pub struct DomainCounts {
-        pub nodes: u32,
-        pub racks: u32,
-        pub regions: u32,
-    }
+/// A number of failure domains of each size.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DomainCounts {
+    pub nodes: u32,
+    pub racks: u32,
+    pub regions: u32,
 }
 
 impl DomainCounts {

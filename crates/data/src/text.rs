@@ -145,9 +145,11 @@ fn decompress(bytes: Vec<u8>, limit: usize) -> Result<Vec<u8>, InputError> {
 /// reading that has the stored `hash`, if there is one.
 pub fn convert_stored(bytes: Vec<u8>, limit: usize, hash: u128) -> Option<Vec<u8>> {
     let bytes = decompress(bytes, limit).ok()?;
-    let mut readings =
-        [WINDOWS_1252, UTF_16LE, UTF_16BE].into_iter().map(|encoding| encoding.decode_without_bom_handling(&bytes).0);
-    let text = readings.find(|text| DecodedText::from(&**text).hash() == hash)?;
+    let readings = [WINDOWS_1252, UTF_16LE, UTF_16BE].map(|encoding| encoding.decode_without_bom_handling(&bytes).0);
+    // The library has no UTF-32. Such files were accepted only with a mark, which is the first unit.
+    let utf32 = [u32::from_le_bytes, u32::from_be_bytes]
+        .map(|unit| bytes.as_chunks().0.iter().skip(1).filter_map(|bytes| char::from_u32(unit(*bytes))).collect());
+    let text = readings.into_iter().chain(utf32).find(|text| DecodedText::from(&**text).hash() == hash)?;
     Some(text.into_owned().into_bytes())
 }
 
@@ -259,6 +261,8 @@ mod tests {
         let hash = xxhash_rust::xxh3::xxh3_128("5µs\n".as_bytes());
         assert_eq!(convert_stored(b"5\xb5s\r\n".to_vec(), 100, hash), Some("5µs\r\n".into()));
         assert_eq!(convert_stored(b"5\0\xb5\0s\0\n\0".to_vec(), 100, hash), Some("5µs\n".into()));
+        let utf32 = "\u{feff}5µs\n".chars().flat_map(|c| u32::from(c).to_be_bytes()).collect();
+        assert_eq!(convert_stored(utf32, 100, hash), Some("5µs\n".into()));
         assert_eq!(convert_stored(b"6\xb5s\r\n".to_vec(), 100, hash), None);
     }
 

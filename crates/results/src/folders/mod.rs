@@ -9,7 +9,6 @@
 mod backup;
 pub mod destination;
 pub mod finder;
-#[cfg(not(target_family = "wasm"))]
 pub mod latest;
 pub mod names;
 pub mod pairing;

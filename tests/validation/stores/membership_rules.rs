@@ -1,6 +1,6 @@
 //! Tests the rules by which Cassandra and ScyllaDB join, decommission, remove and replace nodes.
 
-use dynamo_sim_core::protocol::membership_rules::Command;
+use dynamo_sim_core::protocol::membership_rules::{Command, RuleSet};
 
 use crate::common::{Invocation, assert_golden, read, run_text, scenario_text};
 
@@ -194,11 +194,12 @@ fn overlapping_riak_joins_get_a_notice() {
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);
-    for command in Command::ALL {
-        let marker = format!("<!-- rules: {command:?} -->\n");
+    let tables = Command::ALL.map(|command| (format!("{command:?}"), command.rules_table()));
+    for (name, table) in tables.into_iter().chain([("General".to_string(), RuleSet::general_table())]) {
+        let marker = format!("<!-- rules: {name} -->\n");
         let start = page.find(&marker).expect("the page has a table for each command") + marker.len();
         let end = start + page[start..].find("<!-- end -->").expect("the table ends");
-        page.replace_range(start..end, &command.rules_table());
+        page.replace_range(start..end, &table);
     }
     assert_golden(PAGE, &page, "UPDATE_GOLDEN=1 cargo test stores::membership_rules");
 }

@@ -3,10 +3,14 @@
 //! The protocol asks [`Config::membership_rules`], and the manual's table is generated from the same entries. The
 //! sources are Apache Cassandra 4.1.10 and ScyllaDB 6.2.3 without tablets.
 
+mod general;
 mod table;
 mod text;
 
 use crate::protocol::config::{AdminCommandPolicy, Config, StreamSources};
+
+pub use general::Safeguards;
+pub(crate) use general::WithoutSeed;
 
 /// The system whose rules membership changes follow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,6 +48,10 @@ impl Command {
 pub(crate) struct Cited<T> {
     pub rule: T,
     source: &'static str,
+}
+
+const fn cite<T>(rule: T, source: &'static str) -> Cited<T> {
+    Cited { rule, source }
 }
 
 /// How one store carries out one command.
@@ -192,58 +200,87 @@ impl AdminCommandPolicy {
     }
 }
 
+impl StreamSources {
+    /// Returns the system whose sources for a dead node's ranges this value selects.
+    fn rule_set(self) -> RuleSet {
+        match self {
+            StreamSources::One => RuleSet::Dynamo,
+            StreamSources::Nearest => RuleSet::Cassandra,
+            StreamSources::All => RuleSet::ScyllaDb,
+        }
+    }
+}
+
 impl Config {
-    /// Returns the rules of `membership.rules` for a command. An entry that has a field of its own follows that field.
+    /// Returns the rules for a command. `membership.rules` selects the column of the table, except for the rows that
+    /// have a field of their own.
     pub fn membership_rules(&self, command: Command) -> Rules {
-        let mut rules = self.membership.rules.rules(command);
-
-        rules.refusals = self.membership.commands.rule_set().rules(command).refusals;
-        // Unless the command can ignore dead members, two of them could never be removed or replaced.
-        if matches!(command, Command::Removal | Command::Replacement) && !rules.can_ignore_nodes() {
-            rules.refusals.rule = before(rules.refusals.rule, |refusal| refusal == Refusal::MemberDown);
+        let column = self.membership.rules.rules(command);
+        Rules {
+            refusals: self.refusals(command, &column),
+            sources: self.column_of_sources(command).rules(command).sources,
+            down_nodes: self.down_nodes(&column),
+            failures: self.failures(command, &column),
+            hints: self.column_of_hints(command, &column).rules(command).hints,
+            ..column
         }
-
-        // These failures repeat a check, so they would only postpone the refusal that a forced command skips.
-        if self.membership.commands == AdminCommandPolicy::Forced {
-            let failures = rules.failures.rule;
-            rules.failures.rule = failures.strip_prefix(&[Failure::OldNodeReturns]).unwrap_or(failures);
-            if failures.contains(&Failure::BarrierFails) && rules.down_nodes.rule == DownNodes::Needed {
-                rules.down_nodes.rule = DownNodes::Skipped;
-            }
-        }
-
-        match command {
-            Command::Join => self.apply_join_fields(&mut rules),
-            Command::Decommission => {}
-            Command::Removal | Command::Replacement => {
-                rules.sources.rule = match self.transfer.sources {
-                    StreamSources::One => Sources::AnyReplica,
-                    StreamSources::Nearest => Sources::NearestReplica,
-                    StreamSources::All => Sources::AllReplicas,
-                }
-            }
-        }
-
-        if command != Command::Join {
-            rules.hints.rule = match (self.membership.redirects_hints, rules.hints.rule) {
-                (false, _) => PendingHints::Dropped,
-                (true, PendingHints::Dropped) => PendingHints::Redirected,
-                (true, rule) => rule,
-            };
-        }
-        rules
     }
 
-    fn apply_join_fields(&self, rules: &mut Rules) {
-        let fails_with_source = self.transfer.source_crash_fails_join;
-        if !fails_with_source {
-            rules.failures.rule = before(rules.failures.rule, |failure| failure == Failure::SourceCrashes);
-        } else if rules.failures.rule.is_empty() {
-            rules.failures.rule = &[Failure::SourceCrashes];
+    fn is_forced(&self) -> bool {
+        self.membership.commands == AdminCommandPolicy::Forced
+    }
+
+    fn refusals(&self, command: Command, column: &Rules) -> Cited<&'static [Refusal]> {
+        let all = self.membership.commands.rule_set().rules(command).refusals;
+        // Unless the command can ignore dead members, two of them could never be removed or replaced.
+        if matches!(command, Command::Removal | Command::Replacement) && !column.can_ignore_nodes() {
+            return cite(before(all.rule, |refusal| refusal == Refusal::MemberDown), all.source);
         }
-        // A forced join takes a range from any live replica, like Cassandra's with `consistent.rangemovement=false`.
-        let is_strict = fails_with_source && self.membership.commands != AdminCommandPolicy::Forced;
-        rules.sources.rule = if is_strict { Sources::Loser } else { Sources::AnyReplica };
+        all
+    }
+
+    fn column_of_sources(&self, command: Command) -> RuleSet {
+        match command {
+            // A forced join takes a range from any live replica, like Cassandra's with `consistent.rangemovement=false`.
+            Command::Join if self.is_forced() || !self.transfer.source_crash_fails_join => RuleSet::Dynamo,
+            Command::Join => self.membership.commands.rule_set(),
+            Command::Decommission => self.membership.rules,
+            Command::Removal | Command::Replacement => self.transfer.sources.rule_set(),
+        }
+    }
+
+    fn column_of_hints(&self, command: Command, column: &Rules) -> RuleSet {
+        match command {
+            Command::Join => self.membership.rules,
+            _ if !self.membership.redirects_hints => RuleSet::Cassandra,
+            _ if column.hints.rule == PendingHints::Dropped => RuleSet::Dynamo,
+            _ => self.membership.rules,
+        }
+    }
+
+    fn down_nodes(&self, column: &Rules) -> Cited<DownNodes> {
+        // The failed barrier would only postpone the refusal that a forced command skips.
+        let would_fail =
+            column.down_nodes.rule == DownNodes::Needed && column.failures.rule.contains(&Failure::BarrierFails);
+        if would_fail && self.is_forced() {
+            cite(DownNodes::Skipped, column.down_nodes.source)
+        } else {
+            column.down_nodes
+        }
+    }
+
+    fn failures(&self, command: Command, column: &Rules) -> Cited<&'static [Failure]> {
+        let all = column.failures.rule;
+        let applicable = match command {
+            Command::Join if !self.transfer.source_crash_fails_join => {
+                before(all, |failure| failure == Failure::SourceCrashes)
+            }
+            Command::Join if all.is_empty() => &[Failure::SourceCrashes],
+            // This failure repeats a refusal, which a forced command skips.
+            _ if self.is_forced() => all.strip_prefix(&[Failure::OldNodeReturns]).unwrap_or(all),
+            _ => all,
+        };
+        cite(applicable, column.failures.source)
     }
 }
 

@@ -183,7 +183,7 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
                     states[node].down = Some((index, until));
-                    states[node].may_have_exited = spec.cluster.membership.commands == AdminCommandPolicy::Checked;
+                    states[node].may_have_exited = spec.cluster.membership.commands.safeguards().restart_needs_peer();
                 }
             }
             Action::Restart(NodesOnly { nodes }) => {

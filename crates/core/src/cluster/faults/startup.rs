@@ -14,7 +14,6 @@ use crate::cluster::membership::seed_discovery::{CASSANDRA_RETRY_INTERVAL, RING_
 use crate::cluster::script::Script;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::SimTime;
-use crate::protocol::config::AdminCommandPolicy;
 
 /// A node whose process has been started, but has not passed its shadow round.
 #[derive(Clone, Copy, Debug)]
@@ -113,7 +112,7 @@ impl Faults {
 }
 
 pub(super) fn has_shadow_rounds(env: &Environment<'_>) -> bool {
-    env.config.node.membership.commands == AdminCommandPolicy::Checked
+    env.config.node.membership.commands.safeguards().restart_needs_peer()
 }
 
 /// Returns the starting nodes that have neither exited nor crashed again.

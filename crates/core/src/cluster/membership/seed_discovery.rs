@@ -7,8 +7,7 @@ use crate::cluster::environment::Environment;
 use crate::cluster::membership::commands::is_connected;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::Span;
-use crate::protocol::config::AdminCommandPolicy;
-use crate::protocol::membership_rules::{Announcer, Command};
+use crate::protocol::membership_rules::{Announcer, Command, WithoutSeed};
 
 /// Cassandra's ring delay. A seed waits this long for another seed, and any other node twice as long.
 pub(crate) const RING_DELAY: Span = Span::from_secs(30);
@@ -53,10 +52,11 @@ fn discover_from(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery
         return Discovery::Found(via);
     }
     let membership = &env.config.node.membership;
-    let is_last_attempt = match membership.commands {
-        AdminCommandPolicy::Forced => true,
-        AdminCommandPolicy::Checked => elapsed >= RING_DELAY * 2,
-        AdminCommandPolicy::Queued => false,
+    let without_seed = membership.commands.safeguards().without_seed.rule;
+    let is_last_attempt = match without_seed {
+        WithoutSeed::StartsSeparateRing => true,
+        WithoutSeed::GivesUp => elapsed >= RING_DELAY * 2,
+        WithoutSeed::KeepsTrying => false,
     };
     for &seed in &membership.seeds {
         if is_up && can_introduce(env, seed, via) && (is_last_attempt || !has_outdated_suspicion(env, seed)) {
@@ -68,12 +68,12 @@ fn discover_from(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery
     if is_seed && membership.seeds.iter().all(|&seed| seed == via) {
         return Discovery::SeparateRing;
     }
-    match membership.commands {
-        AdminCommandPolicy::Forced => Discovery::SeparateRing,
-        AdminCommandPolicy::Queued => Discovery::RetryAfter(SCYLLADB_RETRY_INTERVAL),
-        AdminCommandPolicy::Checked if is_seed && elapsed >= RING_DELAY => Discovery::SeparateRing,
-        AdminCommandPolicy::Checked if is_last_attempt => Discovery::Failed,
-        AdminCommandPolicy::Checked => Discovery::RetryAfter(CASSANDRA_RETRY_INTERVAL),
+    match without_seed {
+        WithoutSeed::StartsSeparateRing => Discovery::SeparateRing,
+        WithoutSeed::KeepsTrying => Discovery::RetryAfter(SCYLLADB_RETRY_INTERVAL),
+        WithoutSeed::GivesUp if is_seed && elapsed >= RING_DELAY => Discovery::SeparateRing,
+        WithoutSeed::GivesUp if is_last_attempt => Discovery::Failed,
+        WithoutSeed::GivesUp => Discovery::RetryAfter(CASSANDRA_RETRY_INTERVAL),
     }
 }
 
@@ -92,8 +92,8 @@ fn knows_ring(env: &Environment<'_>, node: NodeId) -> bool {
 
 /// Returns whether `seed` can currently tell `node` about the ring.
 fn can_introduce(env: &Environment<'_>, seed: NodeId, node: NodeId) -> bool {
-    // Cassandra and ScyllaDB stop gossiping once they have left the ring.
-    let is_gossiping = env.serving[seed.index()] || env.config.node.membership.commands == AdminCommandPolicy::Forced;
+    let is_gossiping =
+        env.serving[seed.index()] || env.config.node.membership.commands.safeguards().former_seeds_serve.rule;
     is_reachable(env, node, seed) && knows_ring(env, seed) && is_gossiping
 }
 

@@ -12,7 +12,6 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::change_plan::ChangePlan;
 use crate::node::outputs::Input;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::AdminCommandPolicy;
 use crate::protocol::membership_rules::{Announcer, Command, DownNodes, Failure, Switch};
 use crate::ring::{ChangeKind, RingTransition, View};
 
@@ -55,8 +54,7 @@ impl Script {
         via: NodeId,
         ignored: &[NodeId],
     ) -> BTreeSet<NodeId> {
-        // A forced command counts as having declared every dead member.
-        let is_forced = env.config.node.membership.commands == AdminCommandPolicy::Forced;
+        let ignores_all = env.config.node.membership.commands.safeguards().ignores_dead_members.rule;
         let nodes = (0..env.node_count as u32).map(NodeId);
         let down = nodes.filter(|&node| env.serving[node.index()] && is_down(env, via, node));
         let mut skipped = BTreeSet::from_iter(dead_node(admin, command));
@@ -65,7 +63,7 @@ impl Script {
             DownNodes::Skipped => skipped.extend(down),
             DownNodes::SkippedIfIgnored => {
                 skipped.extend(ignored);
-                skipped.extend(down.filter(|node| is_forced || self.supervisor.ignored.contains(node)));
+                skipped.extend(down.filter(|node| ignores_all || self.supervisor.ignored.contains(node)));
             }
         }
         skipped

@@ -8,7 +8,6 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::anti_entropy::RepairRequest;
 use crate::node::outputs::Input;
-use crate::protocol::config::AdminCommandPolicy;
 
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::environment::Environment;
@@ -121,8 +120,8 @@ impl Script {
             self.add_notice(env.config, round.step, &reason);
         }
         if !round.incomplete.is_empty() {
-            let is_checked = env.config.node.membership.commands == AdminCommandPolicy::Checked;
-            let verdict = if is_checked { "failed" } else { "skipped some ranges" };
+            let has_failed = env.config.node.membership.commands.safeguards().repair_needs_all_replicas.rule;
+            let verdict = if has_failed { "failed" } else { "skipped some ranges" };
             let nodes = format_node_list(env, &round.incomplete);
             let missed = format_node_list(env, &round.missed_peers);
             let reason = format!(

@@ -4,7 +4,6 @@
 use crate::cluster::membership::commands::missing_majority_reason;
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::config::AdminCommandPolicy;
 use crate::ring::{ChangeKind, MemberStatus};
 
 use crate::cluster::environment::Environment;
@@ -29,7 +28,7 @@ impl Script {
         }
         if let Some(placement) = env.newest_placement() {
             let mut running = placement.ring.members().iter().filter(|&&node| env.processes.is_up(node));
-            if env.config.node.membership.commands == AdminCommandPolicy::Queued
+            if env.config.node.membership.commands.safeguards().has_command_log.rule
                 && running.all(|&via| missing_majority_reason(env, &placement, via).is_some())
             {
                 self.add_notice(

@@ -10,7 +10,6 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::config::AdminCommandPolicy;
 use crate::protocol::node_event::NodeEvent;
 
 use super::{Exchanges, ownership};
@@ -63,8 +62,7 @@ fn ranges_to_repair(cx: &mut Context, is_periodic: bool) -> Vec<SegmentId> {
     owned
 }
 
-/// Lists the peers of both passes of a repair. Under Cassandra's rules (`AdminCommandPolicy::Checked`) nothing is
-/// repaired if a replica is suspected.
+/// Lists the peers of both passes of a repair. Under Cassandra's rules nothing is repaired if a replica is suspected.
 fn plan_repair(cx: &mut Context, RepairRequest { script_id, peer_filter }: RepairRequest) -> Repair {
     let ring = cx.placement().ring.clone();
     let ranges = ranges_to_repair(cx, script_id.is_none());
@@ -72,7 +70,7 @@ fn plan_repair(cx: &mut Context, RepairRequest { script_id, peer_filter }: Repai
     let is_peer = |node: &NodeId| *node != cx.id && peer_filter.as_ref().is_none_or(|allowed| allowed.contains(node));
     let owners: BTreeSet<NodeId> = owners.filter(is_peer).collect();
     let (mut peers, missed): (Vec<NodeId>, Vec<NodeId>) = owners.into_iter().partition(|&node| cx.trusts(node));
-    if cx.shared.config.membership.commands == AdminCommandPolicy::Checked && !missed.is_empty() {
+    if cx.shared.config.membership.commands.safeguards().repair_needs_all_replicas.rule && !missed.is_empty() {
         peers.clear();
     }
     // The last peer of the first pass has received every version, so the second pass omits that peer.

@@ -2,7 +2,7 @@
 
 use super::Failure::*;
 use super::Refusal::*;
-use super::{Announcer, Cited, Command, DownNodes, PendingHints, RuleSet, Rules, Sources, Switch};
+use super::{Announcer, Command, DownNodes, PendingHints, RuleSet, Rules, Sources, Switch, cite};
 
 impl RuleSet {
     /// Returns this system's rules for a command.
@@ -20,10 +20,6 @@ impl RuleSet {
             (RuleSet::ScyllaDb, Command::Replacement) => SCYLLADB_REPLACEMENT,
         }
     }
-}
-
-const fn cite<T>(rule: T, source: &'static str) -> Cited<T> {
-    Cited { rule, source }
 }
 
 const UNSPECIFIED: &str = "not in the paper";

@@ -1,6 +1,8 @@
 //! The table of membership rules in words, for the manual.
 
-use super::{Announcer, Cited, Command, DownNodes, Failure, PendingHints, Refusal, RuleSet, Rules, Sources, Switch};
+use super::{
+    Announcer, Cited, Command, DownNodes, Failure, PendingHints, Refusal, RuleSet, Rules, Sources, Switch, WithoutSeed,
+};
 
 const ROWS: [&str; 7] = [
     "refused if",
@@ -12,30 +14,60 @@ const ROWS: [&str; 7] = [
     "a hint for a node that loses the key",
 ];
 
+const GENERAL_ROWS: [&str; 6] = [
+    "a new node that reaches no seed",
+    "a seed that has left still serves",
+    "a restart needs a peer",
+    "a repair fails if a replica is suspected",
+    "commands go through a log that needs a majority",
+    "every dead member counts as ignored",
+];
+
 impl Command {
     /// Renders the command's rules and their sources as two Markdown tables, with a column for each system.
     pub fn rules_table(self) -> String {
-        let columns = RuleSet::ALL.map(|rule_set| rule_set.rules(self).cells());
-        let rules = table("rule", &columns, |cell| &cell.rule);
-        let sources = table("source", &columns, |cell| cell.source);
-        format!("{rules}\n{sources}")
+        tables(&ROWS, |rule_set| rule_set.rules(self).cells().into())
     }
 }
 
-type Column = [Cited<String>; ROWS.len()];
+impl RuleSet {
+    /// Renders the rules that hold for all commands, like [`Command::rules_table`].
+    pub fn general_table() -> String {
+        tables(&GENERAL_ROWS, RuleSet::general_cells)
+    }
 
-fn table(title: &str, columns: &[Column; 3], text: fn(&Cited<String>) -> &str) -> String {
+    fn general_cells(self) -> Vec<Cited<String>> {
+        let safeguards = self.safeguards();
+        vec![
+            cell(safeguards.without_seed, without_seed),
+            cell(safeguards.former_seeds_serve, yes_or_no),
+            cell(safeguards.restart_needs_peer, yes_or_no),
+            cell(safeguards.repair_needs_all_replicas, yes_or_no),
+            cell(safeguards.has_command_log, yes_or_no),
+            cell(safeguards.ignores_dead_members, yes_or_no),
+        ]
+    }
+}
+
+fn tables(rows: &[&str], cells: impl Fn(RuleSet) -> Vec<Cited<String>>) -> String {
+    let columns = RuleSet::ALL.map(cells);
+    let rules = table("rule", rows, &columns, |cell| &cell.rule);
+    let sources = table("source", rows, &columns, |cell| cell.source);
+    format!("{rules}\n{sources}")
+}
+
+fn table(title: &str, rows: &[&str], columns: &[Vec<Cited<String>>], text: fn(&Cited<String>) -> &str) -> String {
     let headings = RuleSet::ALL.map(|rule_set| format!("`\"{}\"`", rule_set.name()));
-    let mut table = format!("| {title} | {} |\n|---|---|---|---|\n", headings.join(" | "));
-    for (index, label) in ROWS.iter().enumerate() {
-        let cells = columns.each_ref().map(|cells| text(&cells[index]));
+    let mut table = format!("| {title} | {} |\n|---|{}\n", headings.join(" | "), "---|".repeat(headings.len()));
+    for (index, label) in rows.iter().enumerate() {
+        let cells: Vec<&str> = columns.iter().map(|cells| text(&cells[index])).collect();
         table += &format!("| {label} | {} |\n", cells.join(" | "));
     }
     table
 }
 
 impl Rules {
-    fn cells(&self) -> Column {
+    fn cells(&self) -> [Cited<String>; ROWS.len()] {
         [
             cell(self.refusals, |refusals| any_of(refusals, refusal)),
             cell(self.announcer, announcer),
@@ -58,6 +90,18 @@ fn any_of<T: Copy>(conditions: &[T], describe: fn(T) -> &'static str) -> String 
     }
     let texts: Vec<&str> = conditions.iter().copied().map(describe).collect();
     texts.join("; ")
+}
+
+fn yes_or_no(holds: bool) -> &'static str {
+    if holds { "yes" } else { "no" }
+}
+
+fn without_seed(rule: WithoutSeed) -> &'static str {
+    match rule {
+        WithoutSeed::StartsSeparateRing => "starts a separate ring",
+        WithoutSeed::GivesUp => "gives up after 60 s",
+        WithoutSeed::KeepsTrying => "keeps trying",
+    }
 }
 
 fn refusal(refusal: Refusal) -> &'static str {

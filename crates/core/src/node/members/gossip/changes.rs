@@ -5,7 +5,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::{AdminCommandPolicy, GossipMode, JoinMode};
+use crate::protocol::config::{GossipMode, JoinMode};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{ChangeKind, MemberStatus, RingTransition};
 
@@ -28,7 +28,7 @@ impl Gossip {
         cx.out.report(|| NodeEvent::CommandAnnounced { command });
         let mut recipients = Vec::from_iter(newcomer);
         // The members of a store with Raft do not wait for gossip. A supervisor, if there is one, tells them itself.
-        if cx.shared.config.membership.commands == AdminCommandPolicy::Queued && !cx.shared.changes.is_supervised {
+        if cx.shared.config.membership.commands.safeguards().has_command_log.rule && !cx.shared.changes.is_supervised {
             recipients
                 .extend((0..cx.shared.geography.regions.len() as u32).map(NodeId).filter(|node| is_member(*node)));
         }

@@ -1,0 +1,79 @@
+//! The entries of the table that hold for all commands.
+
+use super::{Cited, RuleSet, cite};
+use crate::protocol::config::AdminCommandPolicy;
+
+/// How a store guards its ring, besides the refusals of each command. `membership.commands` selects the column.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Safeguards {
+    pub(crate) without_seed: Cited<WithoutSeed>,
+    /// Whether a seed that has left the ring still tells new nodes about it.
+    pub(crate) former_seeds_serve: Cited<bool>,
+    pub(crate) restart_needs_peer: Cited<bool>,
+    /// Whether a repair fails if a replica is suspected. Otherwise it skips that replica.
+    pub(crate) repair_needs_all_replicas: Cited<bool>,
+    /// Whether commands go through a replicated log, which needs a majority and tells all members at once.
+    pub(crate) has_command_log: Cited<bool>,
+    /// Whether a command counts as having declared every dead member.
+    pub(crate) ignores_dead_members: Cited<bool>,
+}
+
+/// What a new node does if no seed tells it about the ring.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum WithoutSeed {
+    StartsSeparateRing,
+    GivesUp,
+    KeepsTrying,
+}
+
+impl Safeguards {
+    /// Returns whether a restarted node exits if it reaches no peer.
+    pub fn restart_needs_peer(&self) -> bool {
+        self.restart_needs_peer.rule
+    }
+}
+
+impl AdminCommandPolicy {
+    /// Returns the safeguards that this policy selects.
+    pub fn safeguards(self) -> Safeguards {
+        self.rule_set().safeguards()
+    }
+}
+
+impl RuleSet {
+    pub(super) fn safeguards(self) -> Safeguards {
+        match self {
+            RuleSet::Dynamo => DYNAMO_SAFEGUARDS,
+            RuleSet::Cassandra => CASSANDRA_SAFEGUARDS,
+            RuleSet::ScyllaDb => SCYLLADB_SAFEGUARDS,
+        }
+    }
+}
+
+const DYNAMO_SAFEGUARDS: Safeguards = Safeguards {
+    without_seed: cite(WithoutSeed::StartsSeparateRing, "§4.8.2"),
+    former_seeds_serve: cite(true, "§4.8.2"),
+    restart_needs_peer: cite(false, "§4.8.1"),
+    repair_needs_all_replicas: cite(false, "§4.7"),
+    has_command_log: cite(false, "§4.8.1"),
+    ignores_dead_members: cite(true, "§4.8.1"),
+};
+
+const CASSANDRA_SAFEGUARDS: Safeguards = Safeguards {
+    without_seed: cite(WithoutSeed::GivesUp, "`Gossiper.doShadowRound`"),
+    former_seeds_serve: cite(false, "`StorageService.decommission`"),
+    restart_needs_peer: cite(true, "`Gossiper.doShadowRound`"),
+    repair_needs_all_replicas: cite(true, "`ActiveRepairService.prepareForRepair`"),
+    has_command_log: cite(false, "`StorageService.handleStateNormal`"),
+    ignores_dead_members: cite(false, "`StorageService.removeNode`"),
+};
+
+const SCYLLADB_SAFEGUARDS: Safeguards = Safeguards {
+    without_seed: cite(WithoutSeed::KeepsTrying, "`raft_group0::discover_group0`"),
+    former_seeds_serve: cite(false, "`storage_service::raft_decommission`"),
+    restart_needs_peer: cite(false, "`storage_service::join_token_ring`"),
+    repair_needs_all_replicas: cite(false, "`shard_repair_task_impl::repair_range`"),
+    has_command_log: cite(true, "`topology_coordinator::get_next_task`"),
+    ignores_dead_members: cite(false, "`topology::get_excluded_nodes`"),
+};

@@ -191,6 +191,13 @@ fn overlapping_riak_joins_get_a_notice() {
 }
 
 #[test]
+fn notices_tell_a_decommission_from_a_removal() {
+    let leave = |node: &str| json!([{ "at": "1s", "crash": ["n2", "n3"] }, { "at": "40s", "leave": node }]);
+    run(&five_nodes("scylladb-6", leave("n5")), 1).assert_warns(&["decommission of n5", "rejected"]);
+    run(&five_nodes("scylladb-6", leave("n2")), 1).assert_warns(&["removal of n2", "rejected"]);
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

@@ -45,8 +45,17 @@ impl Admin {
         let name = |node: NodeId| &names[node.index()];
         match self {
             Admin::Join(node) => format!("the join of {}", name(node)),
-            Admin::Leave(node) => format!("the removal of {}", name(node)),
+            Admin::Leave(node) => format!("the leave of {}", name(node)),
             Admin::Replace { old, new } => format!("the replacement of {} by {}", name(old), name(new)),
+        }
+    }
+
+    /// Describes the command once it is known whether a leave is the removal of a dead node, or a decommission.
+    pub(crate) fn described_as(self, is_removal: bool, names: &[String]) -> String {
+        match self {
+            Admin::Leave(node) if is_removal => format!("the removal of {}", names[node.index()]),
+            Admin::Leave(node) => format!("the decommission of {}", names[node.index()]),
+            Admin::Join(_) | Admin::Replace { .. } => self.described(names),
         }
     }
 }

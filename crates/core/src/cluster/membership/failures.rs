@@ -117,7 +117,7 @@ impl Script {
             _ => "cluster.membership.rules",
         };
         let reason = cause.describe(&env.config.node_names);
-        let description = command.described(&env.config.node_names);
+        let description = command.described_as(self.removals.contains(&step), &env.config.node_names);
         let notice = format!("{description} failed because {reason}; add another `{action}` step to retry (`{field}`)");
         self.add_notice(env.config, step, &notice);
         self.failed_changes.push(step);

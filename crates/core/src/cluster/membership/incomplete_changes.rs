@@ -22,7 +22,7 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
                 }
                 _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
             };
-            format!("{} was not complete when the run ended: {cause}", describe_change(env, pending.step))
+            format!("{} was not complete when the run ended: {cause}", describe_change(env, script, pending.step))
         });
     let deferred_notices: Vec<String> = deferred_notices.collect();
     if script.pending_changes.is_empty() {
@@ -35,21 +35,30 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
             Some(active) if script.pending_changes.contains_key(&active.change) => {
                 format!(
                     "the change is queued behind {}",
-                    describe_change(env, script.moves[script.pending_changes[&active.change]].step)
+                    describe_change(env, script, script.moves[script.pending_changes[&active.change]].step)
                 )
             }
             _ => "gossip has not propagated the change".into(),
         };
-        format!("{} was not complete when the run ended: {cause}", describe_change(env, script.moves[move_index].step))
+        format!(
+            "{} was not complete when the run ended: {cause}",
+            describe_change(env, script, script.moves[move_index].step)
+        )
     };
     script.pending_changes.iter().map(notice).chain(deferred_notices).collect()
 }
 
-fn describe_change(env: &Environment<'_>, step: u32) -> String {
+fn describe_change(env: &Environment<'_>, script: &Script, step: u32) -> String {
     let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
         unreachable!("membership changes originate from admin steps")
     };
-    format!("{} ({})", command.described(&env.config.node_names), step_name(env.config, step))
+    let names = &env.config.node_names;
+    let description = if script.deferred.iter().any(|pending| pending.step == step) {
+        command.described(names)
+    } else {
+        command.described_as(script.removals.contains(&step), names)
+    };
+    format!("{description} ({})", step_name(env.config, step))
 }
 
 /// Describes what prevents the pending replicas of a membership change from receiving all their ranges.

@@ -332,7 +332,7 @@ impl Script {
         let skipped = self.skipped_nodes(env, (command, store_command), via, &options.ignored);
         let request = Request { admin: command, command: store_command, via, skipped };
         if let Some(reason) = self.rejection_reason(env, &request) {
-            let description = command.described(&env.config.node_names);
+            let description = command.described_as(store_command == Command::Removal, &env.config.node_names);
             self.add_notice(
                 env.config,
                 step_index,

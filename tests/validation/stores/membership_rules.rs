@@ -198,6 +198,18 @@ fn notices_tell_a_decommission_from_a_removal() {
 }
 
 #[test]
+fn command_that_went_to_a_crashed_node_may_be_repeated() {
+    let scenario = |crashed: &str, action: &str, node: &str| {
+        let command = |at: &str, via: &str| json!({ "at": at, action: { "node": node, "via": via } });
+        let script = json!([{ "at": "1s", "for": "5s", "crash": crashed }, command("2s", "n2"), command("10s", "n1")]);
+        with(five_nodes("", script), "store", Json::Null)
+    };
+    assert_members(&scenario("n2", "join", "n6"), "100s", &["n1", "n2", "n3", "n4", "n5", "n6"]);
+    assert_members(&scenario("n2", "leave", "n5"), "100s", &["n1", "n2", "n3", "n4"]);
+    assert_eq!(run(&scenario("n3", "join", "n6"), 1).status, 2);
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

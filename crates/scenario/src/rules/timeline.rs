@@ -137,6 +137,8 @@ struct NodeState {
     uncertain: bool,
     /// Whether the node has crashed, and may exit when it starts again because it finds no peer.
     may_have_exited: bool,
+    /// Whether the command of `changed_by` may have gone to a node that was not running.
+    may_have_missed_command: bool,
 }
 
 /// Tracks the nodes through the script, to find a restart of a running node, a crash of a crashed node, a join of a
@@ -217,7 +219,31 @@ fn check_node_states(rules: &mut RuleChecker<'_>) {
             // Such as a disk error, which may or may not stop its nodes.
             _ => affected_nodes(rules, step).into_iter().for_each(|node| states[node].uncertain = true),
         }
+        if let Action::Join(_) | Action::Leave(_) | Action::Replace(_) = step.action {
+            let may_be_lost = command_may_be_lost(rules, step, &states);
+            for node in affected_nodes(rules, step) {
+                states[node].may_have_missed_command = may_be_lost;
+            }
+        }
     }
+}
+
+/// Returns whether the node that receives the membership command of `step` may be crashed or paused.
+fn command_may_be_lost(rules: &RuleChecker<'_>, step: &Step, states: &[NodeState]) -> bool {
+    let spec = rules.spec;
+    let via = match &step.action {
+        Action::Join(admin) | Action::Leave(admin) => admin.via.as_ref(),
+        Action::Replace(replace) => replace.via.as_ref(),
+        _ => None,
+    };
+    let affected = affected_nodes(rules, step);
+    let may_be_down = |node: usize| states[node].down.is_some() || states[node].uncertain;
+    let recipient_may_be_down = match via {
+        Some(via) => rules.name_table.node(via).is_some_and(may_be_down),
+        None => (0..states.len()).filter(|node| !affected.contains(node)).any(may_be_down),
+    };
+    let has_pause = spec.script.iter().any(|step| matches!(step.action, Action::Pause(_)));
+    recipient_may_be_down || has_pause || spec.chaos.is_some() || spec.failures.is_some()
 }
 
 /// Returns whether a crash may make a join fail, in which case a script may legitimately repeat the join.
@@ -264,7 +290,7 @@ fn set_membership(
     let membership = &rules.spec.cluster.membership;
     let may_be_refused = state.changed_by.is_some()
         && (membership.commands != AdminCommandPolicy::Forced || membership.rules.supervises_changes());
-    if state.member == member && !state.uncertain && !may_be_refused {
+    if state.member == member && !state.uncertain && !may_be_refused && !state.may_have_missed_command {
         let since = state.changed_by.map(|earlier| format!(" after step {}", rules.step_name(earlier)));
         let problem = if member { "is already a member" } else { "is not a member" };
         rules.fail(path, format!("node {name:?} {problem}{}", since.unwrap_or_default()));

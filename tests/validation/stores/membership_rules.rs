@@ -210,6 +210,25 @@ fn command_that_went_to_a_crashed_node_may_be_repeated() {
 }
 
 #[test]
+fn scylladb_leaver_repairs_a_remaining_replica_if_no_node_gains_its_range() {
+    let run = assert_members(&fixture("scylla-three-to-two"), "59s", &["n1", "n2"]);
+    assert_eq!(run.metric("lost.writes"), 0.0);
+    assert!(run.metric("movement.keys") > 200.0);
+}
+
+#[test]
+fn scylladb_replacement_avoids_a_region_that_has_lost_two_nodes() {
+    assert_eq!(run(&fixture("scylla-replace-region"), 1).metric("stale.reads"), 0.0);
+}
+
+/// The removed node held a third of its region's keys, and 50 reads per second follow for 20 s.
+#[test]
+fn scylladb_removal_streams_only_within_the_region() {
+    let stale = run(&fixture("scylla-remove-only-copy"), 1).metric("stale.reads");
+    assert!((250.0..420.0).contains(&stale), "{stale}");
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

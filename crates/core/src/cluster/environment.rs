@@ -310,7 +310,7 @@ impl<'a> Environment<'a> {
             NodeEvent::Applied { .. } | NodeEvent::Coordinated { .. } | NodeEvent::Answered { .. } => {}
             _ => return self.on_rare_node_event(listener, node, node_event),
         }
-        let nodes = Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys };
+        let nodes = Inspector { nodes: &self.nodes[..self.node_count], shared: &self.shared, keys: &self.shared.keys };
         for &observer in &self.change_observers {
             self.observers[observer].observe(self.now, &Observation::Node { node, note: node_event, nodes });
         }

@@ -5,11 +5,12 @@ use std::rc::Rc;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
 use crate::node::outputs::Timer;
+use crate::node::shared::Shared;
 use crate::node::{Hardware, Node};
 use crate::protocol::config::{Config, Idle, Stage};
 use crate::protocol::operation::RequestId;
 use crate::protocol::stats::Stats;
-use crate::ring::{Directory, View};
+use crate::ring::{Directory, RingTransition, View};
 use crate::store::{Hints, InitialValues, MerkleRoots, Table};
 use crate::version::Version;
 
@@ -17,6 +18,7 @@ use crate::version::Version;
 #[derive(Clone, Copy, Debug)]
 pub struct Inspector<'a> {
     pub(super) nodes: &'a [Node],
+    pub(super) shared: &'a Shared,
     /// The positions of the keys on the ring.
     pub keys: &'a Directory,
 }
@@ -31,6 +33,11 @@ impl<'a> Inspector<'a> {
     #[inline]
     pub fn get(self, node: NodeId) -> Option<NodeInspector<'a>> {
         self.nodes.get(node.index()).map(NodeInspector)
+    }
+
+    /// Returns whether the store's rules leave `receiver` no source for `segment`.
+    pub(crate) fn starts_empty(self, step: &RingTransition, segment: SegmentId, receiver: NodeId) -> bool {
+        self.shared.starts_empty(step, segment, receiver)
     }
 
     /// Returns the initial values of the keys. Must be called at the start of the run.

@@ -53,14 +53,16 @@ impl Environment<'_> {
 
     /// Notifies all observers of the observation that `build` makes from the current state of the nodes.
     pub(super) fn observe_nodes<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Observation<'t>) {
-        let observation = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
+        let observation =
+            build(Inspector { nodes: &self.nodes[..self.node_count], shared: &self.shared, keys: &self.shared.keys });
         notify_all(self.observers, self.now, &observation);
     }
 
     /// Notifies the observers that an operation, or the get or put within an update, has finished.
     #[inline(always)]
     pub(super) fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> FinishedOperation<'t>) {
-        let finished = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
+        let finished =
+            build(Inspector { nodes: &self.nodes[..self.node_count], shared: &self.shared, keys: &self.shared.keys });
         notify_all(self.observers, self.now, &Observation::Finished(&finished));
     }
 
@@ -110,7 +112,7 @@ impl Environment<'_> {
         }
         let ending = FinalState {
             has_failed_start: !self.startups.is_empty(),
-            nodes: Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys },
+            nodes: Inspector { nodes: &self.nodes[..self.node_count], shared: &self.shared, keys: &self.shared.keys },
             up: &up,
             placement: placement.as_deref(),
             network: self.transport.network.totals(),
@@ -134,7 +136,7 @@ impl Environment<'_> {
         let placement = self.node_placement(node);
         let keys = &self.shared.keys;
         let step = NodeStep {
-            node: Inspector { nodes: &self.nodes, keys }.node(node),
+            node: Inspector { nodes: &self.nodes, shared: &self.shared, keys }.node(node),
             input: &input,
             message_number: self.current_message,
             ended_wait,
@@ -145,7 +147,7 @@ impl Environment<'_> {
             geography: &self.shared.geography,
             protocol: &self.shared.config,
             has_instant_storage: self.shared.instant_storage,
-            nodes: Inspector { nodes: &self.nodes[..self.node_count], keys },
+            nodes: Inspector { nodes: &self.nodes[..self.node_count], shared: &self.shared, keys },
         };
         for &observer in &self.step_observers {
             self.observers[observer].observe(self.now, &Observation::Handled(&step));

@@ -110,7 +110,7 @@ impl Transfers {
     pub(crate) fn unfinished_sources(&self, shared: &Shared, me: NodeId, step: &RingTransition) -> BTreeSet<NodeId> {
         let has_begun = self.step.as_ref().is_some_and(|current| (current.from, current.to) == (step.from, step.to));
         let mut sources = BTreeSet::new();
-        for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&me)) {
+        for moved in step.moves.iter().filter(|moved| shared.receivers_of(step, moved).contains(&me)) {
             let mandatory = || shared.mandatory_sources(step, moved.segment, me).into_iter();
             match self.receiver.incoming.get(&moved.segment).filter(|_| has_begun) {
                 Some(incoming) if incoming.has_arrived => {}
@@ -220,7 +220,7 @@ impl Transfers {
         self.step.clone_from(&step);
         let Some(step) = step else { return };
         let is_announced = cx.shared.changes.is_ready(&cx.disk.view, step.to, cx.id);
-        if step.gainers.binary_search(&cx.id).is_ok() && !is_announced {
+        if !is_announced && cx.shared.receivers(&step).contains(&cx.id) {
             self.receiver.begin(cx, &step);
             if self.receiver.missing == 0 {
                 self.ready = Some(step);

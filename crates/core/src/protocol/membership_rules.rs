@@ -98,9 +98,21 @@ pub(crate) enum Sources {
     AnyReplica,
     /// The replica that loses the range. Another may have missed a write that a quorum acknowledged.
     Loser,
+    /// Like `Loser`. If no node gains the range, the loser repairs a remaining replica, in its region if possible.
+    LoserOrRepair,
     NearestReplica,
-    /// All remaining replicas, or those in the receiver's region if it has any.
-    AllReplicas,
+    /// All remaining replicas in the receiver's region. If there are none, the range starts empty.
+    AllInRegion,
+    /// All remaining replicas in the receiver's region, unless it has lost two nodes or its only replica. Then those in
+    /// a region that has lost none, or else in all regions. If there are none, the range starts empty.
+    AllInIntactRegion,
+}
+
+impl Sources {
+    /// Returns whether several replicas stream a range.
+    pub(crate) fn are_several(self) -> bool {
+        matches!(self, Sources::AllInRegion | Sources::AllInIntactRegion)
+    }
 }
 
 /// What a change does about other members that are down.

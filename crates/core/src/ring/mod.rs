@@ -53,7 +53,7 @@ pub use hash::{HashKind, position_from_degrees};
 pub use layout::{Assignment, Boundary, Config, Layout, NodeSpec, PartitionCount, RingKind, Spread};
 pub use membership::agreement;
 pub(crate) use membership::{ChangeKind, ChangeLog, MemberStatus};
-pub use movement::{Owners, movement, trees_rebuilt};
+pub use movement::{Move, Owners, movement, trees_rebuilt};
 pub(crate) use ownership_diff::OwnershipDiffCache;
 pub use placement::Placement;
 pub(crate) use placement::{PlacementCache, RingTransition};

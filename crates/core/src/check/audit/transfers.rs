@@ -378,7 +378,10 @@ impl TransferAudit {
                 active.transition.before.iter().flat_map(|ring| ring.replicas_of(moved.segment, ring.replicas()));
             let are_sources_removed = step.now >= active.since + REMOVED_SOURCE_TIMEOUT
                 && sources.all(|&source| step.changes.is_removed(step.node.view(), source));
-            let has_arrived = !has_keys || active.received_segments.contains(&moved.segment) || are_sources_removed;
+            let has_arrived = !has_keys
+                || active.received_segments.contains(&moved.segment)
+                || are_sources_removed
+                || step.cluster.starts_empty(&active.transition, moved.segment, step.node_id);
             require!(
                 step,
                 RangesMoveWhole,

@@ -14,7 +14,7 @@ use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::pluralize;
-use crate::ring::Placement;
+use crate::ring::{Placement, RingTransition};
 use crate::version::Version;
 
 /// Number of changes remembered. Only one is in progress at a time, but views may lag.
@@ -37,10 +37,14 @@ struct RequiredWrite {
 /// A step's `from` and `to`. Two concurrent changes lead to one ring by rival steps, whose former owners differ.
 type StepId = (u128, u128);
 
+fn id(step: &RingTransition) -> StepId {
+    (step.from, step.to)
+}
+
 /// The writes that receivers must have, per step.
 #[derive(Default)]
 pub(super) struct ReadinessTracker {
-    changes: VecDeque<(StepId, Vec<RequiredWrite>)>,
+    changes: VecDeque<(Rc<RingTransition>, Vec<RequiredWrite>)>,
 }
 
 impl Checker<'_> {
@@ -49,7 +53,7 @@ impl Checker<'_> {
         let Some(step) = &placement.step else { return };
         let Some(before) = &step.before else { return };
         let is_staying = |owner: &NodeId| !placement.leaving.contains(owner);
-        if let Some((_, required)) = self.readiness.changes.iter_mut().find(|(id, _)| *id == (step.from, step.to)) {
+        if let Some((_, required)) = self.readiness.changes.iter_mut().find(|(known, _)| id(known) == id(step)) {
             // A removal may be announced while the step is in progress.
             if !placement.leaving.is_empty() {
                 required.iter_mut().for_each(|entry| entry.staying_owners.retain(|owner| is_staying(owner)));
@@ -79,13 +83,13 @@ impl Checker<'_> {
         if self.readiness.changes.len() == MAX_CHANGES {
             self.readiness.changes.pop_front();
         }
-        self.readiness.changes.push_back(((step.from, step.to), required));
+        self.readiness.changes.push_back((Rc::clone(step), required));
     }
 
     /// Checks that a node announcing readiness has all required writes.
     pub(super) fn on_ready(&mut self, node: NodeId, step: StepId, nodes: Inspector<'_>) {
         let Some(receiver) = nodes.get(node) else { return };
-        let Some((_, required)) = self.readiness.changes.iter().find(|(id, _)| *id == step) else { return };
+        let Some((step, required)) = self.readiness.changes.iter().find(|(known, _)| id(known) == step) else { return };
         let is_missing = |entry: &&RequiredWrite| {
             let Some(truth) = self.truth.key(entry.key) else { return false };
             let stored = receiver.versions(entry.key);
@@ -101,6 +105,7 @@ impl Checker<'_> {
             .iter()
             .filter(|entry| entry.pending_replicas.contains(&node))
             .filter(is_missing)
+            .filter(|entry| !nodes.starts_empty(step, nodes.keys.segment(entry.key), node))
             .map(|entry| entry.key)
             .collect();
         if let Some(&key) = missing_keys.first() {

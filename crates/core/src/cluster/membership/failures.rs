@@ -33,7 +33,7 @@ struct Stream {
 impl Attempt<'_> {
     /// Returns the receivers that the change still waits for.
     pub(crate) fn unready_receivers(&self, env: &Environment<'_>) -> impl Iterator<Item = NodeId> {
-        let receivers = self.step.gainers.iter().copied().filter(|node| !self.plan.skipped.contains(node));
+        let receivers = env.shared.receivers(self.step).into_iter().filter(|node| !self.plan.skipped.contains(node));
         receivers.filter(|&node| env.shared.changes.ready_entry(self.step.to, node).is_none())
     }
 

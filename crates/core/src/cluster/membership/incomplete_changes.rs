@@ -64,7 +64,7 @@ fn describe_change(env: &Environment<'_>, script: &Script, step: u32) -> String 
 /// Describes what prevents the pending replicas of a membership change from receiving all their ranges.
 fn describe_blocker(env: &Environment<'_>, script: &Script, transition: &RingTransition) -> String {
     let is_stopped = |node: &NodeId| !env.processes.is_up(*node);
-    let mut unready: BTreeSet<NodeId> = transition.gainers.iter().copied().collect();
+    let mut unready: BTreeSet<NodeId> = env.shared.receivers(transition).into_iter().collect();
     unready.retain(|node| env.shared.changes.ready_entry(transition.to, *node).is_none());
     if let Some(plan) = env.shared.plans.get(&transition.change) {
         unready.retain(|node| !plan.skipped.contains(node));

@@ -113,9 +113,10 @@ impl Receiver {
         let schedule = cx.shared.config.membership.handoff_ticks.map(|ticks| HandoffSchedule::new(ticks, step));
         self.last_tick = schedule.as_ref().map(|schedule| cx.now + schedule.last_offset());
         self.missing += u32::from(self.last_tick.is_some());
-        for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&cx.id)) {
+        for moved in step.moves.iter().filter(|moved| cx.shared.receivers_of(step, moved).contains(&cx.id)) {
             // A segment that contains none of the run's keys has no data to stream, so it counts as arrived.
-            let has_arrived = cx.shared.keys.keys_of(moved.segment).is_empty();
+            let has_arrived =
+                cx.shared.keys.keys_of(moved.segment).is_empty() || cx.shared.starts_empty(step, moved.segment, cx.id);
             self.missing += u32::from(!has_arrived);
             let due_at =
                 cx.now + schedule.as_ref().map_or(Span::ZERO, |schedule| schedule.start_offset(moved.segment, cx.id));
@@ -285,14 +286,11 @@ impl Receiver {
     }
 
     /// Returns the replicas that must each send `segment`: its mandatory sources or else, if the node that loses it
-    /// cannot and the rule is [`Sources::AllReplicas`], the live owners. Otherwise the list is empty, and any one source
+    /// cannot and the rule names several replicas, the live owners. Otherwise the list is empty, and any one source
     /// suffices.
     fn wanted_sources(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<NodeId, 4> {
         let mandatory = cx.shared.mandatory_sources(step, segment, cx.id);
-        if !mandatory.is_empty()
-            || orphan_sources(cx, step) != Sources::AllReplicas
-            || !self.is_orphaned(cx, step, segment)
-        {
+        if !mandatory.is_empty() || !orphan_sources(cx, step).are_several() || !self.is_orphaned(cx, step, segment) {
             return mandatory;
         }
         let mut live = self.live_owners(cx, step, segment);

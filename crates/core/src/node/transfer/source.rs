@@ -163,7 +163,7 @@ pub(super) fn offers(cx: &mut Context, step: &RingTransition) -> BTreeMap<NodeId
     let Some(before) = step.before.as_ref().filter(|before| before.is_member(cx.id)) else { return offers };
     let is_ready = |node: NodeId| cx.shared.changes.is_ready(&cx.disk.view, step.to, node);
     let waiting: Vec<NodeId> =
-        step.gainers.iter().copied().filter(|&replica| replica != cx.id && !is_ready(replica)).collect();
+        cx.shared.receivers(step).into_iter().filter(|&replica| replica != cx.id && !is_ready(replica)).collect();
     if waiting.is_empty() {
         return offers;
     }
@@ -173,7 +173,9 @@ pub(super) fn offers(cx: &mut Context, step: &RingTransition) -> BTreeMap<NodeId
             && !cx.shared.keys.keys_of(moved.segment).is_empty()
             && !reclaim::lacks_keys(cx, &placement, moved.segment)
         {
-            for &receiver in moved.gainers.iter().filter(|replica| waiting.binary_search(replica).is_ok()) {
+            for &receiver in
+                cx.shared.receivers_of(step, moved).iter().filter(|replica| waiting.binary_search(replica).is_ok())
+            {
                 offers.entry(receiver).or_default().push((moved.segment, moved.losers.contains(&cx.id)));
             }
         }

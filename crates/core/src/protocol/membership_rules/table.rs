@@ -103,7 +103,7 @@ const SCYLLADB_JOIN: Rules = Rules {
 const SCYLLADB_DECOMMISSION: Rules = Rules {
     refusals: cite(&[NoMajority, MemberDown], "`topology_coordinator::get_next_task`"),
     announcer: cite(Announcer::Leaver, "`storage_service::raft_decommission`"),
-    sources: cite(Sources::Loser, "`repair_service::do_decommission_removenode_with_repair`"),
+    sources: cite(Sources::LoserOrRepair, "`repair_service::do_decommission_removenode_with_repair`"),
     down_nodes: cite(DownNodes::Needed, "`topology::get_excluded_nodes`"),
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(
@@ -116,7 +116,7 @@ const SCYLLADB_DECOMMISSION: Rules = Rules {
 const SCYLLADB_REMOVAL: Rules = Rules {
     refusals: cite(&[NoMajority, MemberDown], "`topology_coordinator::get_next_task`"),
     announcer: cite(Announcer::AnyMember, "`storage_service::raft_removenode`"),
-    sources: cite(Sources::AllReplicas, "`repair_service::do_decommission_removenode_with_repair`"),
+    sources: cite(Sources::AllInRegion, "`repair_service::do_decommission_removenode_with_repair`"),
     down_nodes: cite(DownNodes::SkippedIfIgnored, "`storage_service::raft_removenode`"),
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(
@@ -132,7 +132,7 @@ const SCYLLADB_REPLACEMENT: Rules = Rules {
         "`storage_service::join_node_request_handler`, `topology_coordinator::get_next_task`",
     ),
     announcer: cite(Announcer::NewNode, "`storage_service::join_node_request_handler`"),
-    sources: cite(Sources::AllReplicas, "`repair_service::replace_with_repair`"),
+    sources: cite(Sources::AllInIntactRegion, "`do_rebuild_replace_with_repair`"),
     down_nodes: cite(DownNodes::SkippedIfIgnored, "`topology::get_excluded_nodes`"),
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(

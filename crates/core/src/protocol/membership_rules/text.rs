@@ -129,7 +129,9 @@ fn sources(sources: Sources) -> &'static str {
         Sources::AnyReplica => "any replica, preferably the one that loses it",
         Sources::Loser => "the replica that loses it",
         Sources::NearestReplica => "the nearest live replica",
-        Sources::AllReplicas => "all remaining replicas in the region",
+        Sources::LoserOrRepair => "the replica that loses it, to a remaining replica if no node gains it",
+        Sources::AllInRegion => "all remaining replicas in the region, even if there are none",
+        Sources::AllInIntactRegion => "all remaining replicas in [one region](#several-dead-nodes)",
     }
 }
 

@@ -117,10 +117,10 @@ const GAPS: &[Gap] = &[
         SCYLLADB,
         Trigger::Run(|_, run| !run.end().changes.is_empty() && metric_value(run, Metric::StaleReads) > 0.0),
         "a membership change streams by repair, so its sources also receive the writes that they lack; in the model, \
-         only new replicas receive data",
+         sources receive nothing",
     ),
     gap(
-        CASSANDRA_AND_SCYLLADB,
+        CASSANDRA,
         Trigger::Run(changes::departure_is_unfinished),
         "a removal or replacement does not wait for a range that has no live replica; the model waits, unless all \
          replicas of the range are being removed",

@@ -229,6 +229,33 @@ fn scylladb_removal_streams_only_within_the_region() {
 }
 
 #[test]
+fn scylladb_fails_the_join_or_leave_of_a_regions_only_node() {
+    let join = fixture("scylla-first-of-region");
+    run(&join, 1).assert_success().assert_warns(&["failed", "w1"]);
+
+    let mut leave = join;
+    leave["cluster"]["nodes"][3]["member"] = json!(true);
+    leave["script"][0] = json!({ "at": "5s", "leave": "w1" });
+    leave["script"][1]["expect"]["members"] = json!(["e1", "e2", "e3", "w1"]);
+    run(&leave, 1).assert_success().assert_warns(&["failed", "w1"]);
+}
+
+#[test]
+fn scylladb_fails_a_replacement_in_another_rack() {
+    let mut scenario = fixture("replacement-in-another-rack");
+    run(&scenario, 1).assert_success().assert_warns(&["failed", "rack"]);
+
+    scenario["cluster"]["nodes"][4]["rack"] = json!("z");
+    scenario["script"][2]["expect"]["members"] = json!(["n1", "n2", "n3", "n5"]);
+    run(&scenario, 1).assert_success();
+}
+
+#[test]
+fn cassandra_fails_a_replacement_if_a_range_has_no_source() {
+    run(&fixture("replace-without-a-source"), 1).assert_success().assert_warns(&["failed", "n3"]);
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

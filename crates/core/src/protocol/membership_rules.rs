@@ -141,11 +141,17 @@ pub(crate) enum Switch {
 /// A condition that ends a change without effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Failure {
+    /// The new node is in another rack or region than the one that it replaces.
+    OtherRack,
+    /// The node that joins or leaves is the only one in a region that has a replication factor.
+    AloneInRegion,
     LeaverCrashes,
     /// A member is down before streaming begins.
     BarrierFails,
     /// The node to be replaced is up when streaming ends.
     OldNodeReturns,
+    /// All replicas of a range are down when streaming begins, and the replication factor is above 1.
+    NoSource,
     ReceiverCrashes,
     SourceCrashes,
     /// The announcer suspects the other end of a stream when streaming begins.

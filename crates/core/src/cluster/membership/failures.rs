@@ -6,7 +6,7 @@ use crate::kernel::ids::NodeId;
 use crate::node::change_plan::ChangePlan;
 use crate::protocol::admin::Admin;
 use crate::protocol::membership_rules::Failure;
-use crate::ring::RingTransition;
+use crate::ring::{ChangeKind, RingTransition};
 
 use crate::cluster::environment::Environment;
 use crate::cluster::membership::commands::{is_down, is_up_to_a_member};
@@ -48,6 +48,8 @@ impl Attempt<'_> {
         let suspects = |node: NodeId, peer: NodeId| env.processes.is_up(node) && !env.nodes[node.index()].trusts(peer);
         let has_crashed = |node: &NodeId| env.processes.is_down(*node);
         let node = match (failure, self.is_streaming) {
+            (Failure::OtherRack, _) => self.replacement_in_other_rack(env),
+            (Failure::AloneInRegion, _) => self.only_node_of_region(env),
             (Failure::LeaverCrashes, _) => Some(self.plan.runner).filter(has_crashed),
             (Failure::BarrierFails, false) => self.participants().find(|&node| is_down(env, self.decider, node)),
             (Failure::BarrierFails, true) | (_, false) => None,
@@ -61,7 +63,8 @@ impl Attempt<'_> {
                 let mut peers = self.streams(env).into_iter().flat_map(|stream| [stream.source, stream.receiver]);
                 peers.find(|&peer| suspects(self.decider, peer))
             }
-            (Failure::OldNodeReturns | Failure::PeerDownAtStart, true) => None,
+            (Failure::NoSource, true) if self.has_just_begun => self.replica_of_dead_range(env),
+            (Failure::OldNodeReturns | Failure::PeerDownAtStart | Failure::NoSource, true) => None,
             (Failure::PeerMarkedDown, true) => {
                 let mut watches = self.streams(env).into_iter().flat_map(|Stream { source, receiver }| {
                     [(self.decider, source), (self.decider, receiver), (receiver, source), (source, receiver)]
@@ -70,6 +73,33 @@ impl Attempt<'_> {
             }
         };
         Some(Cause { failure, node: node? })
+    }
+
+    fn replacement_in_other_rack(&self, env: &Environment<'_>) -> Option<NodeId> {
+        let ChangeKind::Replace { old, new } = env.shared.changes.get(self.step.change).kind else { return None };
+        let nodes = &env.shared.layout.config().nodes;
+        let location = |node: NodeId| (nodes[node.index()].region, nodes[node.index()].rack);
+        (location(old) != location(new)).then_some(new)
+    }
+
+    /// Returns the node that joins or leaves, if it moves replicas and no other node of its region holds any.
+    fn only_node_of_region(&self, env: &Environment<'_>) -> Option<NodeId> {
+        let (node, moving, others) = match env.shared.changes.get(self.step.change).kind {
+            ChangeKind::Join(node) => (node, &self.step.gainers, self.step.before.as_ref()?),
+            ChangeKind::Leave(node) => (node, &self.step.losers, self.step.after.as_ref()?),
+            _ => return None,
+        };
+        let regions = &env.shared.geography.regions;
+        let is_alone = others.holders().iter().all(|other| regions[other.index()] != regions[node.index()]);
+        (is_alone && moving.contains(&node) && !env.shared.config.per_region.is_empty()).then_some(node)
+    }
+
+    /// Returns a replica, other than the old node, of a moving range whose replicas are all down.
+    fn replica_of_dead_range(&self, env: &Environment<'_>) -> Option<NodeId> {
+        let before = self.step.before.as_ref()?;
+        let ranges = self.step.moves.iter().map(|moved| before.replicas_of(moved.segment, before.replicas()));
+        let dead = ranges.filter(|owners| owners.iter().all(|&owner| is_down(env, self.decider, owner)));
+        dead.flatten().copied().find(|owner| !self.plan.skipped.contains(owner))
     }
 
     fn streams(&self, env: &Environment<'_>) -> BTreeSet<Stream> {
@@ -92,6 +122,9 @@ impl Cause {
     fn describe(&self, names: &[String]) -> String {
         let node = &names[self.node.index()];
         match self.failure {
+            Failure::OtherRack => format!("{node} is in another rack or region"),
+            Failure::AloneInRegion => format!("{node} is the only node of a region that has a replication factor"),
+            Failure::NoSource => format!("{node} and all other replicas of a range were down"),
             Failure::LeaverCrashes => format!("{node} crashed"),
             Failure::BarrierFails => format!("{node} was down before streaming began"),
             Failure::OldNodeReturns => format!("{node} is up again"),
@@ -118,7 +151,12 @@ impl Script {
         };
         let reason = cause.describe(&env.config.node_names);
         let description = command.described_as(self.removals.contains(&step), &env.config.node_names);
-        let notice = format!("{description} failed because {reason}; add another `{action}` step to retry (`{field}`)");
+        let advice = match cause.failure {
+            Failure::OtherRack => "put both nodes in the same rack in `cluster.nodes`".into(),
+            Failure::AloneInRegion => "keep that factor at 0 during the change, and set it with `replicate`".into(),
+            _ => format!("add another `{action}` step to retry"),
+        };
+        let notice = format!("{description} failed because {reason}; {advice} (`{field}`)");
         self.add_notice(env.config, step, &notice);
         self.failed_changes.push(step);
         self.finish_command(env, step);

@@ -83,7 +83,10 @@ const CASSANDRA_REPLACEMENT: Rules = Rules {
     sources: cite(Sources::NearestReplica, "`RangeStreamer.calculateRangesToFetchWithPreferredEndpoints`"),
     down_nodes: cite(DownNodes::Needed, "`StorageService.bootstrap`"),
     switch: cite(Switch::AnnouncerGossips, "`StorageService.handleStateNormal`"),
-    failures: cite(&[OldNodeReturns, SourceCrashes], "`StorageService.handleStateNormal`, `bootstrap`"),
+    failures: cite(
+        &[OldNodeReturns, NoSource, SourceCrashes],
+        "`StorageService.handleStateNormal`, `RangeStreamer`, `bootstrap`",
+    ),
     hints: cite(PendingHints::Dropped, "`HintsDispatchTrigger`"),
 };
 
@@ -94,8 +97,8 @@ const SCYLLADB_JOIN: Rules = Rules {
     down_nodes: cite(DownNodes::Needed, "`topology::get_excluded_nodes`"),
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(
-        &[BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
-        "`write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
+        &[AloneInRegion, BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
+        "`bootstrap_with_repair`, `write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
     ),
     hints: cite(PendingHints::ReaddressedBySender, "`hint_sender::send_one_mutation`"),
 };
@@ -107,8 +110,8 @@ const SCYLLADB_DECOMMISSION: Rules = Rules {
     down_nodes: cite(DownNodes::Needed, "`topology::get_excluded_nodes`"),
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(
-        &[BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
-        "`write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
+        &[AloneInRegion, BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
+        "`do_decommission_removenode_with_repair`, `write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
     ),
     hints: cite(PendingHints::ReaddressedBySender, "`hint_sender::send_one_mutation`"),
 };
@@ -136,8 +139,8 @@ const SCYLLADB_REPLACEMENT: Rules = Rules {
     down_nodes: cite(DownNodes::SkippedIfIgnored, "`topology::get_excluded_nodes`"),
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(
-        &[BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
-        "`write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
+        &[OtherRack, BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
+        "`join_token_ring`, `write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
     ),
     hints: cite(PendingHints::Redirected, "`hint_sender::can_send`"),
 };

@@ -153,6 +153,9 @@ fn switch(switch: Switch) -> &'static str {
 
 fn failure(failure: Failure) -> &'static str {
     match failure {
+        Failure::OtherRack => "the racks differ",
+        Failure::AloneInRegion => "the node is alone in a region with replicas",
+        Failure::NoSource => "a range has no live replica and N > 1",
         Failure::LeaverCrashes => "the leaver crashes",
         Failure::BarrierFails => "a member is down at the first barrier",
         Failure::OldNodeReturns => "the old node is up when streaming ends",

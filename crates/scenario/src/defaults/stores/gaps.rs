@@ -122,7 +122,7 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
         Trigger::Run(changes::departure_is_unfinished),
-        "a removal or replacement does not wait for a range that has no live replica; the model waits, unless all \
+        "a removal does not wait for a range that has no live replica; the model waits, unless all \
          replicas of the range are being removed",
     ),
     gap(

@@ -256,6 +256,27 @@ fn cassandra_fails_a_replacement_if_a_range_has_no_source() {
 }
 
 #[test]
+fn cassandra_refuses_a_replacement_that_starts_while_another_is_pending() {
+    let mut scenario = fixture("two-replacements");
+    run(&scenario, 1).assert_success().assert_warns(&["rejected", "n11"]);
+
+    // The first replacement announces itself at 100 s, so the second does not see it.
+    scenario["script"][2]["at"] = json!("90s");
+    scenario["script"][3]["expect"]["members"] = json!(["n1", "n4", "n5", "n6", "n7", "n8", "n9", "n10", "n11"]);
+    run(&scenario, 1).assert_success();
+}
+
+#[test]
+fn cassandra_node_runs_one_removal_at_a_time() {
+    let mut scenario = fixture("two-removals");
+    run(&scenario, 1).assert_success().assert_warns(&["rejected", "n3"]);
+
+    scenario["script"][2]["leave"] = json!("n3");
+    scenario["script"][3]["expect"]["members"] = json!(["n1", "n4", "n5", "n6"]);
+    run(&scenario, 1).assert_success();
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

@@ -74,6 +74,10 @@ pub struct Rules {
 pub(crate) enum Refusal {
     NoMajority,
     OtherChangePending,
+    /// Another change is pending when a replacement starts, before its wait.
+    ChangePendingAtStart,
+    /// The node that receives the command is running another removal.
+    RemovalInProgress,
     /// A node that would give up a range is down.
     SourceDown,
     TooFewNodesRemain,

@@ -38,15 +38,6 @@ pub(crate) fn count_votes(env: &Environment<'_>, voters: &[NodeId], via: NodeId)
     voters.iter().filter(|&&node| !is_down(env, via, node) && is_connected(env, via, node)).count()
 }
 
-/// Returns the node that receives a leave whose step names none: the leaver or, if it is dead to the cluster or paused,
-/// the first other running member.
-pub(crate) fn leave_recipient(env: &Environment<'_>, leaver: NodeId) -> NodeId {
-    if env.serving[leaver.index()] && env.processes.is_up(leaver) && is_up_to_a_member(env, leaver) {
-        return leaver;
-    }
-    running_members(env).find(|&member| member != leaver).unwrap_or(leaver)
-}
-
 /// Returns the store's command for a step's command at `via`.
 pub(crate) fn classify(env: &Environment<'_>, admin: Admin, via: NodeId) -> Command {
     match admin {
@@ -89,11 +80,39 @@ pub(crate) struct Request {
     pub admin: Admin,
     pub command: Command,
     pub via: NodeId,
+    /// Whether the command has waited since it started, as a replacement does.
+    pub has_waited: bool,
     /// The dead nodes that take no part in the change.
     pub skipped: BTreeSet<NodeId>,
 }
 
 impl Script {
+    /// Returns the node that receives a leave whose step names none: the leaver or, if it is dead to the cluster or
+    /// paused, the first other running member that would not refuse it.
+    pub(crate) fn leave_recipient(&self, env: &Environment<'_>, leaver: NodeId) -> NodeId {
+        if env.serving[leaver.index()] && env.processes.is_up(leaver) && is_up_to_a_member(env, leaver) {
+            return leaver;
+        }
+        let refusals = env.config.node.membership_rules(Command::Removal).refusals.rule;
+        let would_refuse =
+            |&member: &NodeId| refusals.contains(&Refusal::RemovalInProgress) && self.runs_removal(env, member);
+        running_members(env).filter(|&member| member != leaver).min_by_key(would_refuse).unwrap_or(leaver)
+    }
+
+    fn runs_removal(&self, env: &Environment<'_>, node: NodeId) -> bool {
+        let mut plans = self.pending_changes.keys().filter_map(|change| env.shared.plans.get(change));
+        plans.any(|plan| plan.command == Command::Removal && plan.runner == node)
+    }
+
+    /// Returns whether the store refuses a replacement that starts now, because another change is pending. Unsupervised
+    /// changes do not count: they include the replacements of `failures`, which are never repeated.
+    pub(crate) fn refuses_to_start_replacement(&self, env: &Environment<'_>) -> bool {
+        let refusals = env.config.node.membership_rules(Command::Replacement).refusals.rule;
+        refusals.contains(&Refusal::ChangePendingAtStart)
+            && env.shared.changes.is_supervised
+            && !self.pending_changes.is_empty()
+    }
+
     /// Returns the reason why the store rejects a membership command; `None` if it accepts the command.
     pub(crate) fn rejection_reason(&mut self, env: &mut Environment<'_>, request: &Request) -> Option<String> {
         self.cancel_abandoned_joins(env, request.admin, request.via);
@@ -127,6 +146,11 @@ impl Script {
             Refusal::OtherChangePending => {
                 (!self.pending_changes.is_empty()).then(|| "another node is joining or leaving".into())
             }
+            Refusal::ChangePendingAtStart => (!request.has_waited && self.refuses_to_start_replacement(env))
+                .then(|| "another node is joining, leaving or being replaced".into()),
+            Refusal::RemovalInProgress => self
+                .runs_removal(env, via)
+                .then(|| format!("{} is already running a removal", env.config.node_names[via.index()])),
             Refusal::SourceDown => {
                 let moves = movement(ring, &env.shared.layout.latest().after_join(ring, node), ring.replicas());
                 let sources = moves.iter().flat_map(|range_move| range_move.losers.iter().copied());

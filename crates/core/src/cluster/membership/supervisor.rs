@@ -81,7 +81,11 @@ impl Script {
     }
 
     /// Records the plan of the change that `via` is about to announce.
-    pub(crate) fn plan_change(&mut self, env: &mut Environment<'_>, Request { admin, command, via, skipped }: Request) {
+    pub(crate) fn plan_change(
+        &mut self,
+        env: &mut Environment<'_>,
+        Request { admin, command, via, skipped, .. }: Request,
+    ) {
         let kind = admin.change();
         let rules = env.config.node.membership_rules(command);
         let runner = match rules.announcer.rule {

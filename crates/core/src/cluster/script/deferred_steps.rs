@@ -35,13 +35,18 @@ impl PendingStep {
     }
 
     /// Returns the delay until the step should be checked again, or zero if it can take effect now.
-    fn next_delay(&self, env: &Environment<'_>) -> Span {
+    fn next_delay(&self, env: &Environment<'_>, script: &Script) -> Span {
         let membership = &env.config.node.membership;
         let remaining = |timeout: Span| Span(timeout.0.saturating_sub(env.now.since(self.started_at).0));
         let is_busy = |node: &NodeId| {
             env.processes.is_up(*node) && env.nodes[node.index()].unanswered_requests().next().is_some()
         };
         match env.config.steps[self.step as usize].action {
+            Action::Admin { command: Admin::Replace { .. }, .. }
+                if env.now == self.started_at && script.refuses_to_start_replacement(env) =>
+            {
+                Span::ZERO
+            }
             Action::Admin { command: Admin::Replace { .. }, .. } => remaining(membership.replacement_wait),
             Action::Admin { command: Admin::Join(joiner), via, .. } => {
                 match discover(env, joiner, via, env.now.since(self.started_at)) {
@@ -61,7 +66,7 @@ impl PendingStep {
 impl Script {
     /// Defers the step if it has to wait, and returns whether it did. An [`Event::ResumeStep`] checks the step again.
     pub(crate) fn defer_if_needed(&mut self, env: &mut Environment<'_>, pending: PendingStep) -> bool {
-        let delay = pending.next_delay(env);
+        let delay = pending.next_delay(env, self);
         let PendingStep { step, round, .. } = pending;
         if delay == Span::ZERO {
             return false;

@@ -27,7 +27,7 @@ use super::event::Event;
 use super::outcome::{MembershipChangeResult, StepResult};
 use super::transcript::Transcript;
 use crate::cluster::intervals::windows::WindowTracker;
-use crate::cluster::membership::commands::{Request, classify, leave_recipient, running_members};
+use crate::cluster::membership::commands::{Request, classify, running_members};
 use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt, seeker};
 use crate::cluster::membership::supervisor::Supervisor;
 use crate::cluster::script::recovery::RecoveryTracker;
@@ -316,7 +316,7 @@ impl Script {
         options: &AdminOptions,
     ) {
         let step_label = step_name(env.config, step_index);
-        let via = if options.prefers_leaver { leave_recipient(env, via) } else { via };
+        let via = if options.prefers_leaver { self.leave_recipient(env, via) } else { via };
         self.windows.on_membership_change_start(env);
         let Some(via) = self.find_announcer(env, (step_index, started_at), command, via) else {
             self.finish_command(env, step_index);
@@ -330,7 +330,8 @@ impl Script {
         self.recall_failures(env, command, via);
         let store_command = classify(env, command, via);
         let skipped = self.skipped_nodes(env, (command, store_command), via, &options.ignored);
-        let request = Request { admin: command, command: store_command, via, skipped };
+        let request =
+            Request { admin: command, command: store_command, via, has_waited: env.now > started_at, skipped };
         if let Some(reason) = self.rejection_reason(env, &request) {
             let description = command.described_as(store_command == Command::Removal, &env.config.node_names);
             self.add_notice(

@@ -68,7 +68,7 @@ const CASSANDRA_DECOMMISSION: Rules = Rules {
 };
 
 const CASSANDRA_REMOVAL: Rules = Rules {
-    refusals: cite(&[], "`StorageService.removeNode`"),
+    refusals: cite(&[RemovalInProgress], "`StorageService.removeNode`"),
     announcer: cite(Announcer::AnyMember, "`StorageService.removeNode`"),
     sources: cite(Sources::NearestReplica, "`StorageService.getNewSourceReplicas`"),
     down_nodes: cite(DownNodes::Skipped, "`StorageService.removeNode`"),
@@ -78,7 +78,7 @@ const CASSANDRA_REMOVAL: Rules = Rules {
 };
 
 const CASSANDRA_REPLACEMENT: Rules = Rules {
-    refusals: cite(&[OldNodeIsUp], "`StorageService.prepareForBootstrap`"),
+    refusals: cite(&[ChangePendingAtStart, OldNodeIsUp], "`StorageService.prepareForBootstrap`"),
     announcer: cite(Announcer::NewNode, "`StorageService.bootstrap`"),
     sources: cite(Sources::NearestReplica, "`RangeStreamer.calculateRangesToFetchWithPreferredEndpoints`"),
     down_nodes: cite(DownNodes::Needed, "`StorageService.bootstrap`"),

@@ -108,6 +108,8 @@ fn refusal(refusal: Refusal) -> &'static str {
     match refusal {
         Refusal::NoMajority => "no majority of the members is reachable",
         Refusal::OtherChangePending => "another change is pending",
+        Refusal::ChangePendingAtStart => "another change is pending when the new node starts",
+        Refusal::RemovalInProgress => "the node that runs it is running another removal",
         Refusal::SourceDown => "a source is down",
         Refusal::TooFewNodesRemain => "fewer nodes than replicas would remain",
         Refusal::LeaverIsReceiving => "the leaver is receiving ranges",

@@ -99,7 +99,7 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
         Trigger::Run(changes::overlap),
-        "decommissions, removals and replacements can stream at the same time; in the model, they take turns",
+        "changes that do not refuse each other can stream at the same time; in the model, they take turns",
     ),
     gap(
         SCYLLADB,

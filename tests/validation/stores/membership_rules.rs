@@ -277,6 +277,20 @@ fn cassandra_node_runs_one_removal_at_a_time() {
 }
 
 #[test]
+fn replacement_needs_any_one_of_the_named_seeds() {
+    run(&fixture("replace-with-a-dead-seed"), 1).assert_success();
+    for store in STORES {
+        let mut scenario = with(fixture("replace-the-only-seed"), "store", store);
+        run(&scenario, 1).assert_success().assert_warns(&["n5", "cluster.membership.seeds"]);
+
+        scenario["cluster"]["membership"] = json!({});
+        scenario["script"] = json!([{ "at": "1s", "crash": "n1" }, { "at": "40s", "replace": { "node": "n1", "with": "n5" } },
+            { "at": "230s", "inspect": { "node": "n2" }, "expect": { "members": ["n2", "n3", "n4", "n5"] } }]);
+        run(&scenario, 1).assert_success();
+    }
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

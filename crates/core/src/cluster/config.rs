@@ -162,6 +162,10 @@ pub struct AdminOptions {
     /// Whether the step names no `via` for a leave that runs on the leaver. If that node is dead, the first running
     /// member removes it instead.
     pub prefers_leaver: bool,
+    /// Whether the step names no `via` for a replacement that runs on the new node. Any running member announces it.
+    pub takes_any_member: bool,
+    /// Whether a replacement must reach a seed. If the scenario names no seeds, any member serves as one.
+    pub needs_seed: bool,
     /// Other dead members, which take no part in the change.
     pub ignored: Vec<NodeId>,
 }

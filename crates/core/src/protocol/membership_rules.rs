@@ -185,6 +185,11 @@ impl Rules {
         self.announcer.rule == Announcer::Leaver
     }
 
+    /// Returns whether the command is the start of the new node.
+    pub fn runs_on_new_node(&self) -> bool {
+        self.announcer.rule == Announcer::NewNode
+    }
+
     /// Returns whether the command can be told to ignore dead members.
     pub fn can_ignore_nodes(&self) -> bool {
         self.down_nodes.rule == DownNodes::SkippedIfIgnored

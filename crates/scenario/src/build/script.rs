@@ -207,6 +207,11 @@ impl Builder<'_> {
     fn build_admin_action(&self, step: &from::Step, command: Admin, via: &Option<Name>) -> to::Action {
         let mut options = to::AdminOptions::default();
         options.ignored = self.node_ids(step.ignore_dead_nodes.as_deref().unwrap_or_default());
+        let membership = &self.spec.cluster.membership;
+        if matches!(command, Admin::Replace { .. }) && membership.rules.rules(Command::Replacement).runs_on_new_node() {
+            options.takes_any_member = via.is_none();
+            options.needs_seed = membership.seeds.as_ref().is_some_and(|seeds| !seeds.is_empty());
+        }
         if let Some(via) = via {
             return to::Action::Admin { command, via: self.node_id(via), options };
         }

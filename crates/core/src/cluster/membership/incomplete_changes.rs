@@ -20,6 +20,9 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
                 Action::Admin { command: Admin::Join(_), .. } => {
                     "the joining node is waiting to reach a seed node (`cluster.membership.seeds`)"
                 }
+                _ if pending.found_ring_at(script).is_none() => {
+                    "the new node is waiting to reach a seed node (`cluster.membership.seeds`)"
+                }
                 _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
             };
             format!("{} was not complete when the run ended: {cause}", describe_change(env, script, pending.step))

@@ -27,6 +27,16 @@ pub(crate) enum Discovery {
     Failed,
 }
 
+impl Discovery {
+    /// Returns the time until the next attempt, or zero if there is none.
+    pub(crate) fn delay(self) -> Span {
+        match self {
+            Discovery::RetryAfter(delay) => delay,
+            Discovery::Found(_) | Discovery::SeparateRing | Discovery::Failed => Span::ZERO,
+        }
+    }
+}
+
 /// Returns the node that must find the ring when `joiner` joins through `via`. In the paper any member can announce a
 /// join, but Cassandra and ScyllaDB join only by starting the new node.
 pub(crate) fn seeker(env: &Environment<'_>, joiner: NodeId, via: NodeId) -> NodeId {
@@ -74,6 +84,21 @@ fn discover_from(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery
         WithoutSeed::GivesUp if is_seed && elapsed >= RING_DELAY => Discovery::SeparateRing,
         WithoutSeed::GivesUp if is_last_attempt => Discovery::Failed,
         WithoutSeed::GivesUp => Discovery::RetryAfter(CASSANDRA_RETRY_INTERVAL),
+    }
+}
+
+/// Attempts to reach a seed for a replacement that started `elapsed` ago. A replacement never starts a separate ring:
+/// where a join would do so at once, it needs no seed.
+pub(crate) fn discover_for_replacement(env: &Environment<'_>, new: NodeId, elapsed: Span) -> Discovery {
+    let membership = &env.config.node.membership;
+    if knows_ring(env, new) || membership.seeds.iter().any(|&seed| can_introduce(env, seed, new)) {
+        return Discovery::Found(new);
+    }
+    match membership.commands.safeguards().without_seed.rule {
+        WithoutSeed::StartsSeparateRing => Discovery::Found(new),
+        WithoutSeed::GivesUp if elapsed >= RING_DELAY * 2 => Discovery::Failed,
+        WithoutSeed::GivesUp => Discovery::RetryAfter(CASSANDRA_RETRY_INTERVAL),
+        WithoutSeed::KeepsTrying => Discovery::RetryAfter(SCYLLADB_RETRY_INTERVAL),
     }
 }
 

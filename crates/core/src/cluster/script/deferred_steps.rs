@@ -6,7 +6,9 @@
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
-use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt, seeker};
+use crate::cluster::membership::seed_discovery::{
+    Discovery, discover, discover_for_replacement, record_failed_attempt, seeker,
+};
 use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
@@ -34,6 +36,11 @@ impl PendingStep {
         }
     }
 
+    /// Returns when this replacement reached a seed, or started if it needs none.
+    pub(crate) fn found_ring_at(&self, script: &Script) -> Option<SimTime> {
+        script.found_ring_at.get(&(self.step, self.started_at)).copied()
+    }
+
     /// Returns the delay until the step should be checked again, or zero if it can take effect now.
     fn next_delay(&self, env: &Environment<'_>, script: &Script) -> Span {
         let membership = &env.config.node.membership;
@@ -42,17 +49,13 @@ impl PendingStep {
             env.processes.is_up(*node) && env.nodes[node.index()].unanswered_requests().next().is_some()
         };
         match env.config.steps[self.step as usize].action {
-            Action::Admin { command: Admin::Replace { .. }, .. }
-                if env.now == self.started_at && script.refuses_to_start_replacement(env) =>
-            {
-                Span::ZERO
-            }
-            Action::Admin { command: Admin::Replace { .. }, .. } => remaining(membership.replacement_wait),
+            Action::Admin { command: Admin::Replace { new, .. }, .. } => match self.found_ring_at(script) {
+                Some(found_at) if found_at == env.now && script.refuses_to_start_replacement(env) => Span::ZERO,
+                Some(found_at) => Span(membership.replacement_wait.0.saturating_sub(env.now.since(found_at).0)),
+                None => discover_for_replacement(env, new, env.now.since(self.started_at)).delay(),
+            },
             Action::Admin { command: Admin::Join(joiner), via, .. } => {
-                match discover(env, joiner, via, env.now.since(self.started_at)) {
-                    Discovery::RetryAfter(delay) => delay,
-                    Discovery::Found(_) | Discovery::SeparateRing | Discovery::Failed => Span::ZERO,
-                }
+                discover(env, joiner, via, env.now.since(self.started_at)).delay()
             }
             _ if self.nodes_to_drain(env.config).iter().any(is_busy) => {
                 remaining(membership.drain_timeout.min(self.fault_duration.unwrap_or(Span::MAX)))
@@ -66,6 +69,7 @@ impl PendingStep {
 impl Script {
     /// Defers the step if it has to wait, and returns whether it did. An [`Event::ResumeStep`] checks the step again.
     pub(crate) fn defer_if_needed(&mut self, env: &mut Environment<'_>, pending: PendingStep) -> bool {
+        self.seek_seed_for_replacement(env, pending);
         let delay = pending.next_delay(env, self);
         let PendingStep { step, round, .. } = pending;
         if delay == Span::ZERO {
@@ -87,6 +91,25 @@ impl Script {
         self.deferred.push(pending);
         env.schedule(delay, Event::ResumeStep { step, round });
         true
+    }
+
+    /// Records the time if the step is a replacement whose new node finds the ring now.
+    fn seek_seed_for_replacement(&mut self, env: &mut Environment<'_>, pending: PendingStep) {
+        let config = env.config;
+        let Action::Admin { command: Admin::Replace { new, .. }, options, .. } =
+            &config.steps[pending.step as usize].action
+        else {
+            return;
+        };
+        if pending.found_ring_at(self).is_some() {
+            return;
+        }
+        let elapsed = env.now.since(pending.started_at);
+        if !options.needs_seed || matches!(discover_for_replacement(env, *new, elapsed), Discovery::Found(_)) {
+            self.found_ring_at.insert((pending.step, pending.started_at), env.now);
+        } else {
+            record_failed_attempt(env, *new);
+        }
     }
 
     /// Removes and returns the first deferred step that matches `predicate`.

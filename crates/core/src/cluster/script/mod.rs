@@ -55,6 +55,8 @@ pub(super) struct Script {
     rounds_left: Vec<u32>,
     /// The steps that have started but not yet taken effect.
     pub deferred: Vec<PendingStep>,
+    /// When the new node of each replacement found the ring, by the step and its start.
+    found_ring_at: BTreeMap<(u32, SimTime), SimTime>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
     /// The time limit that applies while `end_at` is unknown.
@@ -101,6 +103,7 @@ impl Script {
         Script {
             windows: WindowTracker::new(config),
             deferred: Vec::new(),
+            found_ring_at: BTreeMap::new(),
             unfinished_count: config.steps.len(),
             dependents: dependents.collect(),
             progress: vec![Progress::Pending; config.steps.len()],
@@ -318,7 +321,7 @@ impl Script {
         let step_label = step_name(env.config, step_index);
         let via = if options.prefers_leaver { self.leave_recipient(env, via) } else { via };
         self.windows.on_membership_change_start(env);
-        let Some(via) = self.find_announcer(env, (step_index, started_at), command, via) else {
+        let Some(via) = self.find_announcer(env, (step_index, started_at), command, via, options) else {
             self.finish_command(env, step_index);
             return;
         };
@@ -330,8 +333,8 @@ impl Script {
         self.recall_failures(env, command, via);
         let store_command = classify(env, command, via);
         let skipped = self.skipped_nodes(env, (command, store_command), via, &options.ignored);
-        let request =
-            Request { admin: command, command: store_command, via, has_waited: env.now > started_at, skipped };
+        let has_waited = self.found_ring_at.get(&(step_index, started_at)).is_some_and(|&time| time < env.now);
+        let request = Request { admin: command, command: store_command, via, has_waited, skipped };
         if let Some(reason) = self.rejection_reason(env, &request) {
             let description = command.described_as(store_command == Command::Removal, &env.config.node_names);
             self.add_notice(
@@ -390,14 +393,17 @@ impl Script {
         (step_index, started_at): (u32, SimTime),
         command: Admin,
         via: NodeId,
+        options: &AdminOptions,
     ) -> Option<NodeId> {
-        let joiner = match command {
-            Admin::Join(joiner) => joiner,
+        let (seeker, discovery) = match command {
+            Admin::Join(joiner) => (seeker(env, joiner, via), discover(env, joiner, via, env.now.since(started_at))),
             Admin::Leave(_) => return Some(via),
-            Admin::Replace { old, new } => return Some(replacement_announcer(env, old, new, via)),
+            Admin::Replace { old, new } if self.found_ring_at.contains_key(&(step_index, started_at)) => {
+                return Some(replacement_announcer(env, (old, new), via, options));
+            }
+            Admin::Replace { new, .. } => (new, Discovery::Failed),
         };
-        let seeker = seeker(env, joiner, via);
-        let (announcer, result) = match discover(env, joiner, via, env.now.since(started_at)) {
+        let (announcer, result) = match discovery {
             Discovery::Found(node) => return Some(node),
             Discovery::SeparateRing => (Some(seeker), "created a separate ring"),
             Discovery::Failed => {
@@ -579,8 +585,16 @@ impl NodeListener for Script {
 
 /// Returns the node that announces the replacement of `old` by `new`, normally `via`. The new node knows no members
 /// yet, so it uses a running member, as a node started with Cassandra's `replace_address` does.
-fn replacement_announcer(env: &Environment<'_>, old: NodeId, new: NodeId, via: NodeId) -> NodeId {
-    if via != new || !env.processes.is_up(new) || env.nodes[new.index()].view().numbers().next().is_some() {
+fn replacement_announcer(
+    env: &Environment<'_>,
+    (old, new): (NodeId, NodeId),
+    via: NodeId,
+    options: &AdminOptions,
+) -> NodeId {
+    let is_up = env.processes.is_up(via);
+    let lacks_ring = via == new && is_up && env.nodes[new.index()].view().numbers().next().is_none();
+    let is_unavailable = options.takes_any_member && !(is_up && env.serving[via.index()]);
+    if !lacks_ring && !is_unavailable {
         return via;
     }
     running_members(env).min_by_key(|&node| node == old).unwrap_or(via)

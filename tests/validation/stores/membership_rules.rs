@@ -291,6 +291,19 @@ fn replacement_needs_any_one_of_the_named_seeds() {
 }
 
 #[test]
+fn riak_join_waits_until_a_dead_member_is_back_or_removed() {
+    let mut scenario = fixture("riak-join-beside-a-dead-node");
+    run(&scenario, 1).assert_success().assert_warns(&["waiting for n2"]);
+
+    scenario["script"].as_array_mut().unwrap().pop();
+    let removed = with_step(scenario.clone(), json!({ "at": "30s", "leave": "n2" }));
+    assert_members(&removed, "239s", &["n1", "n3", "n4", "n5", "n6"]);
+    scenario["script"][0]["for"] = json!("100s");
+    assert_members(&scenario, "100s", &["n1", "n2", "n3", "n4", "n5"]);
+    assert_members(&scenario, "239s", &["n1", "n2", "n3", "n4", "n5", "n6"]);
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

@@ -1,7 +1,7 @@
 //! The rules by which each store carries out a join, decommission, removal or replacement.
 //!
 //! The protocol asks [`Config::membership_rules`], and the manual's table is generated from the same entries. The
-//! sources are Apache Cassandra 4.1.10 and ScyllaDB 6.2.3 without tablets.
+//! sources are Apache Cassandra 4.1.10, ScyllaDB 6.2.3 without tablets, and riak_core of Riak KV 3.0.12.
 
 mod general;
 mod table;
@@ -22,6 +22,8 @@ pub enum RuleSet {
     Cassandra,
     /// ScyllaDB 6 without tablets.
     ScyllaDb,
+    /// Riak KV 3.
+    Riak,
 }
 
 /// A membership command, as the stores distinguish them.
@@ -124,6 +126,8 @@ impl Sources {
 pub(crate) enum DownNodes {
     /// They must receive their new ranges like any other member.
     Needed,
+    /// The command waits until they are back, unless a command removes them. Afterwards they are needed.
+    Awaited,
     /// Those that are down at the time of the command receive nothing.
     Skipped,
     /// Those that this or an earlier command has declared dead take no part.
@@ -198,7 +202,7 @@ impl Rules {
 
 impl RuleSet {
     /// All systems.
-    pub const ALL: [RuleSet; 3] = [RuleSet::Dynamo, RuleSet::Cassandra, RuleSet::ScyllaDb];
+    pub const ALL: [RuleSet; 4] = [RuleSet::Dynamo, RuleSet::Cassandra, RuleSet::ScyllaDb, RuleSet::Riak];
 
     /// Returns the value of `membership.rules` that selects this system.
     pub fn name(self) -> &'static str {
@@ -206,6 +210,7 @@ impl RuleSet {
             RuleSet::Dynamo => "dynamo",
             RuleSet::Cassandra => "cassandra",
             RuleSet::ScyllaDb => "scylladb",
+            RuleSet::Riak => "riak",
         }
     }
 

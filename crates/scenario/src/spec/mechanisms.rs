@@ -316,7 +316,7 @@ object! {
         /// Whether a join, leave, replace or repair is always executed, or is refused whenever Cassandra (`"checked"`)
         /// or ScyllaDB (`"queued"`) would refuse it.
         commands: AdminCommandPolicy = "forced",
-        /// Whether an accepted join, leave or replace runs as in the paper, in Cassandra or in ScyllaDB.
+        /// Whether an accepted join, leave or replace runs as in the paper, in Cassandra, in ScyllaDB or in Riak.
         rules: RuleSet = "dynamo",
         /// The maximum time that a node waits for in-flight requests during a clean shutdown. Meanwhile it refuses new
         /// ones.

@@ -16,7 +16,12 @@ use crate::cluster::script::{Script, step_name};
 pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
     let deferred_notices =
         script.deferred.iter().filter(|pending| pending.nodes_to_drain(env.config).is_empty()).map(|pending| {
+            let awaited = pending.awaited_members(env, script);
             let cause = match env.config.steps[pending.step as usize].action {
+                _ if !awaited.is_empty() => &format!(
+                    "the command is waiting for {} (`cluster.membership.rules`)",
+                    format_node_list(env, &awaited)
+                ),
                 Action::Admin { command: Admin::Join(_), .. } => {
                     "the joining node is waiting to reach a seed node (`cluster.membership.seeds`)"
                 }

@@ -59,7 +59,7 @@ impl Script {
         let down = nodes.filter(|&node| env.serving[node.index()] && is_down(env, via, node));
         let mut skipped = BTreeSet::from_iter(dead_node(admin, command));
         match env.config.node.membership_rules(command).down_nodes.rule {
-            DownNodes::Needed => {}
+            DownNodes::Needed | DownNodes::Awaited => {}
             DownNodes::Skipped => skipped.extend(down),
             DownNodes::SkippedIfIgnored => {
                 skipped.extend(ignored);

@@ -1,11 +1,14 @@
 //! Script steps that do not take effect immediately.
 //!
 //! A graceful shutdown first drains in-flight requests, a replacement waits to confirm that the old node stays silent,
-//! and a join may have to wait for a seed.
+//! a new node may have to wait for a seed, and Riak's commands wait for all members.
+
+use std::collections::BTreeSet;
 
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
+use crate::cluster::membership::commands::{classify, is_connected};
 use crate::cluster::membership::seed_discovery::{
     Discovery, discover, discover_for_replacement, record_failed_attempt, seeker,
 };
@@ -13,9 +16,13 @@ use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
+use crate::protocol::membership_rules::DownNodes;
 
 /// How often a draining node checks for in-flight requests (from Cassandra's `Server.close`).
 const DRAIN_POLL_INTERVAL: Span = Span::from_ms(100);
+
+/// How often a command checks whether the members that it waits for are back.
+const MEMBER_POLL_INTERVAL: Span = Span::from_secs(1);
 
 /// One repetition of a script step that has started but not yet taken effect.
 #[derive(Clone, Copy)]
@@ -34,6 +41,39 @@ impl PendingStep {
             Action::Fault(Fault::Crash { nodes, announced: true, .. }) => nodes,
             _ => &[],
         }
+    }
+
+    /// Returns the unreachable members that this command waits for, if the store needs all members to agree on the
+    /// ring. A node that a command removes counts as marked down.
+    pub(crate) fn awaited_members(&self, env: &Environment<'_>, script: &Script) -> BTreeSet<NodeId> {
+        let Some((command, via)) = self.command_that_awaits_members(env) else { return BTreeSet::new() };
+        let waiting = script.deferred.iter().filter_map(|other| Some(other.command_that_awaits_members(env)?.0));
+        let announced = script.pending_changes.keys().map(|change| script.commands[change].0);
+        let commands = waiting.chain(announced).chain([command]);
+        let removed: Vec<NodeId> = commands.filter_map(|command| command.change().removed_node()).collect();
+        let members = (0..env.node_count as u32).map(NodeId).filter(|node| env.serving[node.index()]);
+        let is_reachable = |node: NodeId| env.processes.is_up(node) && is_connected(env, via, node);
+        members.filter(|&node| !is_reachable(node) && !removed.contains(&node)).collect()
+    }
+
+    fn command_that_awaits_members(&self, env: &Environment<'_>) -> Option<(Admin, NodeId)> {
+        let Action::Admin { command, via, .. } = env.config.steps[self.step as usize].action else { return None };
+        let rules = env.config.node.membership_rules(classify(env, command, via));
+        (rules.down_nodes.rule == DownNodes::Awaited).then_some((command, via))
+    }
+
+    /// Returns whether this command waits for a member, or behind an earlier command that does.
+    fn awaits_members(&self, env: &Environment<'_>, script: &Script) -> bool {
+        let Some((_, via)) = self.command_that_awaits_members(env) else { return false };
+        // A node that is down receives no command.
+        if env.now == self.started_at && !env.processes.is_up(via) {
+            return false;
+        }
+        let is_earlier = |other: &PendingStep| {
+            (other.started_at, other.step) < (self.started_at, self.step)
+                && other.command_that_awaits_members(env).is_some()
+        };
+        script.deferred.iter().any(is_earlier) || !self.awaited_members(env, script).is_empty()
     }
 
     /// Returns when this replacement reached a seed, or started if it needs none.
@@ -70,12 +110,17 @@ impl Script {
     /// Defers the step if it has to wait, and returns whether it did. An [`Event::ResumeStep`] checks the step again.
     pub(crate) fn defer_if_needed(&mut self, env: &mut Environment<'_>, pending: PendingStep) -> bool {
         self.seek_seed_for_replacement(env, pending);
-        let delay = pending.next_delay(env, self);
+        let awaits_members = pending.awaits_members(env, self);
+        let delay = if awaits_members { MEMBER_POLL_INTERVAL } else { pending.next_delay(env, self) };
         let PendingStep { step, round, .. } = pending;
         if delay == Span::ZERO {
             return false;
         }
-        if let Action::Admin { command: Admin::Join(joiner), via, .. } = env.config.steps[step as usize].action {
+        if awaits_members {
+            for member in pending.awaited_members(env, self) {
+                env.processes.record_missed_message(member);
+            }
+        } else if let Action::Admin { command: Admin::Join(joiner), via, .. } = env.config.steps[step as usize].action {
             record_failed_attempt(env, seeker(env, joiner, via));
         }
         let draining = pending.nodes_to_drain(env.config);

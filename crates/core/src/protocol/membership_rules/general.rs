@@ -44,7 +44,7 @@ impl AdminCommandPolicy {
 impl RuleSet {
     pub(super) fn safeguards(self) -> Safeguards {
         match self {
-            RuleSet::Dynamo => DYNAMO_SAFEGUARDS,
+            RuleSet::Dynamo | RuleSet::Riak => DYNAMO_SAFEGUARDS,
             RuleSet::Cassandra => CASSANDRA_SAFEGUARDS,
             RuleSet::ScyllaDb => SCYLLADB_SAFEGUARDS,
         }

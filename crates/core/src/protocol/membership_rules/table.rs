@@ -18,6 +18,8 @@ impl RuleSet {
             (RuleSet::ScyllaDb, Command::Decommission) => SCYLLADB_DECOMMISSION,
             (RuleSet::ScyllaDb, Command::Removal) => SCYLLADB_REMOVAL,
             (RuleSet::ScyllaDb, Command::Replacement) => SCYLLADB_REPLACEMENT,
+            (RuleSet::Riak, Command::Join) => RIAK_JOIN,
+            (RuleSet::Riak, Command::Decommission | Command::Removal | Command::Replacement) => RIAK_DEPARTURE,
         }
     }
 }
@@ -144,3 +146,9 @@ const SCYLLADB_REPLACEMENT: Rules = Rules {
     ),
     hints: cite(PendingHints::Redirected, "`hint_sender::can_send`"),
 };
+
+// Riak's other rules are modelled as in the paper.
+const RIAK_JOIN: Rules =
+    Rules { down_nodes: cite(DownNodes::Awaited, "`riak_core_claimant:maybe_commit_staged`"), ..DYNAMO_JOIN };
+
+const RIAK_DEPARTURE: Rules = Rules { down_nodes: RIAK_JOIN.down_nodes, ..DYNAMO_DEPARTURE };

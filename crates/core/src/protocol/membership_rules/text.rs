@@ -140,6 +140,7 @@ fn sources(sources: Sources) -> &'static str {
 fn down_nodes(down_nodes: DownNodes) -> &'static str {
     match down_nodes {
         DownNodes::Needed => "are not skipped",
+        DownNodes::Awaited => "delay the command until they are back",
         DownNodes::Skipped => "are skipped, and receive nothing",
         DownNodes::SkippedIfIgnored => "are skipped if `ignore_dead_nodes` lists them",
     }

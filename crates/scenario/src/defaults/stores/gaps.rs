@@ -384,6 +384,12 @@ const GAPS: &[Gap] = &[
     gap(
         RIAK,
         Trigger::None,
+        "`riak admin down`, `force-remove` and `force-replace`; in the model, a dead node counts as marked down once a \
+         step removes or replaces it, and other replicas stream its partitions",
+    ),
+    gap(
+        RIAK,
+        Trigger::None,
         "separate `w` and `dw`, one vector clock entry per vnode, `node_confirms`, object size limits",
     ),
     gap(

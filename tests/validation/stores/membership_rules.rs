@@ -304,6 +304,15 @@ fn riak_join_waits_until_a_dead_member_is_back_or_removed() {
 }
 
 #[test]
+fn scylladb_restarts_the_hint_window_with_each_outage() {
+    let past_window =
+        |store: &str| run(&with(fixture("scylla-hint-window"), "store", store), 1).metric("hints.past_window");
+    assert_eq!(past_window("scylladb-6"), 0.0);
+    // Cassandra counts from its oldest hint, so it stores none for the writes from 61 s to 93 s.
+    assert!(past_window("cassandra-4.1") > 500.0);
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

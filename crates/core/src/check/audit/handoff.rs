@@ -652,7 +652,9 @@ fn check_hint_window(step: &AuditedStep<'_>, node_event: &NodeEvent, detector: &
     let (NodeEvent::HintStored { owner, .. } | NodeEvent::HintPastWindow { owner, .. }) = *node_event else { return };
     let window = step.protocol().hints.and_then(|hints| hints.window);
     let suspected_at = if !step.trusts(owner) { detector.suspected_at(owner) } else { None };
-    let mut unavailable_since = suspected_at.into_iter().chain(step.node.hints().oldest_of(owner));
+    let restarts = step.protocol().membership.rules.hint_rules().window_restarts.rule;
+    let oldest_hint = step.node.hints().oldest_of(owner).filter(|_| !restarts);
+    let mut unavailable_since = suspected_at.into_iter().chain(oldest_hint);
     let is_past_window = window.is_some_and(|window| unavailable_since.any(|since| step.now > since + window));
     let is_refused = matches!(node_event, NodeEvent::HintPastWindow { .. });
     require!(

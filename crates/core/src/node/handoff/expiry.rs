@@ -43,12 +43,14 @@ pub(super) fn expire_before_sending(cx: &mut Context) {
 impl Context<'_> {
     /// Returns whether `owner` has been down for longer than the hint window, so that no more hints are stored for it.
     /// The outage counts from the start of this node's suspicion or from the owner's oldest hint here, whichever is
-    /// earlier. Unlike the suspicion, the hint survives a restart of this node.
+    /// earlier. Unlike the suspicion, the hint survives a restart of this node. ScyllaDB counts only the suspicion.
     pub(super) fn is_past_hint_window(&self, owner: NodeId) -> bool {
         let Some(window) = self.shared.config.hints.and_then(|hints| hints.window) else { return false };
         let suspected_at = self.memory.suspected_at.get(&owner).copied();
         let suspected_at =
             if !self.trusts(owner) || mutant::is(Mutant::HINT_WINDOW_FROM_OLD_SUSPICION) { suspected_at } else { None };
-        suspected_at.into_iter().chain(self.disk.hints.oldest_of(owner)).any(|since| self.now.since(since) > window)
+        let restarts = self.shared.config.membership.rules.hint_rules().window_restarts.rule;
+        let oldest_hint = if restarts { None } else { self.disk.hints.oldest_of(owner) };
+        suspected_at.into_iter().chain(oldest_hint).any(|since| self.now.since(since) > window)
     }
 }

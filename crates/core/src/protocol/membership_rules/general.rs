@@ -1,5 +1,6 @@
 //! The entries of the table that hold for all commands.
 
+use super::table::UNSPECIFIED;
 use super::{Cited, RuleSet, cite};
 use crate::protocol::config::AdminCommandPolicy;
 
@@ -27,6 +28,13 @@ pub(crate) enum WithoutSeed {
     KeepsTrying,
 }
 
+/// How a store limits its hints. `membership.rules` selects the column.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct HintRules {
+    /// Whether the hint window restarts with each outage. Otherwise it also runs from the oldest stored hint.
+    pub window_restarts: Cited<bool>,
+}
+
 impl Safeguards {
     /// Returns whether a restarted node exits if it reaches no peer.
     pub fn restart_needs_peer(&self) -> bool {
@@ -42,6 +50,14 @@ impl AdminCommandPolicy {
 }
 
 impl RuleSet {
+    pub(crate) fn hint_rules(self) -> HintRules {
+        match self {
+            RuleSet::Dynamo | RuleSet::Riak => DYNAMO_HINTS,
+            RuleSet::Cassandra => CASSANDRA_HINTS,
+            RuleSet::ScyllaDb => SCYLLADB_HINTS,
+        }
+    }
+
     pub(super) fn safeguards(self) -> Safeguards {
         match self {
             RuleSet::Dynamo | RuleSet::Riak => DYNAMO_SAFEGUARDS,
@@ -77,3 +93,9 @@ const SCYLLADB_SAFEGUARDS: Safeguards = Safeguards {
     has_command_log: cite(true, "`topology_coordinator::get_next_task`"),
     ignores_dead_members: cite(false, "`topology::get_excluded_nodes`"),
 };
+
+const DYNAMO_HINTS: HintRules = HintRules { window_restarts: cite(false, UNSPECIFIED) };
+
+const CASSANDRA_HINTS: HintRules = HintRules { window_restarts: cite(false, "`StorageProxy.shouldHint`") };
+
+const SCYLLADB_HINTS: HintRules = HintRules { window_restarts: cite(true, "`hints::manager::can_hint_for`") };

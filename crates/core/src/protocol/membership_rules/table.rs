@@ -24,7 +24,7 @@ impl RuleSet {
     }
 }
 
-const UNSPECIFIED: &str = "not in the paper";
+pub(super) const UNSPECIFIED: &str = "not in the paper";
 
 const DYNAMO_JOIN: Rules = Rules {
     refusals: cite(&[], "§4.8.1"),

@@ -14,13 +14,14 @@ const ROWS: [&str; 7] = [
     "a hint for a node that loses the key",
 ];
 
-const GENERAL_ROWS: [&str; 6] = [
+const GENERAL_ROWS: [&str; 7] = [
     "a new node that reaches no seed",
     "a seed that has left still serves",
     "a restart needs a peer",
     "a repair fails if a replica is suspected",
     "commands go through a log that needs a majority",
     "every dead member counts as ignored",
+    "the hint window restarts with each outage",
 ];
 
 impl Command {
@@ -45,6 +46,7 @@ impl RuleSet {
             cell(safeguards.repair_needs_all_replicas, yes_or_no),
             cell(safeguards.has_command_log, yes_or_no),
             cell(safeguards.ignores_dead_members, yes_or_no),
+            cell(self.hint_rules().window_restarts, yes_or_no),
         ]
     }
 }

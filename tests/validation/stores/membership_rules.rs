@@ -312,6 +312,17 @@ fn scylladb_restarts_the_hint_window_with_each_outage() {
     assert!(past_window("cassandra-4.1") > 500.0);
 }
 
+/// A page of 512 KiB takes 10 s at 50 kB/s and 1 s at 500 kB/s, and the timeout is 2 s. About 1,740 hints are stored.
+#[test]
+fn cassandra_hints_stall_on_a_link_too_slow_for_a_page() {
+    let mut scenario = fixture("slow-link");
+    let pending = |scenario: &Json| run(scenario, 1).metric("hints.pending_end");
+    assert!(pending(&scenario) > 1_500.0);
+    assert_eq!(pending(&with(scenario.clone(), "cluster.membership.rules", "dynamo")), 0.0);
+    scenario["network"]["links"][0]["bandwidth"] = json!("500kB/s");
+    assert_eq!(pending(&scenario), 0.0);
+}
+
 #[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";

@@ -260,6 +260,9 @@ impl Handoff {
 
     /// Handles the acknowledgement of a batch: deletes the delivered hints, and continues with the route's next batch.
     pub(super) fn on_ack(&mut self, cx: &mut Context, batch_number: u32) {
+        if self.batches.get(&batch_number).is_some_and(|batch| self.is_page_lost(cx, batch.route)) {
+            return;
+        }
         // The acknowledgement may be a duplicate, or its batch was superseded or forgotten in a crash.
         let Some(batch) = self.batches.remove(&batch_number) else { return };
         self.pace_sampled_hints(cx, &batch);

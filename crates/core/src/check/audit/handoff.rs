@@ -357,6 +357,18 @@ impl HandoffAudit {
         }
     }
 
+    /// Returns whether a batch has waited for the link so long that the store repeats its whole page.
+    fn is_page_lost(&self, step: &AuditedStep<'_>, owner: NodeId, to: NodeId) -> bool {
+        let (Some(timeout), Some(_)) = (step.protocol().hint_page_timeout(), page_size(step, owner, to)) else {
+            return false;
+        };
+        self.batches.iter().any(|(&batch_id, batch)| {
+            (batch.owner, batch.to) == (owner, to)
+                && step.node.hint_departure(batch_id).is_some_and(|departs_at| departs_at > batch.sent_at + timeout)
+                && batch.hints.iter().all(|(key, _)| step.node.hints().weight(*key) == 1)
+        })
+    }
+
     fn on_ack(
         &mut self,
         step: &AuditedStep<'_>,
@@ -364,6 +376,9 @@ impl HandoffAudit {
         shadow: &mut ShadowHints,
         due: &mut SmallVec<(NodeId, KeyId), 2>,
     ) {
+        if self.batches.get(&batch_id).is_some_and(|batch| self.is_page_lost(step, batch.owner, batch.to)) {
+            return;
+        }
         let Some(Batch { owner, to, hints, sent_at, has_timed_out, .. }) = self.batches.remove(&batch_id) else {
             return;
         };

@@ -20,11 +20,24 @@ impl Handoff {
         let Some(page_size) = page_size(cx, route) else { return is_idle };
         // Cassandra waits for a whole page before it reads the next, but its rate limiter saves up the time of that wait.
         // The page therefore limits the rate as a sliding window does. After a timeout it sends nothing new.
-        if unacknowledged().any(|batch| batch.is_late) {
+        if unacknowledged().any(|batch| batch.is_late) || self.is_page_lost(cx, route) {
             is_idle && starts_over
         } else {
             unacknowledged().map(|batch| batch.bytes).sum::<u64>() < page_size
         }
+    }
+
+    /// Returns whether a batch of the route waits for the link beyond the store's timeout. Cassandra then sends the
+    /// whole page again, so no acknowledgement counts. A sampled hint represents many, so its wait says nothing.
+    pub(super) fn is_page_lost(&self, cx: &Context, route: HintRoute) -> bool {
+        let (Some(timeout), Some(_)) = (cx.shared.config.hint_page_timeout(), page_size(cx, route)) else {
+            return false;
+        };
+        self.batches.values().any(|batch| {
+            batch.route == route
+                && batch.departs_at > batch.sent_at + timeout
+                && batch.hints.iter().all(|hint| cx.disk.hints.weight(hint.key) == 1)
+        })
     }
 
     /// Returns how many more hints this node may have in flight, if all owners share that limit.

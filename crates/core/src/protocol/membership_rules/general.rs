@@ -2,7 +2,8 @@
 
 use super::table::UNSPECIFIED;
 use super::{Cited, RuleSet, cite};
-use crate::protocol::config::AdminCommandPolicy;
+use crate::kernel::time::Span;
+use crate::protocol::config::{AdminCommandPolicy, Config};
 
 /// How a store guards its ring, besides the refusals of each command. `membership.commands` selects the column.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,6 +34,8 @@ pub(crate) enum WithoutSeed {
 pub(crate) struct HintRules {
     /// Whether the hint window restarts with each outage. Otherwise it also runs from the oldest stored hint.
     pub window_restarts: Cited<bool>,
+    /// Whether a page of hints is sent again as a whole if one of them waits for the link beyond the write timeout.
+    pub repeats_late_page: Cited<bool>,
 }
 
 impl Safeguards {
@@ -46,6 +49,17 @@ impl AdminCommandPolicy {
     /// Returns the safeguards that this policy selects.
     pub fn safeguards(self) -> Safeguards {
         self.rule_set().safeguards()
+    }
+}
+
+impl Config {
+    /// Returns how long a hint may wait for the link before its whole page must be sent again; `None` means no limit.
+    pub(crate) fn hint_page_timeout(&self) -> Option<Span> {
+        if self.membership.rules.hint_rules().repeats_late_page.rule {
+            self.profiles.first()?.put_timeout
+        } else {
+            None
+        }
     }
 }
 
@@ -94,8 +108,15 @@ const SCYLLADB_SAFEGUARDS: Safeguards = Safeguards {
     ignores_dead_members: cite(false, "`topology::get_excluded_nodes`"),
 };
 
-const DYNAMO_HINTS: HintRules = HintRules { window_restarts: cite(false, UNSPECIFIED) };
+const DYNAMO_HINTS: HintRules =
+    HintRules { window_restarts: cite(false, UNSPECIFIED), repeats_late_page: cite(false, UNSPECIFIED) };
 
-const CASSANDRA_HINTS: HintRules = HintRules { window_restarts: cite(false, "`StorageProxy.shouldHint`") };
+const CASSANDRA_HINTS: HintRules = HintRules {
+    window_restarts: cite(false, "`StorageProxy.shouldHint`"),
+    repeats_late_page: cite(true, "`HintsDispatcher.sendHintsAndAwait`"),
+};
 
-const SCYLLADB_HINTS: HintRules = HintRules { window_restarts: cite(true, "`hints::manager::can_hint_for`") };
+const SCYLLADB_HINTS: HintRules = HintRules {
+    window_restarts: cite(true, "`hints::manager::can_hint_for`"),
+    repeats_late_page: cite(false, "`hint_sender::send_one_file`"),
+};

@@ -14,7 +14,7 @@ const ROWS: [&str; 7] = [
     "a hint for a node that loses the key",
 ];
 
-const GENERAL_ROWS: [&str; 7] = [
+const GENERAL_ROWS: [&str; 8] = [
     "a new node that reaches no seed",
     "a seed that has left still serves",
     "a restart needs a peer",
@@ -22,6 +22,7 @@ const GENERAL_ROWS: [&str; 7] = [
     "commands go through a log that needs a majority",
     "every dead member counts as ignored",
     "the hint window restarts with each outage",
+    "one late hint repeats its page",
 ];
 
 impl Command {
@@ -47,6 +48,7 @@ impl RuleSet {
             cell(safeguards.has_command_log, yes_or_no),
             cell(safeguards.ignores_dead_members, yes_or_no),
             cell(self.hint_rules().window_restarts, yes_or_no),
+            cell(self.hint_rules().repeats_late_page, yes_or_no),
         ]
     }
 }

@@ -338,6 +338,12 @@ const GAPS: &[Gap] = &[
          for hint replay",
     ),
     gap(CASSANDRA_AND_SCYLLADB, Trigger::None, "limits on request bytes, and on hints that wait to be stored"),
+    gap(
+        CASSANDRA,
+        Trigger::None,
+        "any hint that times out repeats its whole page; in the model, only a wait for bandwidth does so, hints that \
+         were acknowledged before that wait stay delivered, and scaled-down runs never repeat a page",
+    ),
     gap(CASSANDRA, Trigger::None, "the limit of two concurrent hint delivery targets"),
     gap(
         CASSANDRA,

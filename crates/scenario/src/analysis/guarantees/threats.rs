@@ -11,7 +11,8 @@ use crate::name_table::any_action;
 use crate::network::Leg;
 use crate::protocol::config::GOSSIP_ROUNDS;
 use crate::protocol::config::{
-    Conflicts, Counting, Deliver, JoinMode, LeftoverPolicy, PendingReplicaPolicy, Quorum, ReplacedNodePolicy,
+    Conflicts, Counting, Deliver, HintsInFlight, JoinMode, LeftoverPolicy, PendingReplicaPolicy, Quorum,
+    ReplacedNodePolicy,
 };
 use crate::protocol::level::Scope;
 use crate::ring::{Assignment, Spread};
@@ -130,7 +131,7 @@ impl KeySetFacts<'_> {
                         || !cluster.membership.redirects_hints && self.changes_membership()
                 }) && self.requirements.iter().any(may_rely_on_hints)
             }
-            HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
+            HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some() || may_stall_hint_pages(self.spec)),
             FewHintScans => hints.is_some_and(|hints| {
                 hints
                     .scan_every
@@ -226,4 +227,11 @@ fn scans_needed(hints: &Hints, every: Span) -> u64 {
         }
     };
     until_flushed + until_delivered
+}
+
+/// Returns whether hints travel in pages, and a link may be too slow to carry one within its timeout.
+fn may_stall_hint_pages(spec: &Spec) -> bool {
+    let network = &spec.network;
+    let has_bandwidth = network.bandwidth.0.is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
+    has_bandwidth && matches!(spec.cluster.hints_in_flight, HintsInFlight::Page { .. })
 }

@@ -324,6 +324,18 @@ fn cassandra_hints_stall_on_a_link_too_slow_for_a_page() {
 }
 
 #[test]
+fn drill_that_replaces_the_only_seed_names_another() {
+    let drills_with_two_seeds = ["n1", "n2", "n3", "n4"].into_iter().filter(|seed| {
+        let scenario = json!({ "version": 2, "store": "cassandra-4.1", "duration": "20s",
+            "cluster": { "nodes": 4, "data": "1GB", "membership": { "seeds": [seed] } },
+            "clients": [{ "rate": "10/s", "keys": 200 }] });
+        let drill = Invocation::new("drill x.json replace-node --write drills.json", &scenario.to_string(), &[]);
+        drill.assert_success().folder.read("drills.json").contains("cluster.membership.seeds")
+    });
+    assert_eq!(drills_with_two_seeds.count(), 1);
+}
+
+#[test]
 fn manual_has_the_table_of_rules() {
     const PAGE: &str = "docs/reference/membership.md";
     let mut page = read(PAGE);

@@ -155,6 +155,12 @@ pub(super) fn replace_node(subject: &DrillContext<'_>, length: Option<Span>) -> 
     }
     let (mut overrides, name) = spare_node_overrides(subject, false);
     let old = &subject.victim.name;
+    // An operator who replaces the only seed gives the new node another one.
+    if subject.spec.cluster.membership.seeds.as_ref().is_some_and(|seeds| seeds.len() == 1 && seeds[0].0 == *old)
+        && let Some(other) = subject.members().find(|node| node.name != *old)
+    {
+        overrides["cluster.membership.seeds"] = json!([old, other.name]);
+    }
     overrides["script"] = json!([
         { "name": "fault", "at": duration_json(START), "crash": { "nodes": old, "disk": "lost" } },
         { "name": "change", "at": duration_json(START + wait), "replace": { "node": old, "with": name } },

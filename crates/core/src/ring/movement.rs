@@ -12,6 +12,7 @@ pub type Owners = Vec<NodeId>;
 /// A segment whose replica set changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Move {
+    /// The segment that moves.
     pub segment: SegmentId,
     /// The nodes that become replicas of the segment, in the order of the new preference list.
     pub gainers: Owners,

@@ -102,7 +102,7 @@ const CASSANDRA_SAFEGUARDS: Safeguards = Safeguards {
 const SCYLLADB_SAFEGUARDS: Safeguards = Safeguards {
     without_seed: cite(WithoutSeed::KeepsTrying, "`raft_group0::discover_group0`"),
     former_seeds_serve: cite(false, "`storage_service::raft_decommission`"),
-    restart_needs_peer: cite(false, "`storage_service::join_token_ring`"),
+    restart_needs_peer: cite(false, "`storage_service::join_topology`"),
     repair_needs_all_replicas: cite(false, "`shard_repair_task_impl::repair_range`"),
     has_command_log: cite(true, "`topology_coordinator::get_next_task`"),
     ignores_dead_members: cite(false, "`topology::get_excluded_nodes`"),

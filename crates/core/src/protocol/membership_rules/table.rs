@@ -142,7 +142,7 @@ const SCYLLADB_REPLACEMENT: Rules = Rules {
     switch: cite(Switch::Barriers, "`write_both_read_old`, `write_both_read_new`"),
     failures: cite(
         &[OtherRack, BarrierFails, ReceiverCrashes, SourceCrashes, PeerMarkedDown],
-        "`join_token_ring`, `write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
+        "`join_topology`, `write_both_read_old`, `row_level_repair_gossip_helper::on_dead`",
     ),
     hints: cite(PendingHints::Redirected, "`hint_sender::can_send`"),
 };

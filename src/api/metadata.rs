@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{Error, Listing};
-#[cfg(debug_assertions)]
+#[cfg(all(debug_assertions, feature = "cli"))]
 use crate::kernel::mutant::{self, Mutant};
 use crate::measure::Metric;
 use crate::protocol::coverage::CoveragePoint;
@@ -58,7 +58,7 @@ pub fn write_file(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> Result<(),
 }
 
 /// A bug that a debug build can activate, to show that a property detects it.
-#[cfg(debug_assertions)]
+#[cfg(all(debug_assertions, feature = "cli"))]
 #[non_exhaustive]
 pub(crate) struct SeededBug {
     /// The ID that `plant_bug` takes.
@@ -68,13 +68,13 @@ pub(crate) struct SeededBug {
 }
 
 /// Returns all seeded bugs.
-#[cfg(debug_assertions)]
+#[cfg(all(debug_assertions, feature = "cli"))]
 pub(crate) fn seeded_bugs() -> impl Iterator<Item = SeededBug> {
     Mutant::ALL.iter().map(|bug| SeededBug { id: bug.id(), about: format!("{}: {}", bug.place(), bug.what()) })
 }
 
 /// Activates a seeded bug for the whole process. Returns a notice, or `None` if there is no such bug.
-#[cfg(debug_assertions)]
+#[cfg(all(debug_assertions, feature = "cli"))]
 pub(crate) fn plant_bug(id: &str) -> Option<String> {
     let bug = Mutant::from_id(id)?;
     mutant::plant(Some(bug));

@@ -104,7 +104,13 @@ pub(super) struct LayoutArguments {
 
 impl LayoutArguments {
     pub(super) fn layout(&self, height: Option<f64>) -> Layout {
-        Layout { width: self.width, height, font_size: self.font_size, no_title: self.no_title, keep_text: self.text }
+        let mut layout = Layout::default();
+        layout.width = self.width;
+        layout.height = height;
+        layout.font_size = self.font_size;
+        layout.no_title = self.no_title;
+        layout.keep_text = self.text;
+        layout
     }
 }
 

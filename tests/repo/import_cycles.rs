@@ -24,6 +24,8 @@ const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
     ("core/node", "context", 12, "the state machines of a node share one context, and one enum has all their messages"),
     ("results", "reader", 6, "the reader upgrades old results with the code that writes today's"),
     ("scenario", "spec", 5, "methods of a scenario resolve its names, levels and store"),
+    ("view", "compare", 5, "a comparison has methods that print it, and the printers take a comparison"),
+    ("view/figures", "settings", 5, "the settings of a sweep choose their own labels and styles"),
 ];
 
 /// The inner crates.

@@ -31,6 +31,7 @@ pub mod overview;
 pub mod phases;
 pub mod provenance;
 mod random_faults;
+pub mod rates;
 pub mod reader;
 pub mod reevaluate;
 pub mod region_timelines;

@@ -27,6 +27,7 @@ use dynamo_sim_core::check::Expectation;
 /// The result of an exhaustive check for one property in one setting. A story is one execution that the check explores.
 #[doc(alias = "ExhaustiveFinding")]
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct StoryFinding {
     /// The name of the property, or of the metric that must be zero.
     pub property: String,

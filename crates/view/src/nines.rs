@@ -25,18 +25,12 @@ fn point_metrics(row: &SettingRisks) -> [(&'static str, Option<f64>); 4] {
 }
 
 fn bias_key(bias: Bias) -> &'static str {
-    match bias {
-        Bias::UpperBound => "upper_bound",
-        Bias::MayBeLow => "may_be_low",
-    }
+    if bias == Bias::UpperBound { "upper_bound" } else { "may_be_low" }
 }
 
 /// Returns the key for the bias of a risk's nines, which fall as the risk rises.
 fn nines_bias_key(bias: Bias) -> &'static str {
-    match bias {
-        Bias::UpperBound => "lower_bound",
-        Bias::MayBeLow => "may_be_high",
-    }
+    if bias == Bias::UpperBound { "lower_bound" } else { "may_be_high" }
 }
 
 /// Converts a risk to JSON. A count of outages is not a probability, so it gets no `nines` key.

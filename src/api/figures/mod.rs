@@ -226,7 +226,11 @@ impl Figure {
         if requested.font_size.is_some() || !requested.figure_sheet().is_ok_and(|sheet| sheet.is_slide()) {
             return Err(error);
         }
-        let layouts = SMALLER_SLIDE_FONTS_PT.map(|points| Layout { font_size: Some(points * 96.0 / 72.0), ..*layout });
+        let layouts = SMALLER_SLIDE_FONTS_PT.map(|points| {
+            let mut smaller = *layout;
+            smaller.font_size = Some(points * 96.0 / 72.0);
+            smaller
+        });
         layouts.iter().find_map(|smaller| self.exact_render_options(smaller).ok()).ok_or(error)
     }
 

@@ -18,8 +18,9 @@ const PAGE_COMMANDS: [(&str, &str); 7] = [
 ];
 
 /// Bare options that do not belong to their page's command: page, option and command (empty for other programs).
-const FOREIGN_OPTIONS: [(&str, &str, &str); 10] = [
-    ("README", "--profile", ""),
+const FOREIGN_OPTIONS: [(&str, &str, &str); 11] = [
+    ("speed", "--python", ""),
+    ("speed", "--rust", ""),
     ("check", "--chaos", "run"),
     ("check", "--seed", "trace"),
     ("choose", "--precision", "sweep"),

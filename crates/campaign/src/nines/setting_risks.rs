@@ -11,6 +11,7 @@ use crate::scenario::spec::Spec;
 
 /// A small probability or fraction, or a number of outages per year.
 #[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
 pub struct Risk {
     /// The estimate.
     pub value: f64,
@@ -26,6 +27,7 @@ pub struct Risk {
 
 /// The direction in which a risk computed as a sum over cut sets differs from the true risk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Bias {
     /// Failures overlap so often that the sum counts some events several times.
     UpperBound,
@@ -35,6 +37,7 @@ pub enum Bias {
 
 /// The kind of failure that contributes most to a risk.
 #[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
 pub struct Cause {
     /// The failure's field below `failures`, such as `disk` or `rack.1`.
     pub name: String,

@@ -4,7 +4,7 @@
 //!   immediately refuses every request would be the fastest.
 //! - A mean latency meets no upper limit if most operations failed.
 //! - A limit on `fresh_at` is not met if there were too few reads to detect a violation.
-//! - A metric that is known to be too high or too low is [adjusted](super::adjusted_values).
+//! - A metric that is known to be too high or too low is adjusted (`adjusted_values`).
 //! - In a scenario with cases, such as drills, a bound on a client metric must hold for the clients of each region.
 //!
 //! A run's metrics are not enough for these rules, so each run also records some [facts](crate::runs::facts).

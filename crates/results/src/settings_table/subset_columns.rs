@@ -16,7 +16,7 @@ use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Query, QueryFilter};
 use crate::measure::Metric;
 use crate::measure::metrics::{MessageClass, MetricOp, Stat};
-use crate::overview::significantly_exceeds;
+use crate::rates::significantly_exceeds;
 use crate::scenario::Loaded;
 use crate::scenario::show::catalog::FAULT_PHASES;
 

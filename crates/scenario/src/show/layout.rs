@@ -6,6 +6,7 @@ use crate::values::numbers::parse_number;
 
 /// The size and style of a figure or diagram. Lengths are in pixels, 96 to an inch.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
+#[non_exhaustive]
 pub struct Layout {
     /// The width of the drawing. The default is suitable for a screen.
     pub width: Option<f64>,

@@ -112,7 +112,7 @@ impl SweptAxis<'_> {
         point.label = match risk.bias {
             // Rounding a lower bound up would overstate it.
             Some(Bias::UpperBound) => Some(format!("≥ {:.1}", (10.0 * nines).floor() / 10.0)),
-            Some(Bias::MayBeLow) => Some(format!("{nines:.1}*")),
+            Some(_) => Some(format!("{nines:.1}*")),
             None if self.numeric.is_none() => Some(format!("{nines:.1}")),
             None => None,
         };

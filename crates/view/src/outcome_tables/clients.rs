@@ -8,7 +8,7 @@ use crate::cell::are_close;
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::Stat;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, for_setting};
-use crate::results::overview::significantly_exceeds;
+use crate::results::rates::significantly_exceeds;
 use dynamo_sim_core::check::query::REGION_PREFIX;
 
 /// With more groups than this, only harmed or slow groups get rows.

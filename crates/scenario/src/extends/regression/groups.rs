@@ -1,6 +1,6 @@
 //! Lets the clients of a regression test take their settings, such as consistency levels, from the groups of its base.
 //!
-//! [`extract`] removes these settings when the test is written, and [`fill_in`] restores them when it is read.
+//! [`extract`] removes these settings when the test is written, and `fill_in` restores them when it is read.
 
 use serde_json::{Value as Json, json};
 

@@ -17,7 +17,7 @@ use crate::scenario::source::{Dialect, Memory, Source};
 /// The build ID, which identifies what this source simulates and measures. It is a hash of the metric names and of the
 /// files in `tests/golden` that record the expected runs, metrics and stores. When these change, a test in
 /// `tests/compat/stored.rs` prints the new value.
-pub const BUILD: &str = "5f80f97e3890";
+pub const BUILD: &str = "9f541f6b343d";
 
 /// The 0.1.0 releases stored no build ID. They are distinguished by format and identified by commit.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";

@@ -19,7 +19,7 @@ for name in $(cd ../../../crates && echo *); do
   patches+=(--config "patch.crates-io.dynamo-sim-$name.path='dynamo-sim-$name'")
 done
 for crate in "${crates[@]}"; do
-  mkdir $crate
+  mkdir "$crate"
   # Archives have a fixed modification time, with which cargo would reuse an earlier check.
   tar -xmzf "../$crate-$version.crate" -C "$crate" --strip-components 1
   for licence in LICENSE-MIT LICENSE-APACHE; do cmp "../../../$licence" "$crate/$licence"; done

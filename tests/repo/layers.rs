@@ -263,6 +263,7 @@ const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "check::expectation::shown",
     "check::expectation::{Query, QueryFilter}",
     "results::lookup::",
+    "results::rates::",
     "scenario::show::",
     "encoding::Named",
     "kernel::",

@@ -49,8 +49,8 @@ const GREEN: &str = "\u{1b}[32m";
 const YELLOW: &str = "\u{1b}[33m";
 pub(super) const RESET: &str = "\u{1b}[0m";
 
-/// A placeholder for a space at which a line must not be wrapped.
-const NO_BREAK_SPACE: &str = "\u{1}";
+/// A placeholder for a space at which a line must not be wrapped. It is one column wide, and not whitespace.
+const NO_BREAK_SPACE: &str = "\u{e000}";
 
 /// The remark for a scenario without expectations.
 const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was tested";

@@ -71,7 +71,7 @@ const EXTRA_OPTIONS: &[RandomOption] = &[
     ("cluster.anti_entropy", 8, r#"[{"every":"200ms"}, {"every":"100ms","pairs":"in_turn"}]"#),
     ("cluster.hints", 30, r#"[{"flush_every":"2s","scan_every":"500ms"}, {"ttl":"as_tombstones"}]"#),
     ("cluster.membership.admits_clients_after", 30, r#"["1s"]"#),
-    ("cluster.membership.rules", 10, r#"["cassandra", "scylladb"]"#),
+    ("cluster.membership.rules", 10, r#"["cassandra", "scylladb", "riak"]"#),
     ("cluster.hints_in_flight", 30, r#"[{"shared":{"count":4}}]"#),
     ("cluster.transfer.sources", 30, r#"["nearest"]"#),
     ("cluster.ring", 40, r#"[{"owners":["n1","n2","n3","n4","n5"]}]"#),

@@ -166,8 +166,10 @@ fn tail_of_scylladb_extends_beyond_the_maximum_of_its_sample() {
 fn shares_of_a_table_with_missing_rows_do_not_give_the_replication_factor() {
     let rows: String = (1..=4).map(|host| format!("UN 192.0.2.{host} 600 GiB 16 25.0% id r1\n")).collect();
     let table = format!("Datacenter: a\n-- Address Load Tokens Owns (effective) Host ID Rack\n{rows}");
-    for (text, replicas, is_assumed) in [(table.clone(), 1, false), (table + "...\n", 3, true)] {
-        let import = import(&[&text]);
+    for (last_line, replicas, is_assumed) in
+        [("", 1, false), ("...", 3, true), ("[…]", 3, true), ("... (2 more nodes)", 3, true)]
+    {
+        let import = import(&[&format!("{table}{last_line}\n")]);
         assert_eq!(config(import.scenario_json(), &[], 1).ring.replicas, replicas);
         assert_eq!(import.assumed().iter().any(|finding| finding.subject == "copies"), is_assumed);
     }

@@ -132,7 +132,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
             stray = None;
         } else if let Some((columns, table)) = open {
             match words[..] {
-                ["..." | "…" | "[...]" | "(...)" | "."] => table.has_gap = true,
+                [first, ..] if is_ellipsis(first) && !resembles_row(&words) => table.has_gap = true,
                 [word] if table.rows.is_empty() && parse_token(word).is_some() => table.last_token = parse_token(word),
                 _ if is_row(&words, columns) => {
                     stray.map_or(Ok(()), |stray| Err(not_a_row(stray)))?;
@@ -159,6 +159,12 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
         tables.into_iter().partition(|(columns, _)| columns.contains(&Column::Letters));
     let [status, ring] = [status, ring].map(|tables| tables.into_iter().map(|(_, table)| table).collect());
     Ok(NodeTables { status, ring })
+}
+
+/// Returns whether a word starts with dots, which may stand in brackets.
+fn is_ellipsis(word: &str) -> bool {
+    let dots = word.trim_start_matches(['[', '(', '<']);
+    dots == "." || dots.starts_with("..") || dots.starts_with(['…', '⋮'])
 }
 
 /// Returns the text after `Datacenter:`. Other text may precede that word, because the rows below the heading are also

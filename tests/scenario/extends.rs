@@ -212,3 +212,17 @@ fn percentile_spellings_override_each_other() {
 
     percentile_files(json!({ "p999": "40ms", "p99.9": "50ms" })).assert_exit("validate own.json", 2, &["duplicate"]);
 }
+
+#[test]
+fn compressed_jsonc_files_may_have_comments() {
+    let dir = crate::common::folder(&[]);
+    for (name, text) in [
+        ("base.jsonc.gz", r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4 } } // four"#),
+        ("own.jsonc.gz", r#"{ "extends": "base.jsonc.gz" } // the same"#),
+    ] {
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut packed, text.as_bytes()).unwrap();
+        dir.write(name, packed.finish().unwrap());
+    }
+    dir.assert_exit("run own.jsonc.gz -o out", 0, &["4 nodes"]);
+}

@@ -14,7 +14,7 @@ pub trait Source: Sync {
     fn text(&self) -> &str;
     /// Returns whether comments and trailing commas are allowed in the text.
     fn comments(&self) -> bool {
-        self.name().to_ascii_lowercase().ends_with(".jsonc")
+        loader::allows_comments(self.name())
     }
     /// Returns the default name of the experiment, which is the file stem.
     fn stem(&self) -> &str {

@@ -16,7 +16,7 @@ use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings};
 use super::policies::PolicySet;
 use super::shorthand::short_forms;
-use super::source::{Dialect, ParseCache, Source};
+use super::source::{Dialect, ParseCache, Source, allows_comments};
 use super::spec::{invalidate_origins, percentiles};
 use super::syntax::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
 use super::syntax::schema_cursor::SchemaCursor;
@@ -232,7 +232,7 @@ fn read_chain(
             )));
         }
         let mut errors = Errors::new(&name, &text);
-        let base = json::parse(&text, path.to_ascii_lowercase().ends_with(".jsonc"), &mut errors);
+        let base = json::parse(&text, allows_comments(&path), &mut errors);
         let base = match base {
             Some(base) if errors.is_empty() => base,
             _ => return Err(errors),

@@ -25,7 +25,7 @@ pub trait Source: Sync {
     fn text(&self) -> &str;
     /// Returns whether comments and trailing commas are allowed in the text.
     fn comments(&self) -> bool {
-        self.name().to_ascii_lowercase().ends_with(".jsonc")
+        allows_comments(self.name())
     }
     /// Returns the default name of the experiment, which is the file stem.
     fn stem(&self) -> &str {
@@ -68,6 +68,11 @@ pub(super) fn new_errors(source: &dyn Source) -> Errors {
         Ok(bases) => Errors::new(source.name(), source.text()).with_bases(bases),
         Err(errors) => errors,
     }
+}
+
+/// Returns whether the extension of a file, which may be compressed, allows comments.
+pub fn allows_comments(file: &str) -> bool {
+    file.to_ascii_lowercase().trim_end_matches(".gz").ends_with(".jsonc")
 }
 
 pub fn file_stem(file: &str) -> &str {

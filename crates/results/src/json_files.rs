@@ -1,15 +1,30 @@
 //! Reads and writes the JSON files of results. These functions are not generic, so that the derived code of each file is
 //! compiled once, in this crate.
 
+use serde::de::{DeserializeOwned, Error};
+
 use super::manifest::ManifestFile;
 use super::summary::{SingleRunSummary, SweepSummary};
 use crate::encoding::to_text;
+
+/// Parses JSON. An error in a value names its field.
+fn parse<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
+    let mut json = serde_json::Deserializer::from_slice(bytes);
+    let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
+        if error.inner().is_data() && error.path().iter().next().is_some() {
+            Error::custom(format!("`{}`: {}", error.path(), error.inner()))
+        } else {
+            error.into_inner()
+        }
+    })?;
+    json.end().map(|()| value)
+}
 
 impl ManifestFile {
     /// Parses the file.
     #[doc(hidden)]
     pub fn parse(bytes: &[u8]) -> serde_json::Result<ManifestFile> {
-        serde_json::from_slice(bytes)
+        parse(bytes)
     }
 }
 
@@ -17,7 +32,7 @@ impl SingleRunSummary {
     /// Parses the file.
     #[doc(hidden)]
     pub fn parse(bytes: &[u8]) -> serde_json::Result<SingleRunSummary> {
-        serde_json::from_slice(bytes)
+        parse(bytes)
     }
 
     /// Returns the text of the file.
@@ -31,7 +46,7 @@ impl SweepSummary {
     /// Parses the file.
     #[doc(hidden)]
     pub fn parse(bytes: &[u8]) -> serde_json::Result<SweepSummary> {
-        serde_json::from_slice(bytes)
+        parse(bytes)
     }
 
     /// Returns the text of the file.

@@ -489,7 +489,7 @@ fn invalid_results_are_refused_with_their_location() {
             &["staleness.csv:3: fresh", "number", r#""x1""#],
         ),
         ("no JSON", |dir| replace_result_file(&dir.join("r"), "summary.json", "{"), &["r"], 2, &["summary.json: "]),
-        ("no summary", no_summary, &["r"], 2, &["summary.json: `format`", "integer"]),
+        ("no summary", no_summary, &["r"], 2, &["summary.json: `format`", "\"one\"", "line 1"]),
         ("missing", |dir| fs::remove_file(dir.join("r/latency.csv")).unwrap(), &["r"], 2, &["latency.csv: "]),
         ("edited", |dir| edit(&dir.join("s/summary.csv"), "0.008", "0.007"), &["s"], 2, &["summary.csv: ", "corrupt"]),
         (

@@ -189,10 +189,12 @@ fn every_random_value_takes_effect_or_gets_notice() {
             if !is_run && !written.iter().any(|other| replaces(&other)) {
                 let named = axis.as_ref().unwrap_or(path);
                 let files = [0, 1, 2].map(|file| folder.read(&format!("{file}.json")));
+                // The merged text no longer shows which file set a value.
+                let plan = scenario.validate().unwrap();
+                let notices = plan.notices();
                 assert!(
-                    loaded.notices.iter().any(|notice| notice.text.contains(named)),
-                    "{path} of {file}: {files:#?} {:?}",
-                    loaded.notices
+                    notices.iter().any(|notice| notice.contains(named)),
+                    "{path} of {file}: {files:#?} {notices:?}"
                 );
                 noticed += 1;
             }

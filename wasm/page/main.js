@@ -152,7 +152,7 @@ async function openLink(hash) {
   hasUsedCluster ||= Boolean(live);
   showTab("cluster");
   if (live) {
-    await cluster.load(live);
+    await cluster.load(live, shared.rewoundTo);
     isLinkedCluster = (scenario) => textOf(scenario) === textOf(live);
     if (!shared.digest) return;
     const { text, isSame } = comparedWithLink(shared, (await cluster.current()).digest, DATA.program);

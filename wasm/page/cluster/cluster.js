@@ -56,7 +56,7 @@ export class Cluster {
     this.places = { picture, actions, settings };
     refill(this.root, this.goal.element, picture, actions,
       el("section", { class: "story", "aria-label": "What happened" },
-        el("div", { class: "bar" }, el("h2", {}, "Steps"), this.undoButton, button("Start over", "Delete all steps", () => this.begin(this.challenge))), this.story.list, this.note),
+        el("div", { class: "bar" }, el("h2", {}, "Steps"), this.undoButton, button("Start over", "Delete all steps", () => this.startOver())), this.story.list, this.note),
       el("div", { class: "bar player" }, button("‹", "Previous event", () => this.step(-1)), this.playButton, button("›", "Next event", () => this.step(1)), this.slider, swap),
       el("section", { class: "timeline", "aria-label": "Timeline" }, this.lanes.element, legend), settings);
   }
@@ -79,16 +79,18 @@ export class Cluster {
     return CHALLENGES.find(({ name }) => name === this.recording?.scenario.name) ?? FREE_PLAY;
   }
 
-  /** The scenario as a file, and its digest, once all clicks have taken effect. */
+  /** The scenario as a file, and its digest, once all clicks have taken effect. `rewoundTo` is in milliseconds. */
   async current() {
     await this.queue;
     const { scenario, summary } = this.recording;
-    return { name: scenario.name, text: textOf(scenario), digest: summary.digest };
+    const isRewound = !this.isPlaying && this.at < this.recording.rest;
+    return { name: scenario.name, text: textOf(scenario), digest: summary.digest, ...(isRewound && { rewoundTo: this.recording.ms(this.at) }) };
   }
 
   /**
    * Replaces the scenario. Clicks wait in line, because each needs the run of the one before. `change` returns the new `scenario`
-   * and, in milliseconds, the time to play `from`; without that the cursor goes to the end.
+   * and, in milliseconds, the time to play `from`; without that the cursor goes to the end. `chosen` has the settings as the user
+   * chose them, before a small N limited R and W.
    */
   rerun(change) {
     this.waitingCount += 1;
@@ -108,7 +110,7 @@ export class Cluster {
     return this.queue;
   }
 
-  async open({ scenario, from, isWatched = false, isUndo = false, isFresh = false }) {
+  async open({ scenario, from, chosen, isWatched = false, isUndo = false, isFresh = false }) {
     const challenge = CHALLENGES.find(({ name }) => name === scenario.name);
     const view = VIEWS[challenge.rules.view];
     const answer = await this.ask({ do: view.request, name: scenario.name, text: textOf(scenario) });
@@ -120,7 +122,7 @@ export class Cluster {
     const before = this.recording?.scenario;
     const isWorthKeeping = before && (this.recording.actions.length > 0 || before.name === scenario.name) && textOf(before) !== textOf(scenario);
     if (isWorthKeeping && !isUndo) this.undoable.push({ scenario: before, isWatched: this.isWatched });
-    Object.assign(this, { recording, isWatched, at: from === undefined ? recording.rest : recording.ticks(from), isJudged: false });
+    Object.assign(this, { recording, chosen, isWatched, at: from === undefined ? recording.rest : recording.ticks(from), isJudged: false });
     // A watched solution must not replace the user's own attempt.
     if (!isWatched) this.saved?.save(scenario);
     this.onChange?.(scenario);
@@ -130,8 +132,11 @@ export class Cluster {
     Object.assign(this, { isPlaying: this.at < recording.rest, lastFrame: undefined });
   }
 
-  changed({ settings = this.rules.settingsOf(this.recording.scenario), actions = this.recording.actions }) {
-    return this.rules.scenarioOf(this.challenge, settings, actions);
+  /** A watched solution stays one while any of its steps remain. */
+  changed({ settings, actions = this.recording.actions }) {
+    const chosen = { ...(this.chosen ?? this.rules.settingsOf(this.recording.scenario)), ...settings };
+    const isWatched = this.isWatched && actions.some((action) => this.recording.actions.includes(action));
+    return { scenario: this.rules.scenarioOf(this.challenge, chosen, actions), chosen, isWatched };
   }
 
   /** While the playback runs, an action waits for its end. That way quick clicks do what slow ones do. */
@@ -147,27 +152,35 @@ export class Cluster {
       // The click may have come before the buttons knew of a new challenge or fault.
       const timed = { at, ...action };
       if (!this.rules.isClickable(timed) || !this.rules.allows(past, timed) || isForbidden(this.challenge, timed)) return undefined;
-      const scenario = this.changed({ actions: [...past, timed] });
-      return { scenario, from: this.rules.actionsOf(scenario).at(-1).at + 1e-3 };
+      const changed = this.changed({ actions: [...past, timed] });
+      return { ...changed, from: this.rules.actionsOf(changed.scenario).at(-1).at + 1e-3 };
     });
   }
 
   remove({ at, kind }) {
     return this.rerun(() => {
       const actions = this.recording.actions.filter((other) => other.at !== at || other.kind !== kind);
-      const scenario = this.changed({ actions });
-      const idleCount = actions.length - this.rules.actionsOf(scenario).length;
+      const changed = this.changed({ actions });
+      const idleCount = actions.length - this.rules.actionsOf(changed.scenario).length;
       if (idleCount > 0) this.message = `${idleCount === 1 ? "One more step" : `${idleCount} more steps`} depended on the deleted step and had to be removed too. Undo restores everything.`;
-      return { scenario };
+      return changed;
     });
   }
 
   set(name, value) {
-    return this.rerun(() => this.challenge.open.includes(name) && { scenario: this.changed({ settings: { ...this.rules.settingsOf(this.recording.scenario), [name]: value } }) });
+    return this.rerun(() => this.challenge.open.includes(name) && this.changed({ settings: { [name]: value } }));
   }
 
   undo() {
     return this.rerun(() => this.undoable.length > 0 && { ...this.undoable.pop(), isUndo: true });
+  }
+
+  /** Deletes the steps. The user's settings stay, but not those of a watched solution. */
+  startOver() {
+    return this.rerun(() => {
+      const kept = ([name]) => this.isWatched || !this.challenge.open.includes(name);
+      return { ...this.changed({ settings: Object.fromEntries(Object.entries(this.challenge.settings).filter(kept)), actions: [] }), isFresh: true };
+    });
   }
 
   begin(challenge) {
@@ -179,8 +192,9 @@ export class Cluster {
     return this.rerun(() => ({ scenario: this.saved?.scenarioOf(challenge) ?? challenge.rules.scenarioOf(challenge, challenge.settings, []), isFresh: true }));
   }
 
-  load(scenario) {
-    return this.rerun(() => ({ scenario }));
+  async load(scenario, rewoundTo) {
+    await this.rerun(() => ({ scenario }));
+    if (Number.isFinite(rewoundTo) && this.recording) this.rewind(this.recording.ticks(rewoundTo));
   }
 
   watch() {
@@ -252,16 +266,23 @@ export class Cluster {
     this.picture.draw(recording, at);
     if (this.view.hasLanes) this.lanes.draw(at, isStale);
     this.slider.value = (1000 * recording.scale.place(at)) / recording.scale.place(recording.rest);
+    this.drawGoal();
     if (isStale) this.drawControls();
     this.story.draw(at);
+  }
+
+  drawGoal() {
+    const { recording, challenge, at } = this;
+    this.isJudged ||= at >= recording.rest;
+    // Nothing happens between two instants, so the findings change only at those.
+    const until = isFreePlay(challenge) && at < recording.rest ? recording.instants.find((time) => time >= at) - 1e-6 : Infinity;
+    this.goal.show(challenge, this.isJudged ? recording : undefined, this.isWatched, until);
   }
 
   drawControls() {
     const { recording, challenge, isPlaying } = this;
     const past = recording.actionsBefore(this.nextTime);
     const laterCount = recording.actions.length - past.length;
-    this.isJudged ||= this.at >= recording.rest;
-    this.goal.show(challenge, this.isJudged ? recording : undefined, this.isWatched);
     this.panel.show(challenge, this.rules.settingsOf(recording.scenario), past);
     this.undoButton.disabled = this.undoable.length === 0;
     this.playButton.textContent = isPlaying ? "❚❚ Stop time" : this.at < recording.rest ? "▶ Play" : "▶ Replay";

@@ -37,13 +37,16 @@ export class Goal {
     this.draw();
   }
 
-  /** There is no `recording` until a run has been played to its end. A solution that is watched earns no mark. */
-  show(challenge, recording, isWatched) {
-    if (challenge === this.challenge && recording === this.recording) return;
+  /**
+   * There is no `recording` until a run has been played to its end. A solution that is watched earns no mark. The findings
+   * of free play are those up to the time `until`.
+   */
+  show(challenge, recording, isWatched, until = Infinity) {
+    if (challenge === this.challenge && recording === this.recording && until === this.until) return;
     const isNew = challenge !== this.challenge;
     if (isNew) this.isHinting = false;
     const met = challenge.conditions.map(([, isMet]) => Boolean(recording && isMet(recording)));
-    Object.assign(this, { challenge, recording, isWatched, met, isSolved: !isFreePlay(challenge) && met.every(Boolean) });
+    Object.assign(this, { challenge, recording, isWatched, until, met, isSolved: !isFreePlay(challenge) && met.every(Boolean) });
     if (this.isSolved) {
       this.isHinting = false;
       if (!isWatched) remember(this.solved.add(challenge.name));
@@ -70,7 +73,7 @@ export class Goal {
 
   conditions() {
     const { challenge, recording, met } = this;
-    if (isFreePlay(challenge)) return VIEWS[challenge.rules.view].findings(recording);
+    if (isFreePlay(challenge)) return VIEWS[challenge.rules.view].findings(recording, this.until);
     return challenge.conditions.map(([text], index) => el("span", { class: met[index] ? "met" : null }, `${met[index] ? "✓" : "○"} ${text}`));
   }
 }

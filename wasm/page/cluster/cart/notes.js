@@ -7,7 +7,8 @@ import { returnedItems } from "./states.js";
 
 const [GET, PUT] = [0, 1];
 const [OK, TIMEOUT, TOO_FEW_REPLICAS, NO_COORDINATOR] = [1, 2, 3, 4];
-const [BY_WRITE, HINT_REPLACED] = [1, 2];
+const [BY_WRITE, BY_HINT] = [1, 3];
+const [HINT_DELIVERED, HINT_REPLACED] = [1, 2];
 
 export function described({ kind, client, via, item, node, side }) {
   const who = client && capitalized(client);
@@ -126,7 +127,14 @@ export class Notes {
     const note = { text: `${who} read ${what}; ${this.quorum(operation)} responded in ${this.took(operation)}.${this.delay(operation)}` };
     const returns = this.returns.filter((one) => one.operation === operation).map(({ item, removal }) => (
       `The ${item} came back in this read: ${this.write(removal)} had removed it, but ${this.values(read.filter((version) => this.recording.items(version).includes(item)))} still had it.`));
-    return [note, ...[...(run.operations.missed[operation] ? [this.staleness(operation)] : []), ...returns].map((text) => ({ text, isBad: true }))];
+    const stale = run.operations.missed[operation] ? [{ text: this.staleness(operation), isBad: true }, { text: this.overlapRule() }] : [];
+    return [note, ...stale, ...returns.map((text) => ({ text, isBad: true }))];
+  }
+
+  overlapRule() {
+    const { n, r, w } = this.recording.scenario.cluster.replication;
+    if (r + w <= n) return `R + W = ${r + w} is not above N = ${n}, so a read can miss every replica that has a write.`;
+    return `R + W = ${r + w} is above N = ${n}, but that rules out stale reads only without stand-ins, lost disks and misordered writes.`;
   }
 
   /** What a write has done that its writer did not ask for. */
@@ -169,16 +177,28 @@ export class Notes {
   onHints() {
     const lane = (number) => this.words.lane(number);
     const hints = this.recording.hints.filter(({ version }) => version >= 0);
-    const { to: receiver, arrives } = this.run.messages;
     const kept = [...Map.groupBy(hints, ({ from, version }) => `${from} ${version}`).values()].map((group) => {
-      const [{ from, holder, version }] = group;
-      const isRepair = this.recording.messages.some((message) => arrives[message] === from && receiver[message] === holder && this.words.leg(message) === "read repair");
+      const [{ from, version }] = group;
       const places = AND.format(group.map((hint) => `at ${lane(hint.holder)} for ${lane(hint.owner)}`));
-      return { at: from, text: `${isRepair ? "Read repair" : "The write"} leaves ${this.words.value(version)} as a hint ${places}.` };
+      return { at: from, text: `${this.isLeftByWrite(group[0]) ? "The write" : "Read repair"} leaves ${this.words.value(version)} as a hint ${places}.` };
     });
     const lost = hints.filter(({ end }) => end > HINT_REPLACED).map(({ holder, owner, to, end }) => (
       { at: to, text: `${lane(holder)}’s hint for ${lane(owner)} is ${ENDS_OF_HINTS[end]}.`, isBad: true }));
-    return [...kept, ...lost];
+    // A hint that changes a copy is told with that copy.
+    const isNeeded = (hint) => this.recording.copies.some((copy) => copy.by === BY_HINT && copy.lane === hint.owner && hint.from <= copy.from && copy.from <= hint.to);
+    const unneeded = hints.filter((hint) => hint.end === HINT_DELIVERED && !isNeeded(hint)).map(({ holder, owner, to }) => (
+      { at: to, text: `${lane(holder)} delivers its hint to ${lane(owner)}, which no longer needs it.` }));
+    return [...kept, ...lost, ...unneeded];
+  }
+
+  /** A coordinator leaves a hint with itself without a message, so its latest request tells what it was doing. */
+  isLeftByWrite({ from: at, holder, version }) {
+    const { from, to, sent, arrives } = this.run.messages;
+    const isRead = (message) => this.words.leg(message) === "read request";
+    const requests = (this.messagesOf.get(this.run.versions.operation[version] - 1) ?? []).filter((message) => this.words.leg(message) === "write request");
+    if (this.run.versions.at[version] === at || requests.some((message) => to[message] === holder && arrives[message] === at)) return true;
+    const latest = this.recording.messages.findLast((message) => from[message] === holder && sent[message] <= at && (isRead(message) || requests.includes(message)));
+    return latest !== undefined && !isRead(latest);
   }
 
   onCopies() {

@@ -5,16 +5,24 @@ import { Notes, described } from "./notes.js";
 import { Panel } from "./panel.js";
 import { Picture } from "./picture.js";
 import { Recording } from "./recording.js";
-import { lostCount } from "./states.js";
+import { lostCount, returnedItems } from "./states.js";
 
-function findings(recording) {
+const [GET, PUT, OK] = [0, 1, 1];
+
+/** The checker counts the whole run, so what happens after `at` is subtracted. */
+function findings(recording, at) {
   const count = (name) => recording?.summary.metrics[name] ?? 0;
   if (count("ops.count") === 0) return "The checker verifies every read and write.";
+  const { run } = recording;
+  const { kind, part, lasts, missed, outcome } = run.operations;
+  const later = [...kind.keys()].filter((operation) => lasts[operation] && run.endOf(operation) > at && (part[operation] || kind[operation] === GET || kind[operation] === PUT));
   const failed = ["timeout", "too_few_replicas", "no_coordinator", "refused"].reduce((sum, reason) => sum + count(`ops.failures.${reason}`), 0);
   const counts = [
-    [count("stale.reads"), "stale read"], [lostCount(recording.summary.metrics), "lost write"],
-    [count("resurrected.items"), "removed item came back", "removed items came back"], [failed, "failed operation"],
-  ];
+    [count("stale.reads"), later.filter((operation) => missed[operation]), "stale read"],
+    [lostCount(recording.summary.metrics), new Notes(recording).onLosses().filter((loss) => loss.at > at), "lost write"],
+    [count("resurrected.items"), returnedItems(recording).filter(({ operation }) => run.endOf(operation) > at), "removed item came back", "removed items came back"],
+    [failed, later.filter((operation) => outcome[operation] !== OK), "failed operation"],
+  ].map(([total, future, ...words]) => [Math.max(total - future.length, 0), ...words]);
   return ["The checker counts:", counts.map(([number, ...words]) => el("span", { class: number > 0 ? "bad" : null }, counted(number, ...words)))];
 }
 

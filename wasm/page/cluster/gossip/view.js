@@ -59,7 +59,7 @@ export const VIEW = {
   title: "Gossip", request: REQUEST, Panel, Picture, described,
   open: (scenario, answer) => new MechanismRecording(RULES, scenario, answer, { shown: ["gossip", "view"], pace: 12 }),
   notes: (recording) => recording.actions.flatMap((action) => textsOn(recording, action).map((text) => ({ action, at: recording.endOf(action), text }))),
-  findings: (recording) => (recording ? spread(recording, recording.actions.at(-1) ?? { at: 0 }) : "…"),
+  findings: (recording, at) => (recording ? spread(recording, recording.actionsBefore(at).at(-1) ?? { at: 0 }) : "…"),
   firstSteps: ["Tell A that F joins.", "Step through the rounds.", "Split the network, and let G join."],
   explanations: ["In each round, every node calls one random member that it knows of. An arrow is a call, and a bold arrow carried new information.", "Nodes with the same view have the same colour."],
 };

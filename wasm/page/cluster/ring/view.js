@@ -48,7 +48,7 @@ export const VIEW = {
   open: (scenario, answer) => new MechanismRecording(RULES, scenario, answer, { shown: ["ring", "stored"], pace: 7 }),
   described: ({ kind, node }) => `${node} ${kind}s`,
   notes: (recording) => recording.actions.flatMap((action) => notesOn(recording, action)),
-  findings: (recording) => (recording ? `In total, ${counted(recording.actions.reduce((sum, action) => sum + movedCount(recording, action), 0), "copy", "copies")} moved.` : "…"),
+  findings: (recording, at) => (recording ? `In total, ${counted(recording.actionsBefore(at).reduce((sum, action) => sum + movedCount(recording, action), 0), "copy", "copies")} moved.` : "…"),
   firstSteps: ["Let F join.", "Choose 16 tokens per node.", "Type your name as the key."],
   explanations: ["A key’s hash is its place on the ring. Its replicas are the first N different nodes whose tokens follow clockwise.", "Each arc ends at a token, and has the colour of that token’s node. The dots are keys."],
 };

@@ -19,6 +19,47 @@ export default {
     await close();
   },
 
+  async "the steps tell a hint's delivery, read repair and the rule of a stale read"() {
+    const { click, text, close } = await open();
+    await click("Node B", "Node Crash", "Alice Add", "Node Restart");
+    assert.match(await text(".steps"), /D delivers its hint to B|B gets \[book, dvd\], from a hint/);
+    await click("Start over", "Network Split", "Bob D", "Bob Get");
+    assert.match(await text(".steps"), /Read repair leaves \[book\] as a hint at D/);
+    assert.doesNotMatch(await text(".steps"), /The write leaves/);
+    await click("Alice Add", "Bob Get");
+    assert.match(await text(".steps"), /R \+ W = 4 is above N = 3/);
+    await close();
+  },
+
+  async "the summary and a link follow the slider"() {
+    const opened = await open();
+    const { page, click, close } = opened;
+    await click("Network Split", "Alice Add", "Bob Get");
+    await page.locator(".verdict", { hasText: "1 stale read" }).waitFor();
+    await page.getByRole("button", { name: "Rewind to before this step: Bob" }).click();
+    await page.locator(".verdict", { hasText: "0 stale reads" }).waitFor();
+    const other = await open(await sharedLink(opened));
+    await other.page.locator(".steps .future", { hasText: "Bob gets" }).waitFor();
+    await other.page.locator(".verdict", { hasText: "0 stale reads" }).waitFor();
+    await Promise.all([other.close(), close()]);
+  },
+
+  async "R and W outlast a smaller N and Start over, and a watched solution earns no mark"() {
+    const { page, idle, click, text, close } = await open();
+    const chosen = () => Promise.all(["N", "R", "W"].map((name) => page.locator(`[aria-label="${name}"] :checked`).inputValue()));
+    await click("R 3", "Settings 1");
+    assert.deepEqual(await chosen(), ["1", "1", "1"]);
+    await click("Settings 3", "Alice Add", "Start over");
+    assert.deepEqual(await chosen(), ["3", "3", "2"]);
+    await click("Stale read", "Watch a solution");
+    await page.locator(".player input").press("End");
+    await idle();
+    await click("Bob Get");
+    await page.locator(".aim", { hasText: "A solution:" }).waitFor();
+    assert.equal(await page.locator(".mark.done").count(), 0, await text(".aim"));
+    await close();
+  },
+
   async "the keyboard alone gets one too"() {
     const { page, idle, text, close } = await open();
     const focused = () => page.evaluate(() => `${document.activeElement.closest(".row")?.ariaLabel} ${document.activeElement.textContent}`);

@@ -38,7 +38,7 @@ export const VIEW = {
   open: (scenario, answer) => new MechanismRecording(RULES, scenario, answer, { shown: ["roots", "children", "keys", "stored"], pace: 22 }),
   described: ({ kind, node, key }) => (kind === "damage" ? `${key} is damaged on ${node}` : "A and B compare their trees"),
   notes: (recording) => recording.actions.flatMap((action) => notesOn(recording, action).map((note) => ({ ...note, action }))),
-  findings: (recording) => (recording ? `In total, ${total(recording.all("children"), recording.all("keys"))}` : "…"),
+  findings: (recording, at) => (recording ? `In total, ${total(...["children", "keys"].map((kind) => recording.all(kind).filter((event) => event.at < at)))}` : "…"),
   firstSteps: ["Click a key to damage it.", "Start an exchange.", "Damage two keys, far apart."],
   explanations: ["A leaf is the hash of a key and its version, and each box above is the sum of the two below it, so a box beside an empty one equals its parent. The boxes show the first three digits.", "An exchange begins at the roots, and goes down only where the hashes differ."],
 };

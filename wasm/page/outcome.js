@@ -32,7 +32,9 @@ export function ofRun({ summary: json, seeds, digest, seconds, page }) {
   // The reason for `all` begins with the property.
   const violations = summary.expect.filter(({ decision }) => decision === "violated");
   const violated = [...new Set(violations.map(({ text, because }) => /^\w+(?= was violated)/.exec(because)?.[0] ?? text))];
-  return { seeds, digest, settings, failing, files, violated, parts: [statusWords(summary), seedWords(seeds), `digest ${digest}`, `${seconds} s`] };
+  // The program prints a digest only for a single run. That of several runs serves only to compare links.
+  const extent = summary.settings ? `${summary.settings.reduce((sum, { runs }) => sum + runs, 0)} runs` : `digest ${digest}`;
+  return { seeds, digest, settings, failing, files, violated, parts: [statusWords(summary), seedWords(seeds), extent, `${seconds} s`] };
 }
 
 export function ofCheck({ status, failing, markdown, seconds, digest, drawsFaults }, seeds) {

@@ -99,6 +99,35 @@ const tests = {
     await close();
   },
 
+  async "a sweep shows no digest, and its chosen run downloads alone with the program's digest"() {
+    const { page, state, close } = await open();
+    await write(page, `{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "50/s" } ],
+      "expect": [ "get.latency.max < 1us" ], "sweep": { "seeds": 2, "axes": { "r": [1, 2] } } }`);
+    await page.click("#run");
+    assert.doesNotMatch(await state(/^violated · seeds 1 to 2 · 4 runs/), /digest/);
+    await page.locator("#failing button", { hasText: "r=1, seed 2" }).click();
+    const [, digest] = QUICKSTART.exec(await state(/^violated · seed 2 .*digest [^·]*· [^·]* s$/));
+    const name = await downloaded(page, "#download");
+    assert.equal(JSON.parse(program("run", name, "--format", "json", "--force", "-o", "alone").stdout).digest, digest);
+    assert.equal(QUICKSTART.exec(program("run", name, "--set", "r=1", "--force", "-o", "alone").stdout)[1], digest);
+    await close();
+  },
+
+  async "on a telephone the comparison of two settings needs no scrolling"() {
+    const { page, state, close } = await open();
+    await write(page, `{ "version": 2, "duration": "2s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "500/s" } ], "sweep": { "seeds": 5, "axes": { "r": [1, 3] } } }`);
+    await page.click("#run");
+    await state(/10 runs/);
+    await page.setViewportSize({ width: 375, height: 667 });
+    const report = page.frameLocator("#results iframe");
+    await report.locator("#pin").click();
+    await report.locator(".option:has(input:not(:checked))").first().click();
+    const table = report.locator(".meets:has(.difference)");
+    assert.ok(await table.evaluate(({ parentElement }) => parentElement.scrollWidth <= parentElement.clientWidth));
+    await table.screenshot({ path: `${process.argv[3]}/comparison-on-a-telephone.png` });
+    await close();
+  },
+
   async "a delay from percentiles gives the run of the program"() {
     const { page, state, close } = await open();
     await write(page, `{ "version": 2, "seed": 7, "duration": "2s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "50/s" } ],

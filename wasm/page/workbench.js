@@ -190,7 +190,7 @@ export class Workbench {
     $("shown").classList.toggle("old", isOld);
     $("verdict").classList.toggle("old", isOld && this.isVerdictShown);
     $("outdated").hidden = !(isOld && this.isVerdictShown);
-    $("download").textContent = this.playedRun && !$("workbench").hidden ? `Download seed ${this.playedRun.seeds[0]}` : "Download";
+    $("download").textContent = this.playedRun && !$("workbench").hidden ? `Download seed ${this.playedRun.seeds[0]}${this.playedRun.isSweep ? " of all settings" : ""}` : "Download";
   }
 
   /** Stores the text if it is the user's, and marks the results of another. */
@@ -344,10 +344,10 @@ export class Workbench {
     if (wanted !== "playback" || !shown || shown.isRecorded) return;
     const { played, settings } = shown;
     const activity = `${shown.parts.join(" · ")} · recording seed ${played.seed}`;
-    const isPart = shown.isCheck || shown.seeds[0] !== shown.seeds[1];
-    const playedRun = isPart ? await this.runAlone(played.seed, activity) : undefined;
+    const isPart = shown.isCheck || shown.seeds[0] !== shown.seeds[1] || played.setting !== undefined;
+    const playedRun = isPart ? await this.runAlone(played, activity) : undefined;
     if (isPart && !playedRun) return;
-    const request = { do: "play", ...(playedRun?.request ?? shown.request), seeds: [played.seed, played.seed], setting: played.setting };
+    const request = { do: "play", ...(playedRun?.request ?? shown.request), seeds: [played.seed, played.seed] };
     const answer = await this.ask(request, activity);
     if (!answer) return;
     Object.assign(shown, { playedRun, isRecorded: true, hasChoice: answer.settings < settings.length });
@@ -358,20 +358,20 @@ export class Workbench {
     this.sayVerdict();
   }
 
-  /** Makes one seed of the results a scenario of its own, and runs it. So what is played is what can be handed on. */
-  async runAlone(seed, activity) {
+  /** Makes one seed of the results, in one setting or in all, a scenario of its own, and runs it. So what is played is what can be handed on. */
+  async runAlone({ seed, setting }, activity) {
     const { request: whole, isCheck, drawsFaults, seeds: all } = this.shown;
     const seeds = [seed, seed];
-    const text = isCheck ? (await this.ask({ do: "write_out", ...whole, seeds }, activity))?.text : withSeeds(whole.text, seeds, all);
+    const text = isCheck || setting !== undefined ? (await this.ask({ do: "write_out", ...whole, seeds, setting }, activity))?.text : withSeeds(whole.text, seeds, all);
     if (text === undefined) return undefined;
     const name = `${whole.name.replace(/\.jsonc?$/, "")}-seed-${seed}`;
     const request = { ...whole, name: fileName(name, text), text };
     const answer = await this.ask({ do: "run", ...request }, activity);
     if (!answer) return undefined;
-    const { parts, digest, violated } = ofRun(answer);
+    const { parts, digest, violated, settings } = ofRun(answer);
     if (drawsFaults) parts[1] += " with random faults";
     if (violated.length > 0) parts[1] += ` violates ${violated.join(", ")}`;
-    return { name, text, request, seeds, digest, parts, kind: kindOf(parts) };
+    return { name, text, request, seeds, digest, parts, kind: kindOf(parts), isSweep: settings.length > 1 };
   }
 
   /** Plays a seed, in one setting if that is given. */

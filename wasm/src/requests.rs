@@ -91,13 +91,18 @@ pub fn handle_request(request: &[u8], progress: fn(f64)) -> String {
         Some("check") => scenario().validate().map(|plan| {
             json!({ "notices": plan.notices(), "seeds": seed_range(&plan), "drawsFaults": scenario().check_draws_faults() })
         }),
-        Some("write_out") => scenario().run_of_check().map(|text| json!({ "text": text })),
+        Some("write_out") => {
+            let text = match request["setting"].as_u64() {
+                Some(setting) => scenario().run_of_setting(setting as usize),
+                None => scenario().run_of_check(),
+            };
+            text.map(|text| json!({ "text": text }))
+        }
         Some("run") => with_results(&request, scenario, results_to_json),
         Some("save") => with_results(&request, scenario, |_, results| export_figure(results, &request)),
         Some("properties") => check_properties(&scenario()),
         Some("play") => {
-            let (first, max_settings) = request["setting"].as_u64().map_or((0, MAX_PLAYBACK_SETTINGS), |setting| (setting as usize, 1));
-            let playback = scenario().playback_from(first, max_settings);
+            let playback = scenario().playback_from(0, MAX_PLAYBACK_SETTINGS);
             playback.map(|(page, settings)| json!({ "page": page, "settings": settings }))
         }
         Some("record") => record(&scenario(), Scenario::playback_data),

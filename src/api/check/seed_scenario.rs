@@ -43,6 +43,18 @@ impl Scenario {
         Ok(first.expect("a scenario has a setting"))
     }
 
+    /// Returns the text of a scenario that has only the first seed of the setting with this index.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`Scenario::validate`], or [`Error::Input`] if there is no such setting.
+    pub fn run_of_setting(&self, index: usize) -> Result<String, Error> {
+        let campaign = self.build_campaign()?;
+        let setting = campaign.loaded.settings.get(index);
+        let setting = setting.ok_or_else(|| Error::input(format!("the scenario has no setting {index}")))?;
+        Ok(pretty_print::format_pretty(&setting.spec.single(campaign.seeds.0).encode()))
+    }
+
     fn fails_with_text(&self, text: &str) -> Result<bool, Error> {
         let source =
             DerivedSource { name: self.loader().name().into(), text: text.into(), parent: self.shared_source() };

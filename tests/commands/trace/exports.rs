@@ -303,3 +303,15 @@ fn export_writes_to_named_pipe_without_replacing_it() {
     let read = common::text(&reader.output().stdout);
     assert_eq!(read, dir.run_ok("trace ce-2-failed-write-visible --format csv"));
 }
+
+#[test]
+fn mermaid_text_has_no_colon_that_could_start_a_colour() {
+    let scenario = r#"{ "version": 2, "cluster": { "nodes": 3 },
+      "script": [{ "at": "0s", "client": "ann", "put": { "key": "lifestyle:#1", "value": "v" } }] }"#;
+    // 58 and 35 are the code points of the colon and the hash sign.
+    crate::common::folder(&[("s.json", scenario)]).assert_exit(
+        "trace s.json --format mermaid",
+        0,
+        &["lifestyle#58;#35;1"],
+    );
+}

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # Builds target/dist/dynamo-sim, the program that is given away. A profile of a few runs guides the compiler, and the program then
-# needs fewer instructions. Needs llvm-profdata: that of the toolchain (`rustup component add llvm-tools`), or another of
-# LLVM 19 or later (Debian's package llvm-19). Leaves the profile at target/dist/profile, for `scripts/wheels.sh`.
+# needs fewer instructions. Needs `rustup component add llvm-tools`, because an older llvm-profdata cannot read the
+# compiler's profiles. Leaves the profile at target/dist/profile, for `scripts/wheels.sh`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-tools=("$(rustc --print target-libdir)"/../bin/llvm-profdata $({ compgen -c llvm-profdata || true; } | sort -rVu))
-[ -x "${tools[0]}" ] || tools=("${tools[@]:1}")
-if [ ${#tools[@]} = 0 ]; then
-  echo "llvm-profdata is not installed: see the first lines of scripts/dist.sh" >&2
+profdata=$(rustc --print target-libdir)/../bin/llvm-profdata
+if [ ! -x "$profdata" ]; then
+  echo "llvm-profdata is not installed; run: rustup component add llvm-tools" >&2
   exit 1
 fi
 work=$PWD/target/guided
@@ -39,12 +38,7 @@ play sweep scenarios/nrw-tradeoff.json --seeds 1
 play sweep benches/tiny.json --seeds 1..2000
 "$work/$host/fast/dynamo-sim" check --seeds 1..100 >/dev/null
 
-# One that is too old says so when it reads what the compiler's own LLVM wrote.
-for tool in "${tools[@]}"; do
-  if "$tool" merge -o target/dist/profile "$work/raw"; then break; fi
-  rm -f target/dist/profile
-done
-[ -f target/dist/profile ]
+"$profdata" merge -o target/dist/profile "$work/raw"
 build "-Cprofile-use=$PWD/target/dist/profile"
 cp "$work/$host/fast/dynamo-sim" target/dist/
 ls -l target/dist/dynamo-sim

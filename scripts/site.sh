@@ -9,7 +9,7 @@ command -v python3 >/dev/null || { echo "the site needs Python 3.14 or newer (py
 # First, since it is the most likely to name something that is missing.
 [ -n "${PLAYGROUND:-}" ] || scripts/playground.sh
 playground=${PLAYGROUND:-target/playground.html}
-version=0.5.2
+version=0.5.4
 tools=$PWD/target/mdbook-$version
 if [ -x "$tools/bin/mdbook" ]; then
   :

@@ -19,6 +19,9 @@ jobs:
       - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: scripts/site.sh
         env:
           REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}

@@ -25,7 +25,7 @@ jobs:
   build:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         id: program
         with:
           path: ~/.cargo/bin/dynamo-sim
@@ -40,7 +40,7 @@ jobs:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         with:
           path: ~/.cargo/bin/dynamo-sim
           key: dynamo-sim-${{ runner.os }}-${{ runner.arch }}-${{ env.DYNAMO_SIM_REV }}

@@ -225,3 +225,8 @@ fn reference_covers_every_schema_field_and_enum_value() {
     let missing: Vec<&String> = words.iter().filter(|word| !is_known(word)).collect();
     assert!(missing.is_empty(), "docs/reference/ does not say what these are: {missing:?}");
 }
+
+#[test]
+fn sweep_in_readme_matches_its_file() {
+    assert!(read_page("README.md").contains(&read_page("scenarios/curves.json")));
+}

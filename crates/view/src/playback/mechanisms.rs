@@ -32,6 +32,7 @@ pub fn record_mechanisms(config: &RunConfig) -> Json {
         ring: None,
         stored: BTreeMap::new(),
         views: BTreeMap::new(),
+        suspects: BTreeMap::new(),
         events: Vec::new(),
     };
     simulate_observed(config, 0, &Default::default(), false, vec![&mut recorder]);
@@ -41,10 +42,11 @@ pub fn record_mechanisms(config: &RunConfig) -> Json {
 struct MechanismRecorder<'a> {
     config: &'a RunConfig,
     layout: Layout,
-    /// The most recently recorded ring. `stored` and `views` likewise hold the last recorded state.
+    /// The most recently recorded ring. `stored`, `views` and `suspects` likewise hold the last recorded state.
     ring: Option<Rc<Ring>>,
     stored: BTreeMap<NodeId, Vec<KeyId>>,
     views: BTreeMap<NodeId, u128>,
+    suspects: BTreeMap<NodeId, Vec<NodeId>>,
     events: Vec<Json>,
 }
 
@@ -117,6 +119,14 @@ impl MechanismRecorder<'_> {
         );
     }
 
+    fn record_suspects(&mut self, now: SimTime, node: NodeInspector<'_>) {
+        let suspects: Vec<NodeId> = node.suspects().collect();
+        let numbers = node_numbers(&suspects);
+        if self.suspects.insert(node.id(), suspects.clone()).unwrap_or_default() != suspects {
+            self.push_event(now, json!({ "is": "suspects", "node": node.id().index(), "suspects": numbers }));
+        }
+    }
+
     fn record_message(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
         let Some(mut event) = encode_message(message) else { return };
         event["from"] = json!(header.from.0);
@@ -183,6 +193,7 @@ impl Observer for MechanismRecorder<'_> {
             Observation::DataLost { nodes, .. } => nodes.iter().for_each(|node| self.stored(now, node, nodes.keys)),
             Observation::Handled(step) => {
                 self.record_view(now, step);
+                self.record_suspects(now, step.node);
                 self.stored(now, step.node, step.nodes.keys);
             }
             Observation::Sent { header, message, fate, .. } => self.record_message(now, header, message, fate),

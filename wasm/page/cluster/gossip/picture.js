@@ -2,7 +2,7 @@
 /* global el, svg */
 import { StillPicture, hue, polar } from "../drawing.js";
 import { cutAfter } from "../scenario.js";
-import { NODES, isNews, knowledge } from "./scenario.js";
+import { NODES, isDownAfter, isNews, knowledge } from "./scenario.js";
 
 const [RADIUS, DISC, SECTOR] = [132, 23, 360 / NODES.length];
 const placeOf = (node) => polar(SECTOR * (node + 0.5), RADIUS);
@@ -25,23 +25,30 @@ export class Picture extends StillPicture {
     for (const known of nodes.map(knownOf)) if (known && !colours.includes(known)) colours.push(known);
     // Those that know everything are green.
     const colourOf = (node) => node.knows.length > 0 && hue(2 + colours.indexOf(knownOf(node)));
-    const disc = (node, index) => svg("g", { class: node.isMember ? "member" : "member outside", style: colourOf(node), transform: `translate(${placeOf(index)})` },
+    const disc = (node, index) => svg("g", { class: `member${node.isMember ? "" : " outside"}${isDownAfter(past, node.name) ? " down" : ""}`, style: colourOf(node), transform: `translate(${placeOf(index)})` },
       svg("circle", { r: DISC }), svg("text", { class: "name", y: 6 }, node.name));
+    const running = nodes.filter(({ name }) => !isDownAfter(past, name));
+    const judged = NODES.filter((name) => past.some(({ kind, node }) => kind === "crash" && node === name) || running.some(({ suspects }) => suspects.includes(name)));
+    const verdict = (node, subject) => {
+      if (node.name === subject || !running.includes(node)) return el("td", {});
+      return node.suspects.includes(subject) ? el("td", { class: "suspected" }, "down") : el("td", {}, "up");
+    };
     const row = (node) => el("tr", { style: colourOf(node) }, el("th", { scope: "row" }, node.name),
-      news.map((one) => (node.knows.includes(one) ? el("td", { class: "known" }, "✓") : el("td", { class: "unknown" }, "–"))));
+      news.map((one) => (node.knows.includes(one) ? el("td", { class: "known" }, "✓") : el("td", { class: "unknown" }, "–"))), judged.map((subject) => verdict(node, subject)));
     return [
-      svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their gossip exchanges" }, cut && walls(cut), past.length > 0 && this.calls(past.at(-1), at), nodes.map(disc)),
-      news.length === 0 ? el("p", {}, "A to E are members and all know each other. F, G and H can join.") : el("table", {},
-        el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`))), nodes.filter(({ isMember }) => isMember).map(row)),
+      svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their gossip exchanges" }, cut && walls(cut), past.length > 0 && this.calls(past, at), nodes.map(disc)),
+      news.length + judged.length === 0 ? el("p", {}, "A to E are members and all know each other. F, G and H can join.") : el("table", {},
+        el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`)), judged.map((name) => el("th", { scope: "col" }, `${name} is`))), nodes.filter(({ isMember }) => isMember).map(row)),
     ];
   }
 
-  calls(action, at) {
+  calls(past, at) {
+    const action = past.at(-1);
     const [before, now] = [action.at - 0.5, at].map((time) => knowledge(this.recording, time));
     const taught = (teacher, pupil) => [action, ...before[teacher].knows].some((news) => now[pupil].knows.includes(news) && !before[pupil].knows.includes(news));
     const messages = this.recording.after(action, "gossip", at);
     const isAnswered = ({ from, to }) => messages.some((other) => other.isAnswer && other.from === to && other.to === from);
     const isTold = isNews(action) || this.recording.settings.mode !== "pull";
-    return messages.filter(({ isAnswer }) => !isAnswer).map((call) => arrow(call, (isTold && taught(call.from, call.to)) || (isAnswered(call) && taught(call.to, call.from))));
+    return messages.filter(({ isAnswer }) => !isAnswer).map((call) => arrow({ ...call, arrives: call.arrives && !isDownAfter(past, NODES[call.to]) }, (isTold && taught(call.from, call.to)) || (isAnswered(call) && taught(call.to, call.from))));
   }
 }

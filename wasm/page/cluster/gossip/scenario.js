@@ -9,21 +9,28 @@ const ACTIONS_MAX = 100;
 const ROUND_MS = 1000;
 /** Time for a call and its answer, and so short that all actions fit between two rounds. */
 const ACTION_MS = 5;
+/** Cassandra's threshold of 8 would take about twenty rounds. */
+const DETECTOR = { phi: { threshold: 2, heartbeats: "gossiped" } };
 
 export const isNews = ({ kind }) => kind === "join";
 export const roundOf = (at) => Math.floor(at / ROUND_MS);
 
-function allows(past, { kind, node }) {
-  if (isNews({ kind })) return past.every((action) => action.node !== node);
+const isOutage = ({ kind }) => kind === "crash" || kind === "restart";
+export const isDownAfter = (past, node) => past.findLast((action) => isOutage(action) && action.node === node)?.kind === "crash";
+
+function allows(past, { kind, node, via }) {
+  if (isNews({ kind })) return past.every((action) => action.node !== node) && !isDownAfter(past, via);
+  if (isOutage({ kind })) return isDownAfter(past, node) === (kind === "restart");
   return kind === "round" || Boolean(cutAfter(past)) === (kind === "heal");
 }
 
-function scenarioOf({ name, goal }, { mode }, actions) {
+function scenarioOf({ name, goal }, { mode, heartbeats }, actions) {
   const script = [];
   let at = 0;
   for (const { kind, node, via, side } of possible(actions, allows)) {
     at = kind === "round" ? (roundOf(at) + 1) * ROUND_MS : at + ACTION_MS;
     if (isNews({ kind })) script.push({ at: duration(at), join: { node, via } });
+    if (isOutage({ kind })) script.push({ at: duration(at), [kind]: { nodes: node } });
     if (kind === "split") script.push({ at: duration(at), cut: { between: [side, NODES.filter((other) => !side.includes(other))] } });
     if (kind === "heal") {
       const split = script.findLast(({ cut }) => cut);
@@ -35,6 +42,7 @@ function scenarioOf({ name, goal }, { mode }, actions) {
     cluster: {
       nodes: [...FIRST_MEMBERS, ...SPARES.map((node) => ({ name: node, member: false }))],
       membership: { gossip_every: duration(ROUND_MS), rounds: "together", mode }, hints: "off", anti_entropy: "off",
+      ...(heartbeats && { detector: DETECTOR }),
     },
     network: { within_region: "1ms" },
     script,
@@ -44,6 +52,8 @@ function scenarioOf({ name, goal }, { mode }, actions) {
 function actionsOf(scenario) {
   const steps = scenario.script.flatMap((step) => {
     const at = milliseconds(step.at);
+    const outage = ["crash", "restart"].find((kind) => step[kind]);
+    if (outage) return [{ at, kind: outage, node: step[outage].nodes }];
     if (!step.cut) return [{ at, kind: "join", ...step.join }];
     return [{ at, kind: "split", side: step.cut.between[0] }, ...(step.for ? [{ at: at + milliseconds(step.for), kind: "heal" }] : [])];
   });
@@ -53,22 +63,24 @@ function actionsOf(scenario) {
 
 function isClickable({ kind, node, via, side }) {
   if (isNews({ kind })) return SPARES.includes(node) && FIRST_MEMBERS.includes(via);
+  if (isOutage({ kind })) return FIRST_MEMBERS.includes(node);
   return kind === "split" ? isSide(side, NODES) : kind === "heal" || kind === "round";
 }
 
 export const RULES = {
   view: "gossip", actionsMax: ACTIONS_MAX, scenarioOf, actionsOf, allows, isClickable,
-  settingsOf: ({ cluster }) => ({ mode: cluster.membership.mode }),
+  settingsOf: ({ cluster }) => ({ mode: cluster.membership.mode, heartbeats: "detector" in cluster }),
   areOffered: ({ mode }) => MODES.some(([offered]) => offered === mode),
 };
 
-/** For each node at a time, the joins that it `knows`. As in the metrics, a spare counts once it has heard from the cluster. */
+/** For each node at a time, the joins that it `knows` and the nodes that it `suspects`. As in the metrics, a spare counts once it has heard from the cluster. */
 export function knowledge(recording, time) {
   const news = recording.actions.filter((action) => isNews(action) && action.at <= time);
   return NODES.map((name, node) => {
     const heard = recording.latest("view", time, node)?.news ?? [];
     const knows = news.filter(({ at }) => heard.includes(at));
-    return { name, knows, knowsAll: knows.length === news.length, isMember: FIRST_MEMBERS.includes(name) || knows.length > 0 };
+    const suspects = (recording.latest("suspects", time, node)?.suspects ?? []).map((other) => NODES[other]);
+    return { name, knows, suspects, knowsAll: knows.length === news.length, isMember: FIRST_MEMBERS.includes(name) || knows.length > 0 };
   });
 }
 
@@ -86,12 +98,12 @@ function agreeAgain(recording) {
   return recording.actions.some((action) => action.at > divergence?.at && allAgreeAfter(recording, action));
 }
 
-const challenge = challengeOf(RULES, { mode: "push_pull" });
+const challenge = challengeOf(RULES, { mode: "push_pull", heartbeats: false });
 
 export const CHALLENGES = [
-  challenge({ name: "gossip", title: "Free play", open: ["mode"], goal: "No node is in charge of the members. Tell one node of a change, and see the news spread." }),
+  challenge({ name: "gossip", title: "Free play", settings: { heartbeats: true }, open: ["mode", "heartbeats"], goal: "No node is in charge of the members. Tell one node of a change, and see the news spread." }),
   challenge({
-    name: "rumours", title: "Two rumours", open: ["mode"],
+    name: "rumours", title: "Two rumours", open: ["mode"], forbidden: ["crash"],
     goal: "Make two members each know of a change that the other does not. Then make all agree.",
     conditions: [["Two members each know a change that the other does not", firstDivergence], ["Afterwards, all members know every change", agreeAgain]],
     hint: "Tell A that F joins, and tell another node that G joins before it hears of F. Then step through the rounds.",

@@ -21,7 +21,7 @@ const agreesWith = (view, names, cause, sequel) => async () => {
       await clickAny(".settings [type=radio]");
     }
     await clickAny(".actions input");
-    await clickAny(count % 10 < 2 ? cause : below(4) === 0 ? ".acts button" : sequel);
+    await clickAny(count % 10 < 2 ? cause : below(4) === 0 ? ".acts button:not(.crash)" : sequel);
     const { metrics, text: scenario } = await assertSameDigestInProgram(opened);
     const numbers = (await text(".verdict")).match(/\d+/g)?.map(Number) ?? [];
     assert.deepEqual(numbers, names.flatMap((name) => metrics[name] ?? []), scenario);
@@ -39,6 +39,32 @@ export default {
   "the ring has the program's moved keys": agreesWith("ring", ["movement.keys"], ".acts button", ".acts button"),
   "gossip has the program's rounds": agreesWith("gossip", ["gossip.convergence.rounds"], ".join", ".round"),
   "the trees have the program's hashes": agreesWith("trees", ["anti_entropy.hashes", "anti_entropy.keys"], ".damage", ".acts button"),
+
+  async "each node comes to its own verdict on a crashed node, and revises it after the restart"() {
+    const opened = await open("#challenge=gossip");
+    const { page, click, text, picture, close } = opened;
+    const suspecting = () => page.locator(".still .suspected").count();
+    const rounds = async (count) => {
+      const seen = [];
+      while (seen.length < count) seen.push(await click("Next round").then(suspecting));
+      return seen;
+    };
+    await click("Tell B", "Tell Crash");
+    // Phi exceeds 2 only after 2 ln 10 = 4.6 mean intervals of silence.
+    const whileDown = await rounds(10);
+    assert.deepEqual([whileDown[1], whileDown.at(-1)], [0, 4]);
+    assert.ok(whileDown.some((count) => count > 0 && count < 4), String(whileDown));
+    await picture("gossip-crash");
+    await page.setViewportSize({ width: 375, height: 667 });
+    await picture("gossip-crash-375");
+    await click("Tell Restart");
+    assert.equal((await rounds(5)).at(-1), 0);
+    assert.match(await text(".steps"), /B down[^]*B up again/);
+    const { metrics, text: scenario } = await assertSameDigestInProgram(opened);
+    assert.equal(metrics["suspicions.crashed"], 4);
+    assert.ok(recognized(scenario, CHALLENGES));
+    await close();
+  },
 
   async "a typed key lies at its MD5, and stays text"() {
     const { page, idle, text, close } = await open("#challenge=ring");

@@ -324,6 +324,7 @@ impl Clients {
         {
             staleness.deletes.record_sent(env.now, op.key, op.op, &op.context, env.config.node.versioning.scheme);
         }
+        // The repeated get and put of a restarted update are retries, so they earn no tokens for the retry budget.
         if op.is_paced && op.restarts.is_none() {
             self.groups[op.group.index()].pacing.deposit();
         }

@@ -74,6 +74,7 @@ fn discover_from(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery
         }
     }
 
+    // A node that is the only seed has nobody to wait for, so it starts a separate ring at once.
     let is_seed = membership.seeds.contains(&via);
     if is_seed && membership.seeds.iter().all(|&seed| seed == via) {
         return Discovery::SeparateRing;

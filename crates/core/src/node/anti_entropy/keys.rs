@@ -138,6 +138,7 @@ impl Exchanges {
                 && let Phase::Receive { sends_afterwards: true } = exchange.phase
             {
                 exchange.named.remove(&key);
+                // Hashes do not show which replica is newer, so the stale one may have sent the key first.
                 if !version::missing_versions(cx.disk.table.get(key), &theirs).is_empty() {
                     exchange.outbox.push_back((key, theirs));
                 }

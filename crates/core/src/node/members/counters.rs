@@ -134,6 +134,8 @@ pub(crate) fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_moni
 
 /// Answers a peer's digest with an ack.
 pub(crate) fn on_digest(cx: &mut Context, from: NodeId, op: OpId, digest: Rc<[u64]>) {
+    // In a one-way partition, this node keeps answering digests while its acks are held up. Each delayed ack then
+    // counts as a heartbeat, which shortens the mean interval at the peer and hastens later suspicions.
     let counters = Rc::from(&known(cx)[..]);
     cx.out.send_to_node(from, op, Message::CountersAck { digest, counters });
 }

@@ -255,6 +255,7 @@ impl<'a> Timeline<'a> {
         }
         let per_turn = match &step.action {
             fault if fault.may_last() => step.for_?.0,
+            // These steps have no known end, so a fault that waits for one is not certain to end before the load does.
             Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) | Action::Run(_) => {
                 return Some([0, UNKNOWN]);
             }

@@ -122,7 +122,7 @@ impl KeyGroundTruth {
             prefetch_entry(writes, index);
         }
         writes.iter().filter_map(|write| write.version.as_ref()).for_each(WeakVersion::prefetch);
-        let mut is_referenced: PerRecord<bool> = smallvec::smallvec![false; writes.len()];
+        let mut is_referenced: PerRecord<bool> = SmallVec::from_elem(false, writes.len());
         for (index, write) in writes.iter_mut().enumerate() {
             if let Some(dropped) = write.version.take_if(|version| version.is_gone()) {
                 swept.add(dropped);
@@ -182,7 +182,7 @@ impl KeyGroundTruth {
 
     /// Fingerprints each put by the sets containing it, as the sum of one pseudorandom value per set.
     fn membership_fingerprints(&mut self) -> PerRecord<u64> {
-        let mut sums: PerRecord<u64> = smallvec::smallvec![0; self.log.writes.len() + 1];
+        let mut sums: PerRecord<u64> = SmallVec::from_elem(0, self.log.writes.len() + 1);
         let deltas = &mut sums[..];
         let mut set_count = 0;
         let mut accumulator = WeightAccumulator::default();

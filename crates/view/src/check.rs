@@ -1,6 +1,7 @@
 //! The full report of `check`: the verdict, harms seen by clients, violations, and the faults that were tried.
 
 mod diagnosis;
+mod fixes;
 mod scope;
 mod summary;
 
@@ -22,7 +23,6 @@ use crate::campaign::harms::refutation::wrong_rule_message;
 use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
 use crate::kernel::time::Span;
 use crate::measure::humanize::{capitalize, pluralize, precise_percent, truncated_list, with_commas};
-use crate::results::command::assignments;
 use crate::scenario::decode::Decode;
 use crate::scenario::generate::swarm::{FaultKind, PinnedField, Remedy};
 use crate::search::check::{
@@ -30,6 +30,7 @@ use crate::search::check::{
 };
 use dynamo_sim_core::check::expectation::{Expectation, Subject};
 use dynamo_sim_core::check::{Property, Verdict};
+use fixes::{effect_to_json, fix_line};
 pub(super) use scope::describe_pinned_fields;
 
 /// The width of the text output, in columns.
@@ -139,9 +140,9 @@ impl Report<'_> {
     pub fn add_survey(&self, output: &mut Json) {
         let Some(survey) = &self.seeds.survey else { return };
         let harms = self.harms.iter().map(|harm| {
-            let fix = harm.fix.as_ref().map(|Fix { overrides: set, runs, before, after }| {
+            let fix = harm.fix.as_ref().map(|Fix { overrides: set, runs, before, after, effect }| {
                 let set: Json = set.iter().cloned().collect();
-                json!({ "set": set, "runs": runs, "before": before, "after": after })
+                json!({ "set": set, "runs": runs, "before": before, "after": after, "effect": effect_to_json(effect) })
             });
             let runs = harm.fault_free.runs;
             let amount = harm.fault_free.amount;
@@ -411,7 +412,7 @@ pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
         None => harm.kind.format_count(harm.total),
     };
     let runs = format!("{} of {}", with_commas(harm.runs_with), pluralize(harm.runs, "run"));
-    let fix = harm.fix.as_ref().map(|fix| format!("          {}", fix_line(fix)));
+    let fix = harm.fix.as_ref().map(|fix| format!("          {}", fix_line(&fix.overrides, &fix.effect)));
     let lines = [
         Some(format!("{}{setting} in {runs}: {amount}{}", capitalize(harm.kind.words()), fault_free_suffix(harm))),
         Some(format!("  cause   {}", harm.cause)),
@@ -430,12 +431,6 @@ fn denominator_noun(kind: CheckHarmKind) -> &'static str {
         Denominator::Operations => "operation",
         Denominator::StoredData => "key",
     }
-}
-
-fn fix_line(Fix { overrides: set, runs, before, after }: &Fix) -> String {
-    let effect = if *after == 0 { "fixed" } else { "mostly fixed" };
-    let runs = pluralize(*runs, "run");
-    format!("{effect} by{} ({} → {} in {runs})", assignments(set), with_commas(*before), with_commas(*after))
 }
 
 fn fault_free_suffix(harm: &CheckHarm) -> String {

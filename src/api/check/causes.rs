@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use crate::api::{Host, Progress, Scenario};
+use crate::api::{Host, Scenario};
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::result::Checks;
 use crate::check::Property;
 use crate::check::expectation::Subject;
+use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
-use crate::search::check::{Check, CheckHarm, CheckHarmKind, Depth, Overrides, Seeds, Simulator};
+use crate::search::check::{Check, CheckHarm, CheckHarmKind, Judge, Overrides, Problem, Seeds};
 use crate::search::diagnosis::{Diagnosis, Examiner};
 use crate::trace::explain::WriteTracker;
 
@@ -23,12 +24,15 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     scenario: &Scenario,
     check: &Check<'_>,
     seeds: &Seeds,
+    judge: &Judge<'_>,
     harms: &dyn Fn() -> &'h [CheckHarm],
 ) -> Option<Diagnosis> {
     let host = &*scenario.host;
     let violations = seeds.violations();
     let (description, runs) = violations.first()?;
-    let property = violated_property(check, description).filter(|property| WriteTracker::can_explain(*property))?;
+    let metric = violated_metric(check, description);
+    let property = Property::from_name(description).or_else(|| ruled_out_by(metric?));
+    let property = property.filter(|property| WriteTracker::can_explain(*property))?;
     let examiner = Examiner { files: scenario.loader(), property, is_stopped: &|| host.is_stopped() };
     let failures = Vec::from_iter(runs.iter().take(MAX_EXAMINED_RUNS).map(|(failure, _)| *failure));
     let examined = host.map(&failures, |failure| {
@@ -42,7 +46,9 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);
     let spec = changed(&Vec::new())?;
     let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_BUDGET);
-    let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed);
+    let problem = metric.and_then(CheckHarmKind::from_metric).map_or(Problem::Violation(property), Problem::Harm);
+    let assess = |overrides: &Overrides| judge.assess(problem, failures[0].setting_number, overrides);
+    let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed, &assess);
     let mechanisms = failures.iter().zip(&examined).map(|(failure, violation)| {
         let explanation = violation.as_ref().and_then(|violation| violation.explanation.as_ref());
         (failure.seed, explanation.map(|explanation| explanation.cause.mechanism))
@@ -50,38 +56,22 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     Some(Diagnosis::new(&examiner, (violation, explanation), replay.as_ref(), cure, mechanisms))
 }
 
-/// Returns the property that the violated property or expectation called `name` stands for.
-fn violated_property(check: &Check<'_>, name: &str) -> Option<Property> {
+/// Returns the metric that the expectation called `name` limits.
+fn violated_metric<'c>(check: &'c Check<'_>, name: &str) -> Option<&'c Metric> {
     let mut matching = check
         .campaign
         .expectations
         .iter()
         .filter(|expectation| (0..expectation.settings.len()).any(|index| expectation.text(index) == name));
-    let metric_property = matching.find_map(|expectation| {
-        if let Subject::Metric { query, .. } = &expectation.subject { ruled_out_by(&query.metric) } else { None }
-    });
-    Property::from_name(name).or(metric_property)
-}
-
-/// Adds the results of experiments to `harms`. Also returns their number of runs.
-pub(super) fn explain_harms(
-    host: &dyn Host,
-    (check, seeds): (&Check<'_>, &Seeds),
-    mut harms: Vec<CheckHarm>,
-    depth: Depth,
-    simulate: &Simulator<'_>,
-) -> (Vec<CheckHarm>, u64) {
-    explain_stale_reads(host, check, &mut harms);
-    let runs = check.explain(seeds, &mut harms, depth, &|trials, done, budget| {
-        host.progress(Progress::Experiments { done, budget });
-        host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, simulate)).ok().flatten())
-    });
-    (harms, runs)
+    matching.find_map(|expectation| match &expectation.subject {
+        Subject::Metric { query, .. } => Some(&query.metric),
+        Subject::Property { .. } => None,
+    })
 }
 
 /// Finds the most common reason why reads missed a write, and stores it in the harm's `cause`. For each kind of harm,
 /// this repeats the first affected run of the setting where that harm is worst.
-fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
+pub(super) fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
     let mut tracked = None;
     for same_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {
         let Some(harm) = same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()) else { continue };

@@ -24,7 +24,7 @@ use crate::results::files::pretty;
 use crate::scenario::generate::swarm::{Additions, PinnedField, Swarm};
 use crate::scenario::input_error::InputError;
 use crate::scenario::syntax::json::Node;
-use crate::search::check::{self, CheckHarm, Depth, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
+use crate::search::check::{self, CheckHarm, Depth, Judge, Outcome, SEEDS, SeedResult, Simulator, Trial, UntriedFault};
 use crate::search::diagnosis::Diagnosis;
 use crate::view::check::Report;
 use crate::view::{check_format as report, ci};
@@ -84,6 +84,13 @@ pub struct Check {
     unguaranteed: Vec<(String, &'static str)>,
     /// The random faults and configuration of each failing seed, as paths and values.
     random_overrides: BTreeMap<u64, Vec<(String, Node)>>,
+}
+
+/// What a check finds out by repeating some of its runs.
+struct Causes {
+    harms: Vec<CheckHarm>,
+    diagnosis: Option<Diagnosis>,
+    experiment_runs: u64,
 }
 
 /// A run that violated a property or an expectation.
@@ -162,15 +169,7 @@ impl Scenario {
             ))
         };
         let harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
-        let explain = |depth| causes::explain_harms(host, (&check, &seeds), harms.clone(), depth, &simulate);
-        let explained = LazyCell::new(|| explain(Depth::CauseAndFix));
-        let diagnose = || causes::diagnose_first_violation(self, &check, &seeds, &|| &explained.0);
-        let diagnosis = if is_built_in { None } else { host.catch_unless_stopped(diagnose).ok().flatten() };
-        let is_diagnosis_enough = options.is_summary_only
-            && diagnosis.is_some()
-            && !Report::summarizes_causes_beside_diagnosis(&seeds, check.user_expectation_count());
-        let (harms, experiment_runs) =
-            if is_diagnosis_enough { explain(Depth::NeedForFaults) } else { explained.clone() };
+        let Causes { harms, diagnosis, experiment_runs } = self.find_causes(&check, &seeds, harms, options, &simulate);
         if host.is_stopped() {
             return Err(self.report_interrupted_check(&seeds, last, additions));
         }
@@ -198,6 +197,40 @@ impl Scenario {
             expectations: check.campaign.expectations,
             seeds,
         })
+    }
+
+    /// Diagnoses the first violation, and adds causes and fixes to `harms`.
+    fn find_causes(
+        &self,
+        check: &check::Check<'_>,
+        seeds: &check::Seeds,
+        harms: Vec<CheckHarm>,
+        options: &CheckOptions,
+        simulate: &Simulator<'_>,
+    ) -> Causes {
+        let host = &*self.host;
+        let run_trials = |trials: &[Trial], done, budget| {
+            host.progress(Progress::Experiments { done, budget });
+            host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, simulate)).ok().flatten())
+        };
+        let judge = Judge::new(check, seeds, &run_trials);
+        let explain = |depth| {
+            let mut harms = harms.clone();
+            // A summary with a diagnosis shows no other cause.
+            if depth == Depth::CauseAndFix {
+                causes::explain_stale_reads(host, check, &mut harms);
+            }
+            let runs = check.explain(seeds, &mut harms, depth, &run_trials, &judge);
+            (harms, runs)
+        };
+        let explained = LazyCell::new(|| explain(Depth::CauseAndFix));
+        let diagnose = || causes::diagnose_first_violation(self, check, seeds, &judge, &|| &explained.0);
+        let diagnosis = if check.is_built_in() { None } else { host.catch_unless_stopped(diagnose).ok().flatten() };
+        let is_diagnosis_enough = options.is_summary_only
+            && diagnosis.is_some()
+            && !Report::summarizes_causes_beside_diagnosis(seeds, check.user_expectation_count());
+        let (harms, runs) = if is_diagnosis_enough { explain(Depth::NeedForFaults) } else { explained.clone() };
+        Causes { harms, diagnosis, experiment_runs: runs + judge.runs() }
     }
 
     /// Evaluates the seeds in order, until `max_failing` of them have failed.

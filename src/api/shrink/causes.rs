@@ -49,8 +49,8 @@ impl Scenario {
             let examiner = Examiner { files: self.loader(), property, is_stopped: &|| self.host.is_stopped() };
             examiner.has_mechanism(config, end, mechanism)
         }));
-        let cure = examiner.find_cure((start, &violation), replay.as_ref(), &|| &[], changed);
-        Some(IsolatedViolation { spec, runs, property, cure: cure.map(|cure| cure.overrides) })
+        let cure = examiner.find_cure((start, &violation), replay.as_ref(), &|| &[], changed, &|_| Some(()));
+        Some(IsolatedViolation { spec, runs, property, cure: cure.map(|(cure, ())| cure.overrides) })
     }
 
     /// Returns why `shrunk` may have another cause than the original violation. A script has no client groups to

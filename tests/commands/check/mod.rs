@@ -11,6 +11,7 @@ pub mod exit_status;
 mod explicit_defaults;
 mod fault_injection;
 mod fault_search;
+mod fixes;
 mod harms;
 mod passes;
 pub mod random_scenarios;

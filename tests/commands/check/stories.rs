@@ -36,7 +36,8 @@ fn masked_write_has_the_cause_that_run_gives() {
         assert_eq!(count_steps(&steps, &["5.749611 s", node, "loses power"]), 1, "{steps:#?}");
     }
     assert_has_all(explanation["cause"].as_str().unwrap(), &["n2", "n3", "flushing"]);
-    assert_eq!(explanation["fix"], json!({ "set": { "cluster.storage.flush": "before_ack" }, "remaining": 0 }));
+    assert_eq!(explanation["fix"]["set"], json!({ "cluster.storage.flush": "before_ack" }));
+    assert_eq!(explanation["fix"]["remaining"], 0);
 }
 
 #[test]

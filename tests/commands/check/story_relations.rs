@@ -45,7 +45,7 @@ const CAUSE_WORDS: [(&str, &[&str]); 9] = [
     ("truncation", &["vector clock"]),
 ];
 
-fn draw_weak_scenario(rng: &mut TestRng) -> Json {
+pub(super) fn draw_weak_scenario(rng: &mut TestRng) -> Json {
     let store = rng.pick(&[None, None, None, Some("cassandra-4.1"), Some("scylladb-6"), Some("riak-3")]);
     let [r, w] = rng.pick(&[[1, 1], [2, 2], [2, 2], [1, 2], [2, 1], [1, 3]]);
     let mut cluster = json!({ "nodes": rng.between(3, 6), "replication": { "r": r, "w": w } });

@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::advice::{Judge, Problem};
 use super::candidates::{self, CandidateCause, Overrides};
 use super::faults::is_fault;
 use super::harm_amounts::{HarmAmount, HarmAmounts};
@@ -22,6 +23,7 @@ use crate::scenario::build::run_config;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::sweep::describe;
+use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.
 const MIN_BUDGET: u64 = 50;
@@ -33,7 +35,7 @@ const MIN_EVENTS: u64 = 16;
 
 /// How a trial differs from the check's original run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Variation {
+pub(super) enum Variation {
     Set(Overrides),
     NoFaults,
     Without(FaultKind),
@@ -44,14 +46,23 @@ enum Variation {
 /// One run of an experiment.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Trial {
-    seed: u64,
+    pub(super) seed: u64,
     /// The setting's label on each axis.
-    setting: Vec<String>,
-    variation: Variation,
+    pub(super) setting: Vec<String>,
+    pub(super) variation: Variation,
+    /// The properties to check.
+    pub(super) properties: BTreeSet<Property>,
+}
+
+/// The harms of a trial, and the checked properties that it violated.
+#[derive(Clone, Debug)]
+pub struct TrialResult {
+    pub(super) amounts: HarmAmounts,
+    pub(super) violated: Vec<Property>,
 }
 
 /// Simulates trials in parallel. The second argument is the number of trials already run, and the third is the budget.
-pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<HarmAmounts>> + 'a;
+pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<TrialResult>> + 'a;
 
 /// How much the experiments find out about each harm.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,8 +76,9 @@ pub enum Depth {
 struct OverBudget;
 
 /// A cache of the trials so far. A trial measures all harms, so different harms can share it.
-struct Experiments<'a> {
+struct Experiments<'a, 'j> {
     run: &'a RunTrials<'a>,
+    judge: &'a Judge<'j>,
     results: BTreeMap<Trial, Option<HarmAmounts>>,
     budget: u64,
 }
@@ -83,8 +95,8 @@ struct HarmUnderTest<'a> {
 }
 
 impl Check<'_> {
-    /// Runs a trial and returns its harms, or `None` if its changes make the scenario invalid or the run fails.
-    pub fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<HarmAmounts> {
+    /// Runs a trial. Returns `None` if its changes make the scenario invalid or the run fails.
+    pub fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<TrialResult> {
         let changes = if let Variation::Set(overrides) = &trial.variation { &overrides[..] } else { &[] };
         let changed;
         let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
@@ -109,13 +121,25 @@ impl Check<'_> {
             Variation::Without(kind) => disable_faults(&mut config, Some(kind)),
             Variation::Control => config.seed = !config.seed,
         }
-        let checks = Arc::new(Checks { omits_notices: true, ..Checks::default() });
-        HarmAmounts::from_run(&spec, &config, &simulate(&config, setting.number, &checks).ok()?)
+        let checks = Checks { properties: trial.properties.clone(), omits_notices: true, ..Checks::default() };
+        let run = simulate(&config, setting.number, &Arc::new(checks)).ok()?;
+        let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, PropertyResult::Violated { .. }));
+        Some(TrialResult {
+            amounts: HarmAmounts::from_run(&spec, &config, &run)?,
+            violated: violated.map(|(property, _)| *property).collect(),
+        })
     }
 
     /// Searches for the causes of each kind of harm in its worst setting. Returns the number of runs used.
-    pub fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], depth: Depth, run: &RunTrials<'_>) -> u64 {
-        let mut experiments = Experiments { run, results: BTreeMap::new(), budget: MIN_BUDGET.max(seeds.runs) };
+    pub fn explain(
+        &self,
+        seeds: &Seeds,
+        harms: &mut [CheckHarm],
+        depth: Depth,
+        run: &RunTrials<'_>,
+        judge: &Judge<'_>,
+    ) -> u64 {
+        let mut experiments = Experiments { run, judge, results: BTreeMap::new(), budget: MIN_BUDGET.max(seeds.runs) };
         let mut cases = self.harms_under_test(seeds, harms);
         // Each step is taken for all harms before the next, so that one harm does not use up the budget.
         for case in &mut cases {
@@ -231,7 +255,7 @@ impl HarmUnderTest<'_> {
     }
 
     fn trial(&self, run: &HarmedRun, variation: Variation) -> Trial {
-        Trial { seed: run.seed, setting: axis_labels(&self.setting.values), variation }
+        Trial { seed: run.seed, setting: axis_labels(&self.setting.values), variation, properties: BTreeSet::new() }
     }
 
     /// Returns whether a run without faults has, on average, less than a quarter of the harm.
@@ -256,7 +280,7 @@ impl HarmUnderTest<'_> {
 /// The result of a search step: the candidate whose removal removed the harm, and the number of events that remained.
 type SearchResult = Result<Option<(CandidateCause, u64)>, OverBudget>;
 
-impl Experiments<'_> {
+impl Experiments<'_, '_> {
     /// Returns the harm in each trial, running those that are not cached.
     fn measure(&mut self, kind: CheckHarmKind, trials: &[Trial]) -> Result<Vec<Option<HarmAmount>>, OverBudget> {
         let new: Vec<Trial> = trials.iter().filter(|trial| !self.results.contains_key(trial)).cloned().collect();
@@ -264,7 +288,7 @@ impl Experiments<'_> {
         if done + new.len() as u64 > self.budget {
             return Err(OverBudget);
         }
-        let amounts = (self.run)(&new, done, self.budget);
+        let amounts = (self.run)(&new, done, self.budget).into_iter().map(|result| Some(result?.amounts));
         self.results.extend(new.into_iter().zip(amounts));
         Ok(trials.iter().map(|trial| self.results[trial].map(|amounts| amounts.get(kind))).collect())
     }
@@ -338,7 +362,9 @@ impl Experiments<'_> {
                     case.resolve(Ok(&candidate.description));
                     let runs = case.runs.len() as u64;
                     let before = case.baseline().events;
-                    case.harm.fix = Some(Fix { overrides: candidate.overrides, runs, before, after });
+                    let overrides = candidate.overrides;
+                    let effect = self.judge.assess(Problem::Harm(case.harm.kind), case.setting.number, &overrides);
+                    case.harm.fix = effect.map(|effect| Fix { overrides, runs, before, after, effect });
                 }
             }
         }

@@ -41,16 +41,16 @@ impl Sum for HarmAmount {
 
 /// The amount of each kind of harm.
 #[derive(Clone, Copy, Default, Debug, Serialize, Deserialize)]
-pub struct HarmAmounts(pub [HarmAmount; CheckHarmKind::ALL.len()]);
+pub(super) struct HarmAmounts(pub [HarmAmount; CheckHarmKind::ALL.len()]);
 
 impl HarmAmounts {
     /// Measures each harm in a run. Returns `None` if the run did not keep its measurements.
-    pub fn from_run(spec: &Spec, config: &RunConfig, result: &RunResult) -> Option<HarmAmounts> {
+    pub(super) fn from_run(spec: &Spec, config: &RunConfig, result: &RunResult) -> Option<HarmAmounts> {
         let run = MeasuredRun { spec, config, result, measured: result.measured.as_ref()? };
         Some(HarmAmounts(CheckHarmKind::ALL.map(|kind| run.amount(kind).unwrap_or_default())))
     }
 
-    pub fn get(&self, kind: CheckHarmKind) -> HarmAmount {
+    pub(super) fn get(&self, kind: CheckHarmKind) -> HarmAmount {
         self.0[kind as usize]
     }
 }

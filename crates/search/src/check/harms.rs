@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::advice::Effect;
 use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
@@ -51,7 +52,8 @@ pub struct CheckHarm {
 }
 
 impl CheckHarm {
-    /// Returns the `--set` overrides that removed more than three quarters of the harm in its worst seeds.
+    /// Returns the `--set` overrides that removed more than three quarters of the harm in its worst seeds, and with
+    /// which fewer runs have the harm.
     pub fn gone_with(&self) -> Option<&[(String, String)]> {
         self.fix.as_ref().map(|fix| &fix.overrides[..])
     }
@@ -69,13 +71,14 @@ impl CheckHarm {
     }
 }
 
-/// Overrides that removed a harm, with its event counts in some runs before and after.
+/// Overrides that removed a harm, with its event counts in the worst runs before and after.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Fix {
     pub overrides: Overrides,
     pub runs: u64,
     pub before: u64,
     pub after: u64,
+    pub effect: Effect,
 }
 
 /// The totals of one harm in the runs without faults.

@@ -4,6 +4,7 @@
 //! Each seed is evaluated separately and only a summary is kept, to save memory. Seeds are accumulated in order, so the
 //! result does not depend on how many were simulated in parallel.
 
+mod advice;
 mod audit;
 pub mod candidates;
 mod causes;
@@ -32,11 +33,12 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::syntax::json::Node;
+pub use advice::{AffectedRuns, Effect, Judge, Problem};
 pub use candidates::Overrides;
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
 use dynamo_sim_core::check::expectation::Subject;
-pub use experiments::Depth;
+pub use experiments::{Depth, Trial};
 pub use faults::UntriedFault;
 pub use harms::CheckHarm;
 pub use harms::Fix;
@@ -143,6 +145,10 @@ impl<'a> Check<'a> {
     /// Runs a seed with the simulator's self-tests (the audit), which show whether its failure is a simulator bug.
     pub fn audit_seed(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         self.run_seed(seed, simulate, true)
+    }
+
+    pub fn is_built_in(&self) -> bool {
+        self.swarm.is_built_in()
     }
 
     /// Returns the number of user-written expectations that the check evaluates.

@@ -25,30 +25,33 @@ pub struct Cure {
 }
 
 /// The tests that a change must pass.
-struct Trials<'a> {
+struct Trials<'a, T> {
     examiner: &'a Examiner<'a>,
     violation: &'a FirstViolation,
     replay: Option<&'a Replay>,
     /// A seed for the delays with which the script has the violation too.
     control_seed: Option<u64>,
     changed: &'a dyn Fn(&Overrides) -> Option<Spec>,
+    accept: &'a dyn Fn(&Overrides) -> Option<T>,
 }
 
 impl Examiner<'_> {
-    /// Returns the change that removes `violation` from the run of `spec` and from its `replay`: the one aimed at its
-    /// cause, or else the one that leaves the fewest other violations. `changed` applies overrides to `spec`.
+    /// Returns a change that removes `violation` from the run of `spec` and from its `replay`, and that `accept`
+    /// approves, with the result of `accept`. It prefers the change that is aimed at the cause, and then the one that
+    /// leaves the fewest other violations. `changed` applies overrides to `spec`.
     ///
     /// Any change shifts the timing, which alone removes some violations. Unless a control run has the violation too,
     /// only the changes count that experiments have shown to remove this kind of harm.
-    pub fn find_cure<'h>(
+    pub fn find_cure<'h, T>(
         &self,
         (spec, violation): (&Spec, &FirstViolation),
         replay: Option<&Replay>,
         harms: &dyn Fn() -> &'h [CheckHarm],
         changed: &dyn Fn(&Overrides) -> Option<Spec>,
-    ) -> Option<Cure> {
+        accept: &dyn Fn(&Overrides) -> Option<T>,
+    ) -> Option<(Cure, T)> {
         let control_seed = replay.and_then(|replay| self.find_control_seed(replay, violation));
-        let trials = Trials { examiner: self, violation, replay, control_seed, changed };
+        let trials = Trials { examiner: self, violation, replay, control_seed, changed, accept };
         let kind = match self.property {
             Property::NoResurrectedSiblings => CheckHarmKind::ReturningDeletes,
             Property::NewestWriteWins => CheckHarmKind::Divergence,
@@ -61,7 +64,7 @@ impl Examiner<'_> {
         }
         let direct = direct_fix(violation.explanation.as_ref()?.cause.mechanism, spec);
         if !direct.is_empty()
-            && let Some(cure) = trials.cure(direct)
+            && let Some(cure) = trials.best_cure([&direct])
         {
             return Some(cure);
         }
@@ -70,23 +73,8 @@ impl Examiner<'_> {
         if matches!(self.property, Property::MonotonicReads | Property::Linearizable) {
             candidates.extend(late_read_repair(spec));
         }
-        if let Some(best) = trials.best_cure(candidates.iter().map(|candidate| &candidate.overrides)) {
-            return Some(best);
-        }
-
-        let cures_script = |candidates: &[CandidateCause]| {
-            candidates.len() > 1 && trials.cures_script(&CandidateCause::combine(candidates).overrides).is_some()
-        };
-        if !cures_script(&candidates) {
-            return None;
-        }
-        for index in (0..candidates.len()).rev() {
-            let others = [&candidates[..index], &candidates[index + 1..]].concat();
-            if cures_script(&others) {
-                candidates = others;
-            }
-        }
-        trials.cure(CandidateCause::combine(&candidates).overrides)
+        let single = trials.best_cure(candidates.iter().map(|candidate| &candidate.overrides));
+        single.or_else(|| trials.combined_cure(candidates))
     }
 
     fn find_control_seed(&self, replay: &Replay, violation: &FirstViolation) -> Option<u64> {
@@ -110,7 +98,7 @@ fn direct_fix(mechanism: &str, spec: &Spec) -> Overrides {
     }
 }
 
-impl Trials<'_> {
+impl<T> Trials<'_, T> {
     /// Returns the changed scenario if its script has no violation, in the control run either.
     fn cures_script(&self, overrides: &Overrides) -> Option<Spec> {
         let changed = (self.changed)(overrides)?;
@@ -124,15 +112,39 @@ impl Trials<'_> {
         is_cured.then_some(changed)
     }
 
-    fn best_cure<'o>(&self, changes: impl IntoIterator<Item = &'o Overrides>) -> Option<Cure> {
-        let mut cures = Vec::new();
+    fn best_cure<'o>(&self, changes: impl IntoIterator<Item = &'o Overrides>) -> Option<(Cure, T)> {
+        let mut partial = Vec::new();
         for cure in changes.into_iter().filter_map(|overrides| self.cure(overrides.clone())) {
-            if cure.remaining == 0 {
-                return Some(cure);
+            if cure.remaining > 0 {
+                partial.push(cure);
+            } else if let Some(accepted) = self.accepted(cure) {
+                return Some(accepted);
             }
-            cures.push(cure);
         }
-        cures.into_iter().min_by_key(|cure| cure.remaining)
+        partial.sort_by_key(|cure| cure.remaining);
+        partial.into_iter().find_map(|cure| self.accepted(cure))
+    }
+
+    /// Applies all candidates together, and then reverts each one without which the seed has no more violations.
+    fn combined_cure(&self, mut candidates: Vec<CandidateCause>) -> Option<(Cure, T)> {
+        let cure_of = |candidates: &[CandidateCause]| match candidates {
+            [] | [_] => None,
+            _ => self.cure(CandidateCause::combine(candidates).overrides),
+        };
+        let mut best = cure_of(&candidates)?;
+        for index in (0..candidates.len()).rev() {
+            let others = [&candidates[..index], &candidates[index + 1..]].concat();
+            if let Some(cure) = cure_of(&others).filter(|cure| cure.remaining <= best.remaining) {
+                best = cure;
+                candidates = others;
+            }
+        }
+        self.accepted(best)
+    }
+
+    fn accepted(&self, cure: Cure) -> Option<(Cure, T)> {
+        let approval = (self.accept)(&cure.overrides)?;
+        Some((cure, approval))
     }
 
     fn cure(&self, overrides: Overrides) -> Option<Cure> {

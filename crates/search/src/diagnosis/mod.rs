@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_while;
+use crate::check::Effect;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::{FaultResult, MembershipChangeResult, RunOutcome};
 use crate::kernel::ids::KeyId;
@@ -38,7 +39,7 @@ pub struct Diagnosis {
     /// Whether the run has no faults, or a script with only the faults of `steps` has the violation.
     pub has_all_faults: bool,
     pub cause: Cause,
-    pub cure: Option<Cure>,
+    pub cure: Option<(Cure, Effect)>,
     /// The mechanisms in the first failing runs, each with the seeds of its runs.
     pub mechanisms: Vec<(&'static str, Vec<u64>)>,
 }
@@ -49,7 +50,7 @@ impl Diagnosis {
         examiner: &Examiner<'_>,
         (violation, explanation): (&FirstViolation, &Explanation),
         replay: Option<&Replay>,
-        cure: Option<Cure>,
+        cure: Option<(Cure, Effect)>,
         runs: impl Iterator<Item = (u64, Option<&'static str>)>,
     ) -> Diagnosis {
         let needed = replay.and_then(|replay| replay.fault_events(examiner, explanation));

@@ -2,9 +2,9 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{assignments, numbered_list, wrap_with_label};
+use super::{effect_to_json, fix_line, numbered_list, wrap_with_label};
 use crate::measure::humanize::pluralize;
-use crate::search::diagnosis::{Cure, Diagnosis};
+use crate::search::diagnosis::Diagnosis;
 
 const INDENT: &str = "            ";
 
@@ -18,19 +18,13 @@ pub(super) fn lines(diagnosis: &Diagnosis, failing_runs: usize) -> Vec<String> {
         lines.extend(wrap_with_label("    ! ", UNCONFIRMED_STEPS));
     }
     lines.extend(wrap_with_label("    cause   ", &diagnosis.cause.text));
-    lines.extend(diagnosis.cure.iter().flat_map(|cure| wrap_with_label(INDENT, &cure_text(cure))));
+    if let Some((cure, effect)) = &diagnosis.cure {
+        lines.extend(wrap_with_label(INDENT, &fix_line(&cure.overrides, effect)));
+    }
     if diagnosis.mechanisms.len() > 1 {
         lines.extend(wrap_with_label("    causes  ", &mechanisms_text(diagnosis, failing_runs)));
     }
     lines
-}
-
-fn cure_text(Cure { overrides, remaining }: &Cure) -> String {
-    let others = match remaining {
-        0 => String::new(),
-        _ => format!("; the seed then still has {}", pluralize(*remaining, "other violation")),
-    };
-    format!("fixed by{}{others}", assignments(overrides))
 }
 
 fn mechanisms_text(diagnosis: &Diagnosis, failing_runs: usize) -> String {
@@ -44,13 +38,16 @@ fn mechanisms_text(diagnosis: &Diagnosis, failing_runs: usize) -> String {
 }
 
 pub(super) fn to_json(diagnosis: &Diagnosis) -> Json {
-    let set = |cure: &Cure| Json::from_iter(cure.overrides.iter().cloned());
+    let fix = diagnosis.cure.as_ref().map(|(cure, effect)| {
+        let set = Json::from_iter(cure.overrides.iter().cloned());
+        json!({ "set": set, "remaining": cure.remaining, "effect": effect_to_json(effect) })
+    });
     let mechanisms = diagnosis.mechanisms.iter().map(|(name, seeds)| json!({ "mechanism": name, "seeds": seeds }));
     json!({
         "events": diagnosis.steps,
         "has_all_faults": diagnosis.has_all_faults,
         "cause": diagnosis.cause.text,
-        "fix": diagnosis.cure.as_ref().map(|cure| json!({ "set": set(cure), "remaining": cure.remaining })),
+        "fix": fix,
         "mechanisms": Vec::from_iter(mechanisms),
     })
 }

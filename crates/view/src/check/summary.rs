@@ -384,6 +384,6 @@ fn describe_frequency(harm: &CheckHarm) -> String {
 }
 
 fn cause_lines(harm: &CheckHarm) -> Vec<String> {
-    let fix = harm.fix.iter().flat_map(|fix| wrap_with_label("            ", &fix_line(fix)));
+    let fix = harm.fix.iter().flat_map(|fix| wrap_with_label("            ", &fix_line(&fix.overrides, &fix.effect)));
     wrap_with_label("    cause   ", &harm.cause).into_iter().chain(fix).collect()
 }

@@ -1,0 +1,46 @@
+//! Formats a fix with its effect and its price.
+
+use serde_json::{Value as Json, json};
+
+use crate::measure::humanize::pluralize;
+use crate::results::command::assignments;
+use crate::search::check::{AffectedRuns, Effect, Overrides, Problem};
+use crate::trace::explain::join_with_and;
+
+/// Formats a fix, as in `fixed by --set r=2 (12 → 0 of 20 runs); but failed operations in 9 runs instead of 4`.
+pub(super) fn fix_line(overrides: &Overrides, effect: &Effect) -> String {
+    let AffectedRuns { before, after } = effect.affected;
+    let verb = if after == 0 { "fixed" } else { "partly fixed" };
+    let runs = pluralize(effect.seeds.clone().count(), "run");
+    let line = format!("{verb} by{} ({before} → {after} of {runs})", assignments(overrides));
+
+    let mut prices = Vec::new();
+    if !effect.lost_guarantees.is_empty() {
+        let names = effect.lost_guarantees.iter().map(|property| property.name().to_string());
+        prices.push(format!("gives up {}", join_with_and(names.collect())));
+    }
+    for (problem, AffectedRuns { before, after }) in &effect.worsened {
+        prices.push(match problem {
+            Problem::Violation(property) => format!("adds violations of {} ({before} → {after})", property.name()),
+            Problem::Harm(kind) => format!("adds {} ({before} → {after})", kind.words()),
+        });
+    }
+    if prices.is_empty() { line } else { format!("{line}, but it {}", prices.join(", ")) }
+}
+
+pub(super) fn effect_to_json(effect: &Effect) -> Json {
+    let worsened = effect.worsened.iter().map(|(problem, runs)| {
+        let name = match problem {
+            Problem::Violation(property) => property.name(),
+            Problem::Harm(kind) => kind.key(),
+        };
+        (name, json!({ "before": runs.before, "after": runs.after }))
+    });
+    json!({
+        "seeds": { "first": effect.seeds.start(), "last": effect.seeds.end() },
+        "before": effect.affected.before,
+        "after": effect.affected.after,
+        "worsened": Json::from_iter(worsened),
+        "lost_guarantees": Json::from_iter(effect.lost_guarantees.iter().map(|property| property.name())),
+    })
+}

@@ -77,6 +77,8 @@ pub struct SourceMap {
     /// The `clients` and `chaos` sections of the nearest base file that has clients. Each is a path and its JSON text,
     /// as for `--set`.
     pub workload: Vec<(String, String)>,
+    /// The client groups in the base of a regression test.
+    pub(super) tested_groups: Vec<String>,
     /// Warnings from merging the files.
     pub(super) notices: Vec<String>,
 }

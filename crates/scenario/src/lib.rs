@@ -229,8 +229,10 @@ impl<'a> Draft<'a> {
                     .comma_overrides
                     .push((shorthand::normalize::normalize_path(&field, &draft.schema), value.clone()));
             }
-            if let Err(message) = apply_override(&mut draft.tree, &field, node, source, &draft.schema) {
-                cx.error_at(path.clone(), &origin, message);
+            for target in extends::regression::overrides::target_paths(&draft.tree, &field, source) {
+                if let Err(message) = apply_override(&mut draft.tree, &target, node.clone(), source, &draft.schema) {
+                    cx.error_at(path.clone(), &origin, message);
+                }
             }
             if path.split('.').next() != Some("show") {
                 draft.overrides.user_supplied.push((path.clone(), value.clone()));

@@ -127,3 +127,16 @@ fn only_counterexamples_that_fail_check_become_tests() {
     assert_eq!(entries(folder.join("tests")), [folder.join("tests/weak-stale-reads.json")]);
     folder.assert_exit("check weak.json --test", 2, &["--exhaustive"]);
 }
+
+/// The reads have R = 2 of 3, so they overlap the batch writes at W = 2, but not at W = 1.
+#[test]
+#[ignore = "slow"]
+fn override_of_a_base_group_applies_to_the_test() {
+    let folder = copy_fixtures(&["check/stories"]);
+    folder.run_ok("shrink batch-w1.json --chaos --seed 1 --test -o test.json");
+    folder.run_expecting("run test.json -o before", 1);
+    folder.run_expecting("run test.json --set clients.app.w=quorum -o other", 1);
+    folder.run_ok("run test.json --set clients.batch.w=quorum -o after");
+    folder.run_ok("replay after");
+    folder.run_expecting("run test.json --set clients.batsh.w=quorum -o misspelt", 2);
+}

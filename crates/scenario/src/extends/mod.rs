@@ -306,6 +306,7 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, SourceMap), Err
                 errors
             })?;
             bases.notices.extend(notices);
+            bases.tested_groups.extend(regression::groups::names(&base));
             layer_locations = LocationTree::new(&layer, &layer.origin, file);
             keep_system_under_test((&mut base, &mut locations), &layer, &shapes);
         }

@@ -16,7 +16,7 @@ use crate::spec::{ClientGroup, Update};
 use crate::syntax::json::{Node, Origin, Value};
 
 /// The fields that each kind of scripted operation inherits from a group.
-const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
+pub(super) const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
     ("get", &["n", "r", "quorum", "timeout"]),
     ("put", &["n", "w", "quorum", "timeout", "context"]),
     ("delete", &["n", "w", "quorum", "timeout", "context"]),
@@ -24,7 +24,7 @@ const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
 ];
 
 /// The fields that a client group of the test inherits. All other fields describe its load.
-const GROUP_FIELDS: &[&str] = &[
+pub(super) const GROUP_FIELDS: &[&str] = &[
     "n",
     "r",
     "w",
@@ -75,6 +75,11 @@ fn decode_base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
         groups.push(BaseGroup { name: group.name.0.clone(), spec: group, raw: raw.clone(), canonical });
     }
     Some(groups)
+}
+
+/// Returns the names of the client groups in `base`.
+pub(crate) fn names(base: &Node) -> Vec<String> {
+    decode_base_groups(&normalize_base(base)).into_iter().flatten().map(|group| group.name).collect()
 }
 
 /// Removes from `test` the settings that its clients can inherit from `base`, and records each client's group.

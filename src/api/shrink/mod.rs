@@ -97,6 +97,8 @@ pub struct Counterexample {
     store_file: Option<Json>,
     /// Why the result may have another cause than the original violation.
     doubt: Option<String>,
+    /// Whether this is a test that no change of the clients' merge can make pass.
+    has_literal_merges: bool,
 }
 
 /// The size of a scenario.
@@ -242,7 +244,18 @@ impl Scenario {
         let store_file = self.with_store(selection.setting(), &result.spec);
         let doubt = isolated.and_then(|isolated| self.doubt_about_cause(&isolated, &result.spec));
         let is_test = options.as_test;
-        Ok((Counterexample { result, is_test, is_interrupted, extension, has_base, store_file, doubt }, prepared))
+        let has_literal_merges = is_test && shrink::regression::has_literal_merges(&start, &result.spec);
+        let counterexample = Counterexample {
+            result,
+            is_test,
+            is_interrupted,
+            extension,
+            has_base,
+            store_file,
+            doubt,
+            has_literal_merges,
+        };
+        Ok((counterexample, prepared))
     }
 
     fn violation_to_shrink(&self, spec: &Spec, options: &ShrinkOptions) -> Result<(shrink::Target, Spec), Error> {
@@ -368,6 +381,9 @@ impl Counterexample {
         }
         if let Some(doubt) = self.doubt.as_ref().filter(|_| !self.is_interrupted) {
             text += &format!("the cause may have changed: {doubt}\n");
+        }
+        if self.has_literal_merges {
+            text += "the test puts values that the clients had already merged, so no other `merge` can make it pass\n";
         }
         if self.has_base
             && let Some(caveat) = test_caveats(self.extension.as_ref())

@@ -70,7 +70,7 @@ fn advice_for_write_all_and_for_retries_meets_the_rule() {
 }
 
 #[test]
-#[ignore = "slow: a search"]
+#[ignore = "slow"]
 fn each_fix_of_a_drawn_failure_meets_the_rule() {
     const COMMAND: &str = "check a.json --seeds 20";
     let wanted = search_size(10, 100);

@@ -140,3 +140,24 @@ fn override_of_a_base_group_applies_to_the_test() {
     folder.run_ok("replay after");
     folder.run_expecting("run test.json --set clients.batsh.w=quorum -o misspelt", 2);
 }
+
+#[test]
+#[ignore = "slow"]
+fn test_of_returning_items_passes_with_an_observed_remove_set() {
+    let folder = copy_fixtures(&["check/stories"]);
+    folder.run_ok("shrink union-cart.json --chaos --seed 2 --budget 150 --test -o test.json");
+    folder.run_ok("run test.json --set clients.app.data.set.merge=or_set --force");
+    let merges = (r#""data": "set""#, r#""data": { "set": { "merge": "or_set" } }"#);
+    assert_fails_only_with_bug(&folder, "test.json", "union-cart.json", merges);
+}
+
+/// The only returning item of this seed needs a get and a put through different nodes.
+#[test]
+#[ignore = "slow"]
+fn test_of_returning_items_passes_with_the_fix_or_says_that_it_cannot() {
+    let folder = copy_fixtures(&["check/stories"]);
+    let output = folder.run_expecting("shrink union-cart.json --chaos --seed 1 --test -o test.json", 0);
+    let base = folder.read("union-cart.json").replace(r#""set""#, r#"{ "set": { "merge": "or_set" } }"#);
+    folder.write("union-cart.json", base);
+    assert_ne!(folder.run("run test.json").status.success(), output.contains("`merge`"), "{output}");
+}

@@ -30,6 +30,7 @@ use dynamo_sim_core::check::Verdict as Judged;
 use dynamo_sim_core::check::expectation::{Expectation, Subject};
 use dynamo_sim_core::check::properties::Property;
 use record::Recorder;
+use requests::SetWrites;
 
 pub use case::{Case, Target};
 pub use search::{Judge, Verdict};
@@ -97,6 +98,10 @@ pub fn shrink(
         passes::shorten_settle(&mut search);
     }
     convert_faults_to_steps(&mut search, case);
+    if must_keep_merges(case, start) {
+        // Updates change the timing of their puts, which the only violation of a shortened run rarely survives.
+        convert_clients_to_steps(&mut search, case);
+    }
     passes::shorten_run(&mut search);
     convert_clients_to_steps(&mut search, case);
     let mut is_smallest = false;
@@ -204,6 +209,10 @@ fn convert_faults_to_steps(search: &mut Search<'_>, case: &Case<'_>) {
     search.take(faults::merge_restarts_into_crashes(&search.best));
 }
 
+fn must_keep_merges(case: &Case<'_>, spec: &Spec) -> bool {
+    case.is_regression_test && regression::concerns_merges(spec)
+}
+
 /// Converts the requests of client groups into script steps. If there are too many, shrinks the run first.
 fn convert_clients_to_steps(search: &mut Search<'_>, case: &Case<'_>) {
     passes::simplify_clients(search);
@@ -211,7 +220,10 @@ fn convert_clients_to_steps(search: &mut Search<'_>, case: &Case<'_>) {
         let Some(candidate) = case.prepare(&search.best) else { return };
         let Some((recorder, _)) = case.record_requests(&candidate) else { return };
         if recorder.requests.len() <= MAX_SCRIPTED_REQUESTS {
-            search.take(requests::without_clients(&search.best, &candidate.built, &recorder));
+            let best = search.best.clone();
+            let script = |writes| requests::with_scripted_requests(&best, &candidate.built, &recorder, &[], writes);
+            let merged = if must_keep_merges(case, &best) { script(SetWrites::Merged) } else { None };
+            search.take_first([merged, script(SetWrites::Literal)]);
             return;
         }
         let previous = search.best.clone();

@@ -300,7 +300,7 @@ pub(super) fn simplify_steps(search: &mut Search<'_>, case: &Case<'_>) {
         ["", "script", _, name] => ["draws", "picks", "repeat", "plus", "expect"].contains(&name),
         ["", "script", _, "expect", _] => false,
         // A regression test's clients must behave like the user's, or it could still fail after the fix.
-        ["", "script", _, _, "context" | "timeout"] if case.is_regression_test => false,
+        ["", "script", _, _, "context" | "timeout" | "merge"] if case.is_regression_test => false,
         ["", "script", _, _, name] => {
             let needed = ["key", "value", "via", "node", "nodes", "between", "from", "to", "by", "with", "task"];
             !needed.contains(&name) && !LEVEL_FIELDS.contains(&name)

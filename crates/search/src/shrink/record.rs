@@ -35,6 +35,8 @@ pub struct Request {
     pub value: Option<Value>,
     /// Whether this is a get whose merge of the siblings dropped some of their items.
     pub drops_items: bool,
+    /// The items of a set after the client has merged the siblings that this get returned.
+    pub merged_items: Vec<u32>,
 }
 
 impl Request {
@@ -123,6 +125,7 @@ impl Observer for Recorder {
                     ways: [None, None],
                     value: None,
                     drops_items: false,
+                    merged_items: Vec::new(),
                 });
             }
             Observation::Sent { header, message, fate, .. }
@@ -151,6 +154,7 @@ impl Observer for Recorder {
                 let drops_items = items.any(|item| !merged.has_item(item));
                 if let Some(request) = self.request_mut(*op) {
                     request.drops_items = drops_items;
+                    request.merged_items = merged.items();
                 }
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {

@@ -1,13 +1,15 @@
 //! Turns a counterexample into a regression test, which fails until the cluster is fixed.
 
 use super::case::{Case, Target};
+use super::requests::original_group_name;
 use super::search::Verdict;
 use super::{ShrinkResult, truncate_to_line};
-use crate::campaign::harms::ruled_out_by;
+use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::scenario::spec::*;
 use crate::workload::config::ContextRule;
+use dynamo_sim_core::check::Property;
 
 /// The time reserved for the control operations before the first step of the counterexample.
 const CONTROL_DURATION: Span = Span::from_secs(1);
@@ -30,6 +32,26 @@ pub(super) fn build_test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult
     let with_control =
         with_control_operations(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
     Spec { about, expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
+}
+
+/// Returns whether the scenario's only expectation concerns the items of sets or counters, which depend on merges.
+pub(super) fn concerns_merges(spec: &Spec) -> bool {
+    let Some(expectation) = spec.expect.first() else { return false };
+    let metric = expectation.metric.as_deref().and_then(Metric::from_path);
+    let harm = metric.and_then(|metric| CheckHarmKind::from_metric(&metric));
+    matches!(harm, Some(CheckHarmKind::ReturningDeletes | CheckHarmKind::LostItems))
+        || expectation.property.as_deref() == Some(Property::MergesKeepItems.name())
+}
+
+/// Returns whether `test` concerns merges, but has puts of the values that a group of `original` had merged.
+pub fn has_literal_merges(original: &Spec, test: &Spec) -> bool {
+    let is_merging_client = |client: &Name| {
+        let name = original_group_name(original, &client.0);
+        let mut groups = original.clients.iter().filter(|group| Some(&group.name.0) == name.as_ref());
+        groups.any(|group| group.updates() && matches!(group.data, Data::Set(_) | Data::Counter(_)))
+    };
+    let mut puts = test.script.iter().filter(|step| matches!(step.action, Action::Put(_)));
+    concerns_merges(test) && puts.any(|put| put.client.as_ref().is_some_and(is_merging_client))
 }
 
 /// Prepends control operations, which exercise each kind of operation on another key before any fault.

@@ -25,10 +25,19 @@ use crate::version::{Scheme, Value};
 use crate::workload::OpKind;
 use crate::workload::config::{Data, Routing};
 
+/// How a script writes the updates of sets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SetWrites {
+    /// As a get, and a put of the value that was written. Each keeps its node, but no merge is left to fix.
+    Literal,
+    /// As an update, which merges what it reads, and sends both requests to one node.
+    Merged,
+}
+
 /// Replaces the client groups with one script step for each request of this run. Returns `None` if a group coordinates
 /// its own requests or chooses levels, which a scripted client cannot do.
 pub fn without_clients(spec: &Spec, built: &BuiltRun, recorder: &Recorder) -> Option<Spec> {
-    with_scripted_requests(spec, built, recorder, &[])
+    with_scripted_requests(spec, built, recorder, &[], SetWrites::Literal)
 }
 
 /// Like [`without_clients`], but also adds `groups`, each of which takes the place of a session in faults.
@@ -37,6 +46,7 @@ pub(super) fn with_scripted_requests(
     built: &BuiltRun,
     recorder: &Recorder,
     groups: &[(SessionId, ClientGroup)],
+    set_writes: SetWrites,
 ) -> Option<Spec> {
     let config = &built.config;
     if config.groups.iter().any(|group| matches!(group.routing, Routing::ClientDriven { .. }) || group.levels.is_some())
@@ -52,6 +62,7 @@ pub(super) fn with_scripted_requests(
         used_names: taken,
         first_requests: pair_requests(recorder),
         recorder,
+        set_writes,
     };
     let mut scripted = Spec { clients: groups.iter().map(|(_, group)| group.clone()).collect(), ..spec.clone() };
     recorder.pin_draws(&mut scripted);
@@ -148,6 +159,7 @@ struct StepBuilder<'a> {
     used_names: BTreeSet<Name>,
     first_requests: BTreeMap<OpId, &'a Request>,
     recorder: &'a Recorder,
+    set_writes: SetWrites,
 }
 
 impl StepBuilder<'_> {
@@ -184,7 +196,31 @@ impl StepBuilder<'_> {
         let has_put = || self.first_requests.contains_key(&OpId::of_session(get.session, get.op.number() + 1));
         let has_timestamps = self.config.node.versioning.scheme == Scheme::LastWriteWins;
         get.drops_items && self.groups[get.group.index()].merge_policy.is_some()
-            || has_timestamps && get.kind == OpKind::Get && !get.is_second() && has_put()
+            || (has_timestamps || self.keeps_merge(get)) && get.kind == OpKind::Get && !get.is_second() && has_put()
+    }
+
+    fn keeps_merge(&self, get: &Request) -> bool {
+        self.set_writes == SetWrites::Merged && matches!(self.config.groups[get.group.index()].data, Data::Set(_))
+    }
+
+    /// Returns the items that the update of `get` adds, and those that it removes.
+    fn changed_items(&self, get: &Request) -> [Option<ItemValue>; 2] {
+        let new_item = [Some(OneOrMany::One(self.step_name(get).0)), None];
+        if !self.keeps_merge(get) {
+            return new_item;
+        }
+        let put_id = OpId::of_session(get.session, get.op.number() + 1);
+        let put = self.recorder.requests.iter().find(|request| request.op == put_id);
+        let Some(written) = put.and_then(|put| put.value.as_ref()).map(Value::items) else { return new_item };
+        let difference = |items: &[u32], others: &[u32]| {
+            let items = items.iter().filter(|item| !others.contains(item));
+            let names = Vec::from_iter(items.map(|item| item_name(self.config, *item)));
+            if names.is_empty() { None } else { Some(OneOrMany::Many(names)) }
+        };
+        match [difference(&written, &get.merged_items), difference(&get.merged_items, &written)] {
+            [None, None] => new_item,
+            changes => changes,
+        }
     }
 
     /// Returns the name of a request's step.
@@ -205,9 +241,8 @@ impl StepBuilder<'_> {
         };
         match (request.kind, &request.value) {
             _ if self.is_update(request) => {
-                let add = Some(OneOrMany::One(self.step_name(request).0));
-                let remove = None;
-                let merge = None;
+                let [add, remove] = self.changed_items(request);
+                let merge = self.groups[request.group.index()].scripted_merge().filter(|_| self.keeps_merge(request));
                 let merge_policy = self.groups[request.group.index()].merge_policy.clone();
                 Action::Update(Update {
                     key,
@@ -296,14 +331,17 @@ fn is_located_in(built: &BuiltRun, session: SessionId, location: &Select) -> boo
     }
 }
 
+fn item_name(config: &RunConfig, item: u32) -> String {
+    config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("i{item}"))
+}
+
 /// Converts a stored value into its script representation.
 fn to_script_value(config: &RunConfig, value: &Value) -> ItemValue {
-    let item = |item: &u32| config.texts.get(*item as usize).cloned().unwrap_or_else(|| format!("i{item}"));
     match value {
         Value::Tombstone => OneOrMany::One("deleted".into()),
         Value::Blob(number) => OneOrMany::One(format!("v{number}")),
         Value::Text(text) => OneOrMany::One(config.texts[*text as usize].clone()),
-        Value::Set(_) => OneOrMany::Many(value.items().iter().map(item).collect()),
+        Value::Set(_) => OneOrMany::Many(value.items().iter().map(|item| item_name(config, *item)).collect()),
         Value::Counter(_) => OneOrMany::One(value.total().to_string()),
     }
 }

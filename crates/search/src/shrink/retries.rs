@@ -3,7 +3,7 @@
 
 use super::nodes::key_mut;
 use super::record::{Recorder, Request};
-use super::requests::{session_region, with_scripted_requests};
+use super::requests::{SetWrites, session_region, with_scripted_requests};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
 use crate::scenario::build::BuiltRun;
@@ -36,7 +36,8 @@ pub(crate) fn with_retrying_groups(
         groups.push((requests[0].session, retrying_group(original, number, built, recorder, requests)?));
     }
     let others = recorder.select(|request| retried.iter().flatten().all(|other| other.op != request.op));
-    let mut spec = with_scripted_requests(spec, built, &others, &groups).filter(|_| !groups.is_empty())?;
+    let mut spec =
+        with_scripted_requests(spec, built, &others, &groups, SetWrites::Literal).filter(|_| !groups.is_empty())?;
 
     let key = &built.config.keys.name(key);
     let new_key = RENAMED_KEY.to_string();

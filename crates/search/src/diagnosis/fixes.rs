@@ -10,7 +10,7 @@ use crate::check::candidates::{
     no_retries,
 };
 use crate::scenario::spec::Spec;
-use crate::trace::explain::{EQUAL_TIMESTAMPS, OWNERS_CHANGED, REPEATED_WRITE};
+use crate::trace::explain::Mechanism;
 use dynamo_sim_core::check::Property;
 
 /// The number of control runs, which repeat a script with other random delays.
@@ -89,11 +89,11 @@ impl Examiner<'_> {
 }
 
 /// Returns the change that is aimed at a mechanism. It is empty if there is none.
-fn direct_fix(mechanism: &str, spec: &Spec) -> Overrides {
+fn direct_fix(mechanism: Mechanism, spec: &Spec) -> Overrides {
     match mechanism {
-        EQUAL_TIMESTAMPS => finer_timestamps(spec),
-        REPEATED_WRITE => no_retries(spec),
-        OWNERS_CHANGED => joins_with_data(spec),
+        Mechanism::EqualTimestamps => finer_timestamps(spec),
+        Mechanism::RepeatedWrite => no_retries(spec),
+        Mechanism::OwnersChanged => joins_with_data(spec),
         _ => Vec::new(),
     }
 }

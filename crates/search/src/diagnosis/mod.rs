@@ -7,14 +7,16 @@
 mod fixes;
 mod reduction;
 mod replay;
+mod script_events;
 
 use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_while;
 use crate::check::Effect;
-use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::{FaultResult, MembershipChangeResult, RunOutcome};
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::observation::Observer;
+use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
@@ -22,14 +24,12 @@ use crate::protocol::coverage::Coverage;
 use crate::scenario::source::Source;
 use crate::scenario::spec::{Expectation, Must, Spec};
 use crate::shrink::case::{Candidate, observe, parse_candidate};
-use crate::shrink::record::Recorder;
-use crate::trace::explain::{Cause, Explanation, TimedClause, UNKNOWN_MECHANISM, WriteTracker};
+use crate::trace::explain::{Cause, Explanation, Mechanism, WriteTracker};
 use dynamo_sim_core::check::{Property, PropertyResult};
 pub use fixes::Cure;
 use reduction::Reduction;
 pub use replay::Replay;
-
-const FAULT_BEGINS: &str = "a fault begins";
+use script_events::{ScriptEvent, StepLog};
 
 /// What a check reports about its first violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,7 +41,7 @@ pub struct Diagnosis {
     pub cause: Cause,
     pub cure: Option<(Cure, Effect)>,
     /// The mechanisms in the first failing runs, each with the seeds of its runs.
-    pub mechanisms: Vec<(&'static str, Vec<u64>)>,
+    pub mechanisms: Vec<(Mechanism, Vec<u64>)>,
 }
 
 impl Diagnosis {
@@ -51,29 +51,29 @@ impl Diagnosis {
         (violation, explanation): (&FirstViolation, &Explanation),
         replay: Option<&Replay>,
         cure: Option<(Cure, Effect)>,
-        runs: impl Iterator<Item = (u64, Option<&'static str>)>,
+        runs: impl Iterator<Item = (u64, Option<Mechanism>)>,
     ) -> Diagnosis {
-        let needed = replay.and_then(|replay| replay.fault_events(examiner, explanation));
+        let needed = replay.and_then(|replay| replay.events(examiner));
         let has_all_faults = needed.is_some() || !violation.has_faults;
-        let mut events = needed.unwrap_or_default();
+        let mut faults = needed.unwrap_or_default();
         if !replay.is_some_and(|replay| replay.has_same_events && has_all_faults) {
-            // The script may end before a fault does, and then gives it another length.
-            let start = |(time, fault): &TimedClause| (*time, fault.split(" (for ").next().map(str::to_owned));
-            events.retain(|event| violation.concurrent_faults.iter().all(|other| start(other) != start(event)));
-            events.extend(violation.concurrent_faults.iter().cloned());
+            faults.retain(|fault| !violation.concurrent_faults.iter().any(|other| other.is_same(fault)));
+            faults.extend(violation.concurrent_faults.iter().cloned());
         }
-        for (since, skew) in &explanation.skews {
-            if !events.iter().any(|(time, fault)| time == since && fault.contains(skew)) {
-                events.push((*since, format!("{FAULT_BEGINS}: {skew}")));
+        for skew in &violation.skews {
+            if !faults.iter().any(|fault| fault.is_same(skew)) {
+                faults.push(skew.clone());
             }
         }
+        let untold = faults.iter().filter(|fault| !is_told(fault, explanation));
+        let mut events = Vec::from_iter(untold.map(ScriptEvent::clause));
         events.extend(explanation.events.iter().cloned());
         events.sort_by_key(|(time, _)| *time);
         let steps = events.iter().map(|(time, clause)| format!("At {} {clause}.", timestamp(*time))).collect();
 
-        let mut mechanisms: Vec<(&str, Vec<u64>)> = Vec::new();
+        let mut mechanisms: Vec<(Mechanism, Vec<u64>)> = Vec::new();
         for (seed, mechanism) in runs {
-            let mechanism = mechanism.unwrap_or(UNKNOWN_MECHANISM);
+            let mechanism = mechanism.unwrap_or(Mechanism::UNKNOWN);
             match mechanisms.iter_mut().find(|(known, _)| *known == mechanism) {
                 Some((_, seeds)) => seeds.push(seed),
                 None => mechanisms.push((mechanism, vec![seed])),
@@ -92,9 +92,11 @@ pub struct FirstViolation {
     /// `None` if the violation was found in the final state.
     pub at: Option<SimTime>,
     pub explanation: Option<Explanation>,
-    /// The faults that were active in the periods that the explanation tells, and earlier membership changes.
-    concurrent_faults: Vec<TimedClause>,
-    /// Whether the run has any fault or membership change.
+    /// The faults that were active in the periods that the explanation tells, and earlier administrative steps.
+    concurrent_faults: Vec<ScriptEvent>,
+    /// The clock skews that are part of the cause.
+    skews: Vec<ScriptEvent>,
+    /// Whether the run has any fault or administrative step.
     has_faults: bool,
     coverage: Option<Coverage>,
 }
@@ -119,7 +121,9 @@ impl Examiner<'_> {
             ..Checks::default()
         });
         let mut tracker = key.map(|key| WriteTracker::new(config, Some(key)));
-        let observers = tracker.iter_mut().map(|tracker| tracker as _).collect();
+        let mut log = StepLog::default();
+        let mut observers: Vec<&mut dyn Observer> = vec![&mut log];
+        observers.extend(tracker.iter_mut().map(|tracker| tracker as &mut dyn Observer));
         let run = simulate_while(config, 0, &checks, false, observers, &mut |_| !(self.is_stopped)())?;
         let PropertyResult::Violated { violations: count, .. } = *run.findings.get(&self.property)? else {
             return None;
@@ -130,20 +134,25 @@ impl Examiner<'_> {
             return self.examine(config, found_key);
         }
         let explanation = tracker.and_then(|tracker| tracker.explain(self.property, &run));
-        let concurrent_faults = explanation.iter().flat_map(|told| concurrent_faults(config, &run.end, told)).collect();
+        let mut events = log.events(config, &run.end);
+        let has_faults = !events.is_empty();
+        events.retain(|event| explanation.as_ref().is_some_and(|explanation| is_concurrent(event, explanation)));
+        let skews = explanation.iter().flat_map(|explanation| &explanation.cause.skews);
+        let skews = skews.map(|skew| ScriptEvent::new(config, skew.step, skew.since, None)).collect();
         Some(FirstViolation {
             count,
             key: found_key,
             at: site.at,
             explanation,
-            concurrent_faults,
-            has_faults: !run.end.faults.is_empty() || !run.end.moves.is_empty(),
+            concurrent_faults: events,
+            skews,
+            has_faults,
             coverage: run.coverage,
         })
     }
 
     /// Returns whether the first violation in a run comes about by `mechanism`. `end` is that run's result.
-    pub fn has_mechanism(&self, config: &RunConfig, end: &RunOutcome, mechanism: &str) -> bool {
+    pub fn has_mechanism(&self, config: &RunConfig, end: &RunOutcome, mechanism: Mechanism) -> bool {
         let key = end.violations.get(self.property.name()).and_then(|site| site.keys.first().copied());
         let explanation = self.examine(config, key).and_then(|violation| violation.explanation);
         explanation.is_some_and(|explanation| explanation.cause.mechanism == mechanism)
@@ -158,8 +167,8 @@ impl Examiner<'_> {
         Some(self.prepare(&scenario.to_string())?.built.config)
     }
 
-    fn observe(&self, config: &RunConfig, recorder: &mut Recorder) -> Option<RunOutcome> {
-        observe(config, &mut [recorder], self.is_stopped)
+    fn observe(&self, config: &RunConfig, observer: &mut dyn Observer) -> Option<RunOutcome> {
+        observe(config, &mut [observer], self.is_stopped)
     }
 
     /// Examines a script. Its last request is usually for the key of its violation.
@@ -182,14 +191,18 @@ impl Examiner<'_> {
     }
 }
 
-fn concurrent_faults(config: &RunConfig, end: &RunOutcome, explanation: &Explanation) -> Vec<TimedClause> {
-    let is_concurrent = |fault: &&FaultResult| {
-        explanation.told.periods().any(|(from, to)| fault.from <= to && fault.to.is_none_or(|end| end >= from))
-    };
-    let faults = Vec::from_iter(end.faults.iter().filter(is_concurrent).cloned());
-    let is_earlier = |change: &&MembershipChangeResult| explanation.told.periods().any(|(_, to)| change.from <= to);
-    let moves = Vec::from_iter(end.moves.iter().filter(is_earlier).cloned());
-    replay::describe_faults(config, (&faults, &moves), explanation)
+fn is_concurrent(event: &ScriptEvent, explanation: &Explanation) -> bool {
+    explanation.told.periods().any(|(from, to)| event.from <= to && event.to.is_none_or(|end| end >= from))
+}
+
+/// Returns whether the explanation has a step of its own for each node that `event` crashes or wipes.
+fn is_told(event: &ScriptEvent, explanation: &Explanation) -> bool {
+    match &event.action {
+        Action::Fault(Fault::Crash { nodes, .. } | Fault::Wipe { nodes, .. }) => {
+            nodes.iter().all(|node| explanation.told.faults.contains(&(event.from, *node)))
+        }
+        _ => false,
+    }
 }
 
 fn is_same(violation: Option<&FirstViolation>, original: &Explanation) -> bool {

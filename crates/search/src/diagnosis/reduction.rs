@@ -198,8 +198,9 @@ impl Reduction<'_> {
         for (index, step) in base.script.iter().enumerate() {
             let period = SimTime(timeline.start(index).earliest)..=SimTime(timeline.latest_end(index));
             if !is_told(self.explanation, step, &period, names) {
-                // A change of the membership lasts.
-                let is_change = matches!(step.action, spec::Action::Join(_) | spec::Action::Leave(_));
+                // A change of the owners lasts.
+                let is_change =
+                    matches!(step.action, spec::Action::Join(_) | spec::Action::Leave(_) | spec::Action::Replicate(_));
                 let distance = self.distance(&if is_change { *period.start()..=SimTime::MAX } else { period.clone() });
                 steps.push(TimedStep { index, start: *period.start(), distance });
             }

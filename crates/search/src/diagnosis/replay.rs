@@ -6,12 +6,11 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use super::{Examiner, FAULT_BEGINS, FirstViolation};
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::{FaultResult, MembershipChangeResult};
+use super::script_events::{ScriptEvent, StepLog};
+use super::{Examiner, FirstViolation};
+use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize;
 use crate::scenario::build::failures::expand_failures;
 use crate::scenario::build::{build_run_config, key_position};
 use crate::scenario::rules;
@@ -19,8 +18,6 @@ use crate::scenario::spec::{Position, Spec};
 use crate::shrink::case::{Candidate, is_seen_on_the_way};
 use crate::shrink::record::Recorder;
 use crate::shrink::{faults, requests, retries, script};
-use crate::trace::explain::{Explanation, TimedClause};
-use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// A run with its faults as steps, and the requests that it made.
 #[derive(Clone)]
@@ -120,45 +117,20 @@ impl Replay {
         rules::is_valid(spec).then(|| build_run_config(spec, spec.seed.0, files).ok())?
     }
 
-    /// Describes the faults and membership changes of the script that `explanation` does not tell. Returns `None`
-    /// if it is not known which of them are needed.
-    pub(super) fn fault_events(&self, examiner: &Examiner<'_>, explanation: &Explanation) -> Option<Vec<TimedClause>> {
+    /// Returns every fault and administrative step of the script, or `None` if it is not known which are needed.
+    pub(super) fn events(&self, examiner: &Examiner<'_>) -> Option<Vec<ScriptEvent>> {
         if !self.is_reduced {
             return None;
         }
         // The groups stay, so that a fault names them as the user's file does.
         let mut spec = self.base();
-        if !spec.script.iter().any(|step| step.action.disturbs()) {
+        if spec.script.iter().all(|step| step.action.is_operation()) {
             return Some(Vec::new());
         }
         spec.clients.iter_mut().for_each(|group| group.operations.0 = Some(1));
         let config = self.build(&spec)?;
-        let end = examiner.observe(&config, &mut Recorder::default())?;
-        Some(describe_faults(&config, (&end.faults, &end.moves), explanation))
+        let mut log = StepLog::default();
+        let end = examiner.observe(&config, &mut log)?;
+        Some(log.events(&config, &end))
     }
-}
-
-/// Describes a run's faults and membership changes, except for the faults that `explanation` tells.
-pub(super) fn describe_faults(
-    config: &RunConfig,
-    (faults, moves): (&[FaultResult], &[MembershipChangeResult]),
-    explanation: &Explanation,
-) -> Vec<TimedClause> {
-    let is_told = |fault: &FaultResult| match &config.steps[fault.step as usize].action {
-        Action::Fault(Fault::Crash { nodes, .. } | Fault::Wipe { nodes, .. }) => {
-            nodes.iter().all(|node| explanation.told.faults.contains(&(fault.from, *node)))
-        }
-        _ => false,
-    };
-    let faults = faults.iter().filter(|fault| !is_told(fault)).map(|fault| (fault.step, fault.from, fault.to));
-    let moves = moves.iter().map(|change| (change.step, change.from, None));
-
-    let names = TraceFormatter { config };
-    let describe = |(step, from, to): (u32, SimTime, Option<SimTime>)| {
-        let action = &config.steps[step as usize].action;
-        let kind = if matches!(action, Action::Fault(_)) { FAULT_BEGINS } else { "the membership changes" };
-        let length = to.filter(|to| *to > from).map(|to| format!(" (for {})", humanize::span(to.since(from))));
-        (from, format!("{kind}: {}{}", names.action(action), length.unwrap_or_default()))
-    };
-    faults.chain(moves).map(describe).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::losses::mechanism_of_loss;
+use super::Mechanism;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
@@ -26,17 +26,17 @@ pub enum StaleReadCause {
 }
 
 impl StaleReadCause {
-    pub const fn mechanism(self) -> &'static str {
+    pub const fn mechanism(self) -> Mechanism {
         match self {
-            StaleReadCause::NoOverlap => "quorums that do not overlap",
-            StaleReadCause::StandIn => "a stand-in in a quorum",
-            StaleReadCause::OwnersChanged => super::OWNERS_CHANGED,
-            StaleReadCause::Unflushed => mechanism_of_loss(LossCause::Unflushed),
-            StaleReadCause::LostDisk => mechanism_of_loss(LossCause::DiskLoss),
-            StaleReadCause::Discarded => "a discarded copy",
-            StaleReadCause::Hidden => "a write that hides another",
-            StaleReadCause::NotAcknowledged => "a write that reached only some replicas",
-            StaleReadCause::LostOutsideOverlap => "a lost copy outside the write's quorum",
+            StaleReadCause::NoOverlap => Mechanism::NoOverlap,
+            StaleReadCause::StandIn => Mechanism::StandIn,
+            StaleReadCause::OwnersChanged => Mechanism::OwnersChanged,
+            StaleReadCause::Unflushed => Mechanism::Loss(LossCause::Unflushed),
+            StaleReadCause::LostDisk => Mechanism::Loss(LossCause::DiskLoss),
+            StaleReadCause::Discarded => Mechanism::DiscardedCopy,
+            StaleReadCause::Hidden => Mechanism::HiddenWrite,
+            StaleReadCause::NotAcknowledged => Mechanism::PartialWrite,
+            StaleReadCause::LostOutsideOverlap => Mechanism::LostOutsideOverlap,
         }
     }
 

@@ -2,12 +2,15 @@
 //! copy, and which replicas responded to the read.
 //!
 //! `tracker` observes the run, and the checker says which write is concerned. `causes` classifies missed writes,
-//! `losses` and `resurrections` explain those harms, `sentences` formats the text, and `told` lists its facts.
+//! and `losses` and `resurrections` explain those harms, as `steps`. `told` lists the facts in those steps, and
+//! `sentences` words them. No code reads the words.
 
 mod causes;
 mod losses;
+mod mechanism;
 mod resurrections;
 mod sentences;
+mod steps;
 mod told;
 mod tracker;
 
@@ -21,17 +24,14 @@ use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
 pub(crate) use causes::StaleReadCause;
+pub use mechanism::Mechanism;
 pub use sentences::join_with_and;
+use steps::{Change, Event, Finding, Mention, Step};
 pub(crate) use told::Told;
-pub use tracker::WriteTracker;
+pub use tracker::{ClockSkew, WriteTracker};
 use tracker::{ReplicaEvent, TrackedOp};
 
 pub const RENAMED_KEY: &str = "key1";
-
-pub const UNKNOWN_MECHANISM: &str = "an unknown cause";
-pub const EQUAL_TIMESTAMPS: &str = "equal timestamps";
-pub const OWNERS_CHANGED: &str = "a change of owners";
-pub const REPEATED_WRITE: &str = "a write that takes effect twice";
 
 /// The number of reads before a read that are searched for a newer value.
 const MAX_EARLIER_READS: usize = 64;
@@ -47,17 +47,22 @@ pub struct Explanation {
     /// When the write that was lost, missed or undone began and ended.
     pub write_span: (SimTime, SimTime),
     pub told: Told,
-    /// The clock skews that the cause names, with their start times.
-    pub skews: BTreeSet<(SimTime, String)>,
 }
 
 /// Why a violation happened.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cause {
-    /// A noun phrase that all violations of this kind share.
-    pub mechanism: &'static str,
+    pub mechanism: Mechanism,
     /// What happened in this run, as the end of a sentence that begins with "because".
     pub text: String,
+    /// The clock skews that are part of the cause.
+    pub skews: Vec<ClockSkew>,
+}
+
+impl Cause {
+    fn new(mechanism: Mechanism, text: String) -> Cause {
+        Cause { mechanism, text, skews: Vec::new() }
+    }
 }
 
 /// The time of an event and a clause that describes it.
@@ -122,15 +127,12 @@ impl WriteTracker<'_> {
         }
     }
 
-    fn explanation(&self, write: &TrackedOp, events: Vec<TimedClause>, cause: Cause) -> Explanation {
-        let skews = self.told_requests(&events).into_iter().flat_map(|request| &request.skews);
-        let skews = skews.map(|skew| (skew.since, self.describe_skew(skew)));
+    fn explanation(&self, write: &TrackedOp, steps: Vec<Step>, cause: Cause) -> Explanation {
         Explanation {
-            skews: skews.filter(|(_, skew)| cause.text.contains(skew)).collect(),
-            told: self.told(&events, &cause),
+            told: self.told(&steps, &cause),
             key: self.names.config.keys.name(write.key),
             write_span: (write.started_at, write.ended_at()),
-            events,
+            events: steps.iter().map(|step| (step.at, self.clause(step))).collect(),
             cause,
         }
     }
@@ -175,26 +177,24 @@ impl WriteTracker<'_> {
             if !holders.is_empty()
                 && let Some(node) = replicas.iter().find(|node| !holders.contains(node))
             {
-                let mut events = self.write_events(write);
+                let mut steps = self.write_steps(write);
                 let others = write.involved_nodes().filter(|other| other != node && !holders.contains(other));
-                events.extend([*node].into_iter().chain(others).map(|node| self.absence_event(write, node, time)));
+                steps.extend([*node].into_iter().chain(others).map(|node| self.absence_step(write, node, time)));
                 let name = self.node_name(*node);
-                events.push((
-                    time,
-                    format!("the run ends with the write on {}, but not on {name}", self.node_names(holders)),
-                ));
+                let event = Event::RunEnds { value: Mention::TheWrite, holders, lacking: Some(*node) };
+                steps.push(Step { at: time, event });
                 if let Some(winner) = self.displacer(write, *node, time).filter(|winner| winner.id != write.id) {
-                    events.extend(self.write_events(winner));
-                    return Some(self.explanation(write, events, self.describe_hiding(write, winner)));
+                    steps.extend(self.write_steps(winner));
+                    return Some(self.explanation(write, steps, self.describe_hiding(write, winner)));
                 }
                 let (mechanism, verb) = match self.loss_cause(write, *node, time) {
-                    Some(_) => ("a lost copy that nothing repairs", "lost"),
-                    None => ("a missed write that nothing repairs", "missed"),
+                    Some(_) => (Mechanism::UnrepairedLoss, "lost"),
+                    None => (Mechanism::UnrepairedMiss, "missed"),
                 };
                 let text = format!(
                     "{name} {verb} the write, and no hint, read repair or anti-entropy delivered it before the run ended"
                 );
-                return Some(self.explanation(write, events, Cause { mechanism, text }));
+                return Some(self.explanation(write, steps, Cause::new(mechanism, text)));
             }
         }
         None
@@ -247,18 +247,18 @@ impl WriteTracker<'_> {
         let (other, missed, seen) = self.reads().filter(overlaps).find_map(|other| {
             Some((other, self.find_unseen_write(read, other)?, self.find_unseen_write(other, read)?))
         })?;
-        let names = [self.distinct_subject(missed, seen), self.distinct_subject(seen, missed)];
-        let mut events = Vec::new();
+        let names = [Mention::Distinct(missed.id, seen.id), Mention::Distinct(seen.id, missed.id)];
+        let mut steps = Vec::new();
         for (read, write, [lacks, returns]) in [(read, missed, [0, 1]), (other, seen, [1, 0])] {
-            events.extend(self.write_events(write));
-            events.extend(self.absences_from_read((write, &names[lacks]), read));
-            events.push(self.read_event(read, &format!("returns {}, but not {}", names[returns], names[lacks])));
+            steps.extend(self.write_steps(write));
+            steps.extend(self.absences_from_read((write, names[lacks]), read));
+            steps.push(Step::of_read(read, Finding::ReturnsOnly { returned: names[returns], missed: names[lacks] }));
         }
         // A read may miss a write that is still in flight, so the other miss matters more.
         let (read, write) = if seen.succeeded_by(other.started_at) { (other, seen) } else { (read, missed) };
         let mut cause = self.describe_miss(read, write);
         cause.text += "; each of two reads returned a write that the other lacked, so neither can come first";
-        Some(self.explanation(write, events, cause))
+        Some(self.explanation(write, steps, cause))
     }
 
     /// Explains why `read` missed `write`, which the read `earlier` had returned.
@@ -268,16 +268,16 @@ impl WriteTracker<'_> {
         {
             return explanation;
         }
-        let mut events = self.write_events(write);
+        let mut steps = self.write_steps(write);
         if let Some((loser, winner)) = self.find_hiding(read, write) {
-            events.extend(self.successor_events(write, loser));
-            events.extend(self.write_events(winner));
-            events.extend(self.first_read_event(winner, loser, read).filter(|_| winner.creations.len() > 1));
+            steps.extend(self.successor_steps(write, loser));
+            steps.extend(self.write_steps(winner));
+            steps.extend(self.first_read_step(winner, loser, read).filter(|_| winner.creations.len() > 1));
         }
-        events.extend(earlier.into_iter().flat_map(|earlier| self.sighting_events(write, earlier)));
-        events.extend(self.absences_from_read((write, write.noun()), read));
-        events.push(self.read_event(read, "misses the write"));
-        self.explanation(write, events, self.describe_miss(read, write))
+        steps.extend(earlier.into_iter().flat_map(|earlier| self.sighting_steps(write, earlier)));
+        steps.extend(self.absences_from_read((write, write.mention()), read));
+        steps.push(Step::of_read(read, Finding::Misses(Mention::TheWrite)));
+        self.explanation(write, steps, self.describe_miss(read, write))
     }
 
     /// Explains a read that returns an already replaced write, because a second version of that write was created.
@@ -295,15 +295,15 @@ impl WriteTracker<'_> {
             Some((write, successor))
         })?;
 
-        let mut events = [self.write_events(write), self.write_events(successor)].concat();
-        events.extend(self.first_read_event(write, successor, read));
-        events.push(self.read_event(read, &format!("returns {} again", self.distinct_subject(write, successor))));
+        let mut steps = [self.write_steps(write), self.write_steps(successor)].concat();
+        steps.extend(self.first_read_step(write, successor, read));
+        steps.push(Step::of_read(read, Finding::ReturnsAgain(Mention::Distinct(write.id, successor.id))));
         let text = format!(
             "{} was applied a second time after a timeout, although {} had replaced it",
             self.distinct_subject(write, successor),
             self.distinct_subject(successor, write)
         );
-        Some(self.explanation(successor, events, Cause { mechanism: REPEATED_WRITE, text }))
+        Some(self.explanation(successor, steps, Cause::new(Mechanism::RepeatedWrite, text)))
     }
 
     /// Explains a read that returns two versions of one write as siblings.
@@ -311,28 +311,27 @@ impl WriteTracker<'_> {
         let count =
             |write: &TrackedOp| write.creations.iter().filter(|(.., version)| read.read.contains(version)).count();
         let write = self.writes().find(|write| count(write) > 1)?;
-        let mut events = self.write_events(write);
-        events.push(self.read_event(read, "returns two versions of the write"));
+        let mut steps = self.write_steps(write);
+        steps.push(Step::of_read(read, Finding::ReturnsTwoVersions));
         let text =
             format!("{} was applied a second time after a timeout, which created a sibling", self.subject(write));
-        Some(self.explanation(write, events, Cause { mechanism: REPEATED_WRITE, text }))
+        Some(self.explanation(write, steps, Cause::new(Mechanism::RepeatedWrite, text)))
     }
 
     /// Describes the first read before `last` that returned a repeated write, and so orders it before `other`.
-    fn first_read_event(&self, write: &TrackedOp, other: &TrackedOp, last: &TrackedOp) -> Option<TimedClause> {
+    fn first_read_step(&self, write: &TrackedOp, other: &TrackedOp, last: &TrackedOp) -> Option<Step> {
         let reads = self.reads().filter(|read| read.ended_at() <= last.started_at && read.returned(write));
         let first = reads.min_by_key(|read| read.ended_at())?;
-        Some(self.read_event(first, &format!("returns {}", self.distinct_subject(write, other))))
+        Some(Step::of_read(first, Finding::Returns(Mention::Distinct(write.id, other.id))))
     }
 
     fn explain_missing_initial_value(&self, read: &TrackedOp, earlier: Option<&TrackedOp>) -> Option<Explanation> {
         // A node may answer both as an owner and as a stand-in.
         let responders = BTreeSet::from_iter(read.quorum_replicas.iter().copied());
         let losses = responders.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
-        let mut events: Vec<_> =
-            losses.map(|(time, node)| (time, format!("{} loses its disk", self.node_name(node)))).collect();
-        events.extend(earlier.map(|earlier| self.read_event(earlier, "returns the initial value")));
-        events.push(self.read_event(read, "misses the initial value"));
+        let mut steps: Vec<_> = losses.map(|(time, node)| Step::at_replica(time, node, Change::LosesDisk)).collect();
+        steps.extend(earlier.map(|earlier| Step::of_read(earlier, Finding::Returns(Mention::TheInitialValue))));
+        steps.push(Step::of_read(read, Finding::Misses(Mention::TheInitialValue)));
         let has_lost_disk = |node: &NodeId| self.disk_lost_at(*node, read.ended_at()).is_some();
         let members = &self.names.config.ring.initial_members;
         let mut clauses = Vec::new();
@@ -348,8 +347,8 @@ impl WriteTracker<'_> {
             clauses.extend((!nodes.is_empty()).then(|| format!("{} {action}", self.node_names(nodes))));
         }
         let text = format!("the read needed the key's initial value, but {}", join_with_and(clauses));
-        let cause = Cause { mechanism: "a missing initial value", text };
-        read.read.iter().all(|version| !version.is_initial()).then(|| self.explanation(read, events, cause))
+        let cause = Cause::new(Mechanism::MissingInitialValue, text);
+        read.read.iter().all(|version| !version.is_initial()).then(|| self.explanation(read, steps, cause))
     }
 
     /// Explains why a node stored a write without an earlier one that the same session had written or read, or preferred
@@ -375,21 +374,22 @@ impl WriteTracker<'_> {
             })?,
             None => self.writes().filter(is_earlier_in_session).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
-        let mut events = self.write_events(earlier);
-        events.extend(read.into_iter().flat_map(|read| self.sighting_events(earlier, read)));
+        let mut steps = self.write_steps(earlier);
+        steps.extend(read.into_iter().flat_map(|read| self.sighting_steps(earlier, read)));
         if wins(earlier) {
-            events.extend(self.write_events(later));
-            return Some(self.explanation(later, events, self.describe_hiding(later, earlier)));
+            steps.extend(self.write_steps(later));
+            return Some(self.explanation(later, steps, self.describe_hiding(later, earlier)));
         }
         let node = node?;
-        events.push(self.absence_event(earlier, node, time));
-        events.push((time, format!("{} stores {}", self.node_name(node), self.subject(later))));
+        steps.push(self.absence_step(earlier, node, time));
+        let change = Change::Obtains { write: later.id, it: Mention::Subject(later.id), event: ReplicaEvent::Stored };
+        steps.push(Step::at_replica(time, node, change));
         let text = format!(
             "{} lacked {} when it stored {}, which does not supersede it; replicas do not wait for earlier writes",
             self.node_name(node),
             self.distinct_subject(earlier, later),
             self.distinct_subject(later, earlier)
         );
-        Some(self.explanation(later, events, Cause { mechanism: "a write stored before its predecessor", text }))
+        Some(self.explanation(later, steps, Cause::new(Mechanism::StoredOutOfOrder, text)))
     }
 }

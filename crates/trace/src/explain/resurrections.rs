@@ -1,11 +1,11 @@
 //! Explains how a deleted or replaced value came back.
 
 use super::StaleReadCause::{LostDisk, Unflushed};
+use super::steps::{Change, Event, Finding, Mention, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use super::{Cause, Explanation};
+use super::{Cause, Explanation, Mechanism};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
-use crate::node_events::applied_by_labels;
 use crate::protocol::node_event::AppliedBy;
 
 /// A node's copy of a write, and the event with which the node got it.
@@ -14,6 +14,13 @@ struct HeldCopy {
     node: NodeId,
     since: SimTime,
     event: ReplicaEvent,
+}
+
+impl HeldCopy {
+    /// Tells how the node got this copy of `write`, which is called `it`.
+    fn step(self, write: &TrackedOp, it: Mention) -> Step {
+        Step::at_replica(self.since, self.node, Change::Obtains { write: write.id, it, event: self.event })
+    }
 }
 
 /// Returns the copy of `write` that one of `nodes` has held the longest at `time`.
@@ -36,34 +43,29 @@ struct Resurrection<'t> {
     old: &'t TrackedOp,
     replacement: &'t TrackedOp,
     is_deleted: bool,
-    /// The noun phrase for the old value.
-    value: String,
+    value: Mention,
 }
 
 impl WriteTracker<'_> {
     /// Explains why a replica has `old` at `time`, although an acknowledged write, or delete if `is_deleted`, replaced it.
     pub(super) fn explain_resurrection(&self, old: &TrackedOp, is_deleted: bool, time: SimTime) -> Option<Explanation> {
         let replacement = self.find_replacement(old, is_deleted, time)?;
-        let value = if old.is_initial() {
-            "the initial value".into()
-        } else {
-            format!("the value of {}", self.distinct_subject(old, replacement))
-        };
+        let value = if old.is_initial() { Mention::TheInitialValue } else { Mention::ValueOf(old.id, replacement.id) };
         let is_stored = |node: &NodeId| {
             matches!(old.last_event(*node, time), Some((_, ReplicaEvent::Stored | ReplicaEvent::Restored)))
         };
         let (replicas, sighting) = match self.reads().find(|read| read.ended_at() == time && read.returned(old)) {
-            Some(read) => (read.quorum_replicas.clone(), self.read_event(read, &format!("returns {value}"))),
+            Some(read) => (read.quorum_replicas.clone(), Step::of_read(read, Finding::Returns(value))),
             None => {
                 let replicas = Vec::from_iter(old.involved_nodes().filter(is_stored));
-                let clause = format!("the run ends with {value} on {}", self.node_names(replicas.clone()));
-                (replicas, (time, clause))
+                let event = Event::RunEnds { value, holders: replicas.clone(), lacking: None };
+                (replicas, Step { at: time, event })
             }
         };
-        let seen_at = sighting.0;
-        let mut events = [self.write_events(old), self.write_events(replacement), vec![sighting]].concat();
+        let seen_at = sighting.at;
+        let mut steps = [self.write_steps(old), self.write_steps(replacement), vec![sighting]].concat();
         if replacement.version.as_ref().zip(old.version.as_ref()).is_some_and(|(new, old)| self.prevails(old, new)) {
-            return Some(self.explanation(replacement, events, self.describe_hiding(replacement, old)));
+            return Some(self.explanation(replacement, steps, self.describe_hiding(replacement, old)));
         }
 
         // Follow the value back to the copy that outlived its replacement.
@@ -74,17 +76,16 @@ impl WriteTracker<'_> {
             && let Some(earlier) = origin(old, source)
             && earlier.since < source.since
         {
-            events.push((source.since, self.describe_store(old, &value, source)));
+            steps.push(source.step(old, value));
             source = earlier;
         }
         let lacking = replacement.involved_nodes().filter(|node| !replacement.is_held_by(*node, seen_at));
-        events.extend(lacking.map(|node| self.absence_event(replacement, node, seen_at)));
+        steps.extend(lacking.map(|node| self.absence_step(replacement, node, seen_at)));
 
-        let (mut cause, clause) = self.describe_source(&Resurrection { old, replacement, is_deleted, value }, source);
+        let (mut cause, step) = self.describe_source(&Resurrection { old, replacement, is_deleted, value }, source);
         if source.since > SimTime::ZERO {
-            let node = self.node_name(source.node);
-            events.retain(|(time, clause)| *time != source.since || clause.split(' ').next() != Some(&node));
-            events.push((source.since, clause));
+            steps.retain(|other| !other.is_on(source.since, source.node));
+            steps.push(step);
         }
         let mut deletes = self.writes().filter(|write| write.is_delete() && self.replaces(write, old));
         if is_deleted && deletes.all(|delete| delete.involved_nodes().all(|node| !delete.is_held_by(node, time))) {
@@ -97,7 +98,7 @@ impl WriteTracker<'_> {
                 }
             }
         }
-        Some(self.explanation(replacement, events, cause))
+        Some(self.explanation(replacement, steps, cause))
     }
 
     /// Returns the first write, or delete if `is_deleted`, that had replaced `old` by `time`, or else should have.
@@ -118,11 +119,11 @@ impl WriteTracker<'_> {
     }
 
     /// Describes why the copy `source` outlived its replacement, and how its node got it.
-    fn describe_source(&self, resurrection: &Resurrection<'_>, source: HeldCopy) -> (Cause, String) {
-        let Resurrection { old, replacement, is_deleted, ref value } = *resurrection;
+    fn describe_source(&self, resurrection: &Resurrection<'_>, source: HeldCopy) -> (Cause, Step) {
+        let Resurrection { old, replacement, is_deleted, value } = *resurrection;
         let node = self.node_name(source.node);
         let it = if is_deleted { "the delete" } else { "the newer write" };
-        let mut clause = self.describe_store(old, value, source);
+        let mut step = source.step(old, value);
         let (mechanism, text) = match source.event {
             ReplicaEvent::Restored => {
                 let is_undone = |write: &&TrackedOp| {
@@ -130,38 +131,22 @@ impl WriteTracker<'_> {
                     matches!(last, Some((at, ReplicaEvent::Destroyed(_))) if at == source.since)
                 };
                 let undone = self.writes().rfind(is_undone).filter(|_| !is_undone(&replacement));
-                let undone = undone.map_or(it.into(), |write| self.dated_subject(write));
-                let crashes = self.crash_verb(source.node, source.since);
-                clause = format!("{node} {crashes} before flushing {undone}, and has {value} again");
+                let mention = if is_deleted { Mention::TheDelete } else { Mention::TheNewerWrite };
+                let undone = undone.map_or(mention, |write| Mention::Dated(write.id));
+                step = Step::at_replica(source.since, source.node, Change::Restores { undone, value });
                 (
-                    "a crash that restores an old value",
+                    Mechanism::RestoredValue,
                     format!(
                         "{node} went down before flushing any write that replaced the old value, which restored it"
                     ),
                 )
             }
-            ReplicaEvent::Hinted(_) => ("an old value in a hint", format!("{node} still had the old value as a hint")),
+            ReplicaEvent::Hinted(_) => (Mechanism::ValueInHint, format!("{node} still had the old value as a hint")),
             _ if source.since <= replacement.ended_at() => {
-                ("a replica that missed a write", format!("{node} missed {it} and kept the old value"))
+                (Mechanism::MissedReplacement, format!("{node} missed {it} and kept the old value"))
             }
-            _ => ("an old value that arrives late", format!("the old value reached {node} after {it}")),
+            _ => (Mechanism::LateValue, format!("the old value reached {node} after {it}")),
         };
-        (Cause { mechanism, text }, clause)
-    }
-
-    /// Describes how a node got its `copy` of `write`, which is called `value`.
-    fn describe_store(&self, write: &TrackedOp, value: &str, copy: HeldCopy) -> String {
-        let repair = write.repairs.iter().find(|(time, node, _)| (*time, *node) == (copy.since, copy.node));
-        let how = repair.map_or("", |(.., by)| applied_by_labels(*by).1);
-        let node = self.node_name(copy.node);
-        let before = write.last_event(copy.node, SimTime(copy.since.0.saturating_sub(1)));
-        let was_stored = matches!(before, Some((_, ReplicaEvent::Stored | ReplicaEvent::Restored)));
-        match copy.event {
-            ReplicaEvent::Hinted(owner) if was_stored => {
-                format!("{node} no longer stores {value}, but has it as a hint for {}", self.node_name(owner))
-            }
-            ReplicaEvent::Hinted(owner) => format!("{node} keeps {value} as a hint for {}{how}", self.node_name(owner)),
-            _ => format!("{node} stores {value}{how}"),
-        }
+        (Cause::new(mechanism, text), step)
     }
 }

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use super::losses::incident_phrases;
+use super::steps::{Absence, Change, Event, Finding, Mention, Stage, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use super::{Cause, StaleReadCause, TimedClause};
+use super::{Cause, StaleReadCause};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
 use crate::network::DropReason;
+use crate::node_events::applied_by_labels;
 use crate::op_kind_name;
 use crate::protocol::config::Deletes;
 use crate::protocol::disk::DiskFate;
@@ -32,7 +35,7 @@ impl WriteTracker<'_> {
     }
 
     /// Returns the verb for the crash of `node` at `time`.
-    pub(super) fn crash_verb(&self, node: NodeId, time: SimTime) -> &'static str {
+    fn crash_verb(&self, node: NodeId, time: SimTime) -> &'static str {
         if self.data_losses.contains(&(time, node, DiskFate::TailLost)) { "loses power" } else { "crashes" }
     }
 
@@ -135,28 +138,6 @@ impl WriteTracker<'_> {
         self.subject(operation) + &self.describe_outcome(operation)
     }
 
-    /// Describes a read at the time when it was served. `result` says what it returns or misses.
-    pub(super) fn read_event(&self, read: &TrackedOp, result: &str) -> TimedClause {
-        let retries = Vec::from_iter(read.resends.iter().map(|time| timestamp(*time)));
-        let history = match retries[..] {
-            [] => String::new(),
-            _ => format!("; it was sent at {}, and retried at {}", timestamp(read.started_at), join_with_and(retries)),
-        };
-        let suspicions = self.suspicion_clause(read);
-        (read.served_at(), format!("{}, and {result}{suspicions}{history}", self.describe_operation(read)))
-    }
-
-    /// Describes a read that returns `write`, and the hints from which it does.
-    pub(super) fn sighting_events(&self, write: &TrackedOp, read: &TrackedOp) -> Vec<TimedClause> {
-        let mut events = vec![self.read_event(read, "returns the write")];
-        for node in BTreeSet::from_iter(read.quorum_replicas.iter().copied()) {
-            if let Some((time, ReplicaEvent::Hinted(_))) = write.last_event(node, read.responded_at(node)) {
-                events.push(self.absence_event(write, node, time));
-            }
-        }
-        events
-    }
-
     /// Describes how an operation ended, and through which coordinator and replicas.
     fn describe_outcome(&self, operation: &TrackedOp) -> String {
         let (through, result) = self.outcome_phrases(operation);
@@ -180,119 +161,160 @@ impl WriteTracker<'_> {
         (through, result)
     }
 
-    /// Describes how a write was sent, each retry, and each further version that a coordinator created for it.
-    pub(super) fn write_events(&self, write: &TrackedOp) -> Vec<TimedClause> {
-        let subject = self.subject(write);
-        let (through, result) = self.outcome_phrases(write);
-        let suspicions = self.suspicion_clause(write);
-        let last_creation = write.creations.last().map(|(time, ..)| *time);
-        let forwards = write.forwards.iter().filter(|(time, ..)| Some(*time) <= last_creation);
-        let is_forwarded_again = write.creations.len() > 1 || forwards.clone().count() > 1;
-        if write.is_initial() {
-            return Vec::new();
-        } else if write.resends.is_empty() && write.holdups.is_empty() && !is_forwarded_again {
-            return vec![(write.started_at, format!("{subject} is sent{through} and {result}{suspicions}"))];
+    /// Turns a step into a clause.
+    pub(super) fn clause(&self, step: &Step) -> String {
+        match &step.event {
+            Event::Request(op, stage) => self.stage_clause(self.tracked(*op), *stage),
+            Event::Read(read, finding) => self.read_clause(self.tracked(*read), *finding),
+            Event::Replica(node, change) => self.change_clause(step.at, *node, *change),
+            Event::RunEnds { value, holders, lacking } => {
+                let lacking = lacking.map_or(String::new(), |node| format!(", but not on {}", self.node_name(node)));
+                format!("the run ends with {} on {}{lacking}", self.noun(*value), self.node_names(holders.clone()))
+            }
         }
-        let mut events = vec![(write.started_at, format!("{subject} is sent"))];
+    }
+
+    fn tracked(&self, op: OpId) -> &TrackedOp {
+        self.operation(op).expect("a step refers to operations on the tracked key")
+    }
+
+    fn noun(&self, mention: Mention) -> String {
+        match mention {
+            Mention::TheWrite => "the write".into(),
+            Mention::TheDelete => "the delete".into(),
+            Mention::TheNewerWrite => "the newer write".into(),
+            Mention::TheInitialValue => "the initial value".into(),
+            Mention::Subject(op) => self.subject(self.tracked(op)),
+            Mention::Distinct(op, other) => self.distinct_subject(self.tracked(op), self.tracked(other)),
+            Mention::Dated(op) => self.dated_subject(self.tracked(op)),
+            Mention::ValueOf(op, other) => format!("the value of {}", self.noun(Mention::Distinct(op, other))),
+        }
+    }
+
+    fn stage_clause(&self, request: &TrackedOp, stage: Stage) -> String {
+        let plain = self.subject(request);
         let is_namesake = |other: &TrackedOp| {
-            let overlaps = other.started_at <= write.ended_at() && write.started_at <= other.ended_at();
-            other.id != write.id && overlaps && self.subject(other) == subject
+            let overlaps = other.started_at <= request.ended_at() && request.started_at <= other.ended_at();
+            other.id != request.id && overlaps && self.subject(other) == plain
         };
-        let subject = if self.writes().any(is_namesake) { self.dated_subject(write) } else { subject };
-        events.extend(write.resends.iter().map(|time| (*time, format!("{subject} is retried"))));
-        for (time, node) in &write.holdups {
-            events.push((*time, format!("{} is paused when it receives {subject}", self.node_name(*node))));
+        let subject = if self.writes().any(is_namesake) { self.dated_subject(request) } else { plain.clone() };
+        let (through, result) = self.outcome_phrases(request);
+        let suspicions = self.suspicion_clause(request);
+        match stage {
+            Stage::Sent { is_whole, supersedes } => {
+                let course = if is_whole { format!("{through} and {result}{suspicions}") } else { String::new() };
+                let earlier = supersedes.map(|earlier| self.noun(Mention::Distinct(earlier, request.id)));
+                let remark = earlier.map_or(String::new(), |earlier| format!("; it legitimately supersedes {earlier}"));
+                format!("{plain} is sent{course}{remark}")
+            }
+            Stage::Retried => format!("{subject} is retried"),
+            Stage::HeldUp(node) => format!("{} is paused when it receives {subject}", self.node_name(node)),
+            Stage::Forwarded { from, to } => {
+                format!("{} forwards {subject} to {}", self.node_name(from), self.node_name(to))
+            }
+            Stage::Coordinated(index) => {
+                let (_, node, version) = &request.creations[index];
+                let again = match request.creations[..index].last() {
+                    None => "",
+                    Some((.., earlier)) if !self.uses_timestamps() || earlier.stamp() == version.stamp() => " again",
+                    Some(_) => " again, with a new timestamp",
+                };
+                format!("{} coordinates {subject}{again}", self.node_name(*node))
+            }
+            Stage::Ended => format!("{subject} {result}{suspicions}"),
         }
-        if is_forwarded_again {
-            events.extend(forwards.map(|(time, from, to)| {
-                (*time, format!("{} forwards {subject} to {}", self.node_name(*from), self.node_name(*to)))
-            }));
-        }
-        for (index, (time, node, version)) in write.creations.iter().enumerate() {
-            let again = match write.creations[..index].last() {
-                None => "",
-                Some((.., earlier)) if !self.uses_timestamps() || earlier.stamp() == version.stamp() => " again",
-                Some(_) => " again, with a new timestamp",
-            };
-            events.push((*time, format!("{} coordinates {subject}{again}", self.node_name(*node))));
-        }
-        events.extend(write.ended.map(|(time, _)| (time, format!("{subject} {result}{suspicions}"))));
-        events
     }
 
-    /// Describes why `node` lacks a write at time `until`.
-    pub(super) fn absence_event(&self, write: &TrackedOp, node: NodeId, until: SimTime) -> TimedClause {
-        self.named_absence_event((write, write.noun()), node, until)
+    fn read_clause(&self, read: &TrackedOp, finding: Finding) -> String {
+        let result = match finding {
+            Finding::Returns(it) => format!("returns {}", self.noun(it)),
+            Finding::ReturnsAgain(it) => format!("returns {} again", self.noun(it)),
+            Finding::ReturnsOnly { returned, missed } => {
+                format!("returns {}, but not {}", self.noun(returned), self.noun(missed))
+            }
+            Finding::ReturnsTwoVersions => "returns two versions of the write".into(),
+            Finding::Misses(it) => format!("misses {}", self.noun(it)),
+            Finding::DoesNotSee(it) => format!("does not see {}", self.noun(it)),
+        };
+        let retries = Vec::from_iter(read.resends.iter().map(|time| timestamp(*time)));
+        let history = match retries[..] {
+            [] => String::new(),
+            _ => format!("; it was sent at {}, and retried at {}", timestamp(read.started_at), join_with_and(retries)),
+        };
+        format!("{}, and {result}{}{history}", self.describe_operation(read), self.suspicion_clause(read))
     }
 
-    /// Describes why each replica that served `read` lacked a write, which is called `it`.
-    pub(super) fn absences_from_read(&self, (write, it): (&TrackedOp, &str), read: &TrackedOp) -> Vec<TimedClause> {
-        let responses = BTreeSet::from_iter(read.quorum_replicas.iter().map(|node| (*node, read.responded_at(*node))));
-        let lacking = responses.into_iter().filter(|(node, time)| !write.is_held_by(*node, *time));
-        lacking.map(|(node, time)| self.named_absence_event((write, it), node, time)).collect()
-    }
-
-    /// Like `absence_event`, but calls the write `it`.
-    pub(super) fn named_absence_event(
-        &self,
-        (write, it): (&TrackedOp, &str),
-        node: NodeId,
-        until: SimTime,
-    ) -> TimedClause {
+    fn change_clause(&self, at: SimTime, node: NodeId, change: Change) -> String {
         let name = self.node_name(node);
-        if let Some((successor, _, fate)) = self.last_fate(write, node, until)
-            && successor.id != write.id
-            && !fate.is_holding()
-        {
-            let (time, clause) = self.named_absence_event((successor, &self.dated_subject(successor)), node, until);
-            return (time, format!("{clause}; on {name}, it had replaced {it}"));
+        let crashes = self.crash_verb(node, at);
+        match change {
+            Change::Lacks { write, it, reason, replaced } => {
+                let clause = self.absence_clause((self.tracked(write), &self.noun(it)), &name, reason);
+                match replaced {
+                    Some(earlier) => format!("{clause}; on {name}, it had replaced {}", self.noun(earlier)),
+                    None => clause,
+                }
+            }
+            Change::Loses(it, cause) => {
+                format!("{name} {}", incident_phrases(cause, crashes, &self.noun(it)).unwrap_or_default().0)
+            }
+            Change::LosesDisk => format!("{name} loses its disk"),
+            Change::Drops { dropped, kept } => {
+                format!("{name} drops {} in favour of {}", self.noun(dropped), self.noun(kept))
+            }
+            Change::Restores { undone, value } => {
+                format!("{name} {crashes} before flushing {}, and has {} again", self.noun(undone), self.noun(value))
+            }
+            Change::Obtains { write, it, event } => {
+                let write = self.tracked(write);
+                let it = self.noun(it);
+                let repair = write.repairs.iter().find(|(time, replica, _)| (*time, *replica) == (at, node));
+                let how = repair.map_or("", |(.., by)| applied_by_labels(*by).1);
+                let before = write.last_event(node, SimTime(at.0.saturating_sub(1)));
+                let was_stored = matches!(before, Some((_, ReplicaEvent::Stored | ReplicaEvent::Restored)));
+                match event {
+                    ReplicaEvent::Hinted(owner) if was_stored => {
+                        format!("{name} no longer stores {it}, but has it as a hint for {}", self.node_name(owner))
+                    }
+                    ReplicaEvent::Hinted(owner) => {
+                        format!("{name} keeps {it} as a hint for {}{how}", self.node_name(owner))
+                    }
+                    _ => format!("{name} stores {it}{how}"),
+                }
+            }
         }
-        let Some((time, fate)) = write.last_event(node, until) else {
-            if write.coordinator == Some(node) && write.owners.contains(&node) && write.coordinated_at() <= until {
-                let time = if until == SimTime::MAX { write.coordinated_at() } else { until };
-                return (time, format!("{name} has coordinated {it} but not stored it"));
+    }
+
+    /// Describes why the node called `name` lacks a write, which is called `it`.
+    fn absence_clause(&self, (write, it): (&TrackedOp, &str), name: &str, reason: Absence) -> String {
+        let unsent = |reason: &str| format!("{name} does not receive {it} because {reason}");
+        match reason {
+            Absence::CoordinatedOnly => format!("{name} has coordinated {it} but not stored it"),
+            Absence::SentLater(time) => format!("{it} is not sent to {name} until {}", timestamp(time)),
+            Absence::ForwardedOnly => format!("{name} only forwards {it}, because it does not own the key"),
+            Absence::SuspectedBy(node) => unsent(&format!("{} suspects that it is down", self.node_name(node))),
+            Absence::NotOwner if self.has_ring_changed() => unsent("it does not own the key at that time"),
+            Absence::NotOwner => unsent("it does not own the key"),
+            Absence::EarlierRing(node) => unsent(&format!("{} still uses an earlier ring", self.node_name(node))),
+            Absence::NotSent => unsent("the coordinator sends it no message of its own"),
+            Absence::NeverStored => format!("{name} receives {it}, but never stores it"),
+            Absence::Fate(fate, None) => self.fate_clause((write, it), name, fate),
+            Absence::Fate(fate, Some(stored_at)) => {
+                let again = if fate.is_message_event() { "" } else { " again" };
+                let clause = self.fate_clause((write, it), name, fate);
+                format!("{clause}; {it} is not stored there{again} until {}", timestamp(stored_at))
             }
-            let first = write.replica_events.iter().find(|(_, replica, _)| *replica == node);
-            if let Some((time, ..)) =
-                first.filter(|(.., event)| event.is_message_event() || write.coordinated_at() > until)
-            {
-                return (until, format!("{it} is not sent to {name} until {}", timestamp(*time)));
-            }
-            let forward = write.forwards.iter().find(|(_, from, _)| *from == node && !write.owners.contains(from));
-            if let Some((time, ..)) = forward {
-                return (*time, format!("{name} only forwards {it}, because it does not own the key"));
-            }
-            let reason = match write.coordinator {
-                Some(coordinator) if write.suspected.contains(&node) => {
-                    format!("{} suspects that it is down", self.node_name(coordinator))
-                }
-                _ if !write.owners.contains(&node) => {
-                    format!("it does not own the key{}", if self.has_ring_changed() { " at that time" } else { "" })
-                }
-                Some(coordinator) if write.quorum_replicas.iter().any(|node| write.former_owners.contains(node)) => {
-                    format!("{} still uses an earlier ring", self.node_name(coordinator))
-                }
-                _ => "the coordinator sends it no message of its own".into(),
-            };
-            return (write.coordinated_at(), format!("{name} does not receive {it} because {reason}"));
-        };
-        let later = write
-            .replica_events
-            .iter()
-            .find(|(time, replica, fate)| *replica == node && *time > until && *fate == ReplicaEvent::Stored);
-        let is_never_stored = write.last_event(node, SimTime::MAX) == Some((time, ReplicaEvent::Received));
-        let again = if fate.is_message_event() { "" } else { " again" };
-        let later = later.map_or(String::new(), |(time, ..)| {
-            format!("; {it} is not stored there{again} until {}", timestamp(*time))
-        });
+        }
+    }
+
+    fn fate_clause(&self, (write, it): (&TrackedOp, &str), name: &str, fate: ReplicaEvent) -> String {
         let keeps_tombstones = self.names.config.node.deletes != Deletes::Remove;
-        let clause = match fate {
+        match fate {
             ReplicaEvent::Sent => format!("{it} to {name} is still in flight"),
             ReplicaEvent::Dropped(DropReason::Cut) => format!("a network partition blocks {it} to {name}"),
             ReplicaEvent::Dropped(_) => format!("{it} to {name} is lost in the network"),
             ReplicaEvent::ReceiverDown => format!("{name} is down and misses {it}"),
             ReplicaEvent::ReceiverPaused => format!("{name} is paused and has not processed {it} yet"),
-            ReplicaEvent::Received if is_never_stored => format!("{name} receives {it}, but never stores it"),
             ReplicaEvent::Received => format!("{name} has received {it} but not stored it"),
             ReplicaEvent::Shed => format!("{name} drops {it} due to overload or an expired deadline"),
             ReplicaEvent::Stored => format!("{name} stores {it}"),
@@ -315,28 +337,11 @@ impl WriteTracker<'_> {
             ReplicaEvent::HintDropped => format!("the hint for {it} expires on {name}"),
             ReplicaEvent::HandedOff => format!("{name} hands {it} off to an owner and deletes its own copy"),
             ReplicaEvent::CleanedUp => format!("a cleanup on {name} deletes {it}"),
-        };
-        let is_pending =
-            matches!(fate, ReplicaEvent::Sent | ReplicaEvent::Received) && !is_never_stored && until != SimTime::MAX;
-        (if is_pending { until } else { time }, clause + &later)
+        }
     }
 
     fn describe_replacement(&self, winner: OpId, write: &TrackedOp) -> String {
         self.operation(winner).map_or("an older version".into(), |winner| self.distinct_subject(winner, write))
-    }
-
-    /// Describes how the last replica that held `write` drops it, or else how the last one ignores it for `winner`.
-    pub(super) fn displacement_event(&self, write: &TrackedOp, winner: &TrackedOp) -> Option<TimedClause> {
-        let mut displacements = write.replica_events.iter().filter_map(|(time, node, fate)| match fate {
-            ReplicaEvent::Displaced(other) => Some((*time, *node, self.operation(*other)?)),
-            _ => None,
-        });
-        let was_held = |time: SimTime, node| write.is_held_by(node, SimTime(time.0.saturating_sub(1)));
-        let (time, node, kept) = (displacements.clone().rfind(|(time, node, _)| was_held(*time, *node)))
-            .or_else(|| displacements.rfind(|(.., other)| other.id == winner.id))?;
-        let kept = if kept.id == winner.id { self.distinct_subject(winner, write) } else { self.dated_subject(kept) };
-        let dropped = self.distinct_subject(write, winner);
-        Some((time, format!("{} drops {dropped} in favour of {kept}", self.node_name(node))))
     }
 
     /// Returns a clause for each way in which replicas that served `read` had lost `write`.
@@ -412,6 +417,6 @@ impl WriteTracker<'_> {
             }
             StaleReadCause::StandIn | StaleReadCause::Hidden => cause.description().into(),
         };
-        Cause { mechanism: cause.mechanism(), text: text + &also_lost }
+        Cause::new(cause.mechanism(), text + &also_lost)
     }
 }

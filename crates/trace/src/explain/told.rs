@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
+use super::steps::Step;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use super::{Cause, OWNERS_CHANGED, TimedClause};
+use super::{Cause, Mechanism};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::network::DropReason;
@@ -52,19 +53,9 @@ pub struct RequestSummary {
 }
 
 impl WriteTracker<'_> {
-    pub(super) fn told_requests(&self, events: &[TimedClause]) -> Vec<&TrackedOp> {
-        let is_told = |request: &&TrackedOp| {
-            let time = if request.version.is_some() { request.started_at } else { request.served_at() };
-            events.iter().any(|(at, _)| *at == time)
-        };
-        self.tracked_operations().filter(is_told).collect()
-    }
-
-    pub(super) fn told(&self, events: &[TimedClause], cause: &Cause) -> Told {
-        let is_told = |time: SimTime, node: NodeId| {
-            let name = self.node_name(node);
-            events.iter().any(|(at, clause)| *at == time && clause.split([' ', ';']).any(|word| word == name))
-        };
+    pub(super) fn told(&self, steps: &[Step], cause: &Cause) -> Told {
+        let is_told = |time: SimTime, node: NodeId| steps.iter().any(|step| step.is_on(time, node));
+        let has_step = |request: &&TrackedOp| steps.iter().any(|step| step.request() == Some(request.id));
         let timeout = self.names.config.node.coordination.peer_timeout.unwrap_or_default();
         let faults = self.data_losses.iter().map(|(time, node, _)| (*time, *node));
         let mut told = Told {
@@ -76,7 +67,7 @@ impl WriteTracker<'_> {
             coordinator_crashes: Vec::new(),
             summaries: Vec::new(),
         };
-        for request in self.told_requests(events) {
+        for request in self.tracked_operations().filter(has_step) {
             let mut failures = Vec::new();
             for &(time, node, event) in request.replica_events.iter().filter(|(time, node, _)| is_told(*time, *node)) {
                 match event {
@@ -98,7 +89,7 @@ impl WriteTracker<'_> {
                 told.coordinator_crashes.extend(next.map(|(time, ..)| *time));
             }
             failures.sort_by_key(|(node, _)| *node);
-            if cause.mechanism == OWNERS_CHANGED {
+            if cause.mechanism == Mechanism::OwnersChanged {
                 told.members
                     .extend([&request.owners, &request.pending, &request.quorum_replicas].into_iter().flatten());
             }

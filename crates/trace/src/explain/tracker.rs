@@ -114,8 +114,8 @@ pub(super) struct TrackedOp {
 }
 
 /// A clock skew fault that has started.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ClockSkew {
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ClockSkew {
     pub step: u32,
     pub since: SimTime,
     pub is_ahead: bool,
@@ -658,10 +658,6 @@ impl TrackedOp {
 
     pub(super) fn is_delete(&self) -> bool {
         self.version.as_ref().is_some_and(Version::is_tombstone)
-    }
-
-    pub(super) fn noun(&self) -> &'static str {
-        if self.is_delete() { "the delete" } else { "the write" }
     }
 
     /// Returns whether this read returned a version of `write`.

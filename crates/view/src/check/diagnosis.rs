@@ -29,10 +29,9 @@ pub(super) fn lines(diagnosis: &Diagnosis, failing_runs: usize) -> Vec<String> {
 
 fn mechanisms_text(diagnosis: &Diagnosis, failing_runs: usize) -> String {
     let examined: usize = diagnosis.mechanisms.iter().map(|(_, seeds)| seeds.len()).sum();
-    let items = diagnosis
-        .mechanisms
-        .iter()
-        .map(|(mechanism, seeds)| format!("{mechanism} in {} (seed {})", pluralize(seeds.len(), "run"), seeds[0]));
+    let items = diagnosis.mechanisms.iter().map(|(mechanism, seeds)| {
+        format!("{} in {} (seed {})", mechanism.label(), pluralize(seeds.len(), "run"), seeds[0])
+    });
     let scope = if examined < failing_runs { format!("of the first {examined} failing runs: ") } else { String::new() };
     scope + &Vec::from_iter(items).join(", ")
 }
@@ -42,7 +41,8 @@ pub(super) fn to_json(diagnosis: &Diagnosis) -> Json {
         let set = Json::from_iter(cure.overrides.iter().cloned());
         json!({ "set": set, "remaining": cure.remaining, "effect": effect_to_json(effect) })
     });
-    let mechanisms = diagnosis.mechanisms.iter().map(|(name, seeds)| json!({ "mechanism": name, "seeds": seeds }));
+    let mechanisms =
+        diagnosis.mechanisms.iter().map(|(mechanism, seeds)| json!({ "mechanism": mechanism.label(), "seeds": seeds }));
     json!({
         "events": diagnosis.steps,
         "has_all_faults": diagnosis.has_all_faults,

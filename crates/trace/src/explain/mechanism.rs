@@ -1,0 +1,70 @@
+//! The ways in which a violation can come about.
+
+use crate::measure::metrics::LossCause;
+
+/// What all violations with the same kind of cause have in common.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Mechanism {
+    Loss(LossCause),
+    NoOverlap,
+    StandIn,
+    OwnersChanged,
+    DiscardedCopy,
+    HiddenWrite,
+    PartialWrite,
+    LostOutsideOverlap,
+    RepeatedWrite,
+    EqualTimestamps,
+    TimestampsOutOfOrder,
+    ReusedVersionId,
+    UnrepairedLoss,
+    UnrepairedMiss,
+    MissingInitialValue,
+    StoredOutOfOrder,
+    RestoredValue,
+    ValueInHint,
+    MissedReplacement,
+    LateValue,
+}
+
+impl Mechanism {
+    pub const UNKNOWN: Mechanism = Mechanism::Loss(LossCause::Unexplained);
+
+    /// Returns a noun phrase.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Mechanism::Loss(LossCause::LastWriteWins) => "concurrent updates under last-write-wins",
+            Mechanism::Loss(LossCause::ClockCollision) => "a vector clock that hides a concurrent write",
+            Mechanism::Loss(LossCause::Truncation) => "a truncated vector clock",
+            Mechanism::Loss(LossCause::Tombstone) => "a tombstone that hides a write",
+            Mechanism::Loss(LossCause::StandInCrash) => "a hint lost with a disk",
+            Mechanism::Loss(LossCause::HintExpired) => "an expired hint",
+            Mechanism::Loss(LossCause::DiskLoss) => "a lost disk",
+            Mechanism::Loss(LossCause::Unflushed) => "a crash before the flush",
+            Mechanism::Loss(LossCause::Cleanup) => "a cleanup",
+            Mechanism::Loss(LossCause::Banned) => "a banned node",
+            Mechanism::Loss(LossCause::Stranded) => "a write stranded on non-owners",
+            Mechanism::Loss(LossCause::NeverStored) => "an acknowledgement without a copy",
+            Mechanism::Loss(LossCause::Unexplained) => "an unknown cause",
+            Mechanism::NoOverlap => "quorums that do not overlap",
+            Mechanism::StandIn => "a stand-in in a quorum",
+            Mechanism::OwnersChanged => "a change of owners",
+            Mechanism::DiscardedCopy => "a discarded copy",
+            Mechanism::HiddenWrite => "a write that hides another",
+            Mechanism::PartialWrite => "a write that reached only some replicas",
+            Mechanism::LostOutsideOverlap => "a lost copy outside the write's quorum",
+            Mechanism::RepeatedWrite => "a write that takes effect twice",
+            Mechanism::EqualTimestamps => "equal timestamps",
+            Mechanism::TimestampsOutOfOrder => "timestamps out of order",
+            Mechanism::ReusedVersionId => "a reused version ID",
+            Mechanism::UnrepairedLoss => "a lost copy that nothing repairs",
+            Mechanism::UnrepairedMiss => "a missed write that nothing repairs",
+            Mechanism::MissingInitialValue => "a missing initial value",
+            Mechanism::StoredOutOfOrder => "a write stored before its predecessor",
+            Mechanism::RestoredValue => "a crash that restores an old value",
+            Mechanism::ValueInHint => "an old value in a hint",
+            Mechanism::MissedReplacement => "a replica that missed a write",
+            Mechanism::LateValue => "an old value that arrives late",
+        }
+    }
+}

@@ -149,3 +149,30 @@ fn rolling_restart_shrinks_to_one_crash() {
     assert!(matches!(steps_of_kind(&small, "crash")[..], [crash] if crash["nodes"].as_str().unwrap().starts_with('n')));
     assert_eq!(small["cluster"]["replication"], json!({ "r": 1, "w": 3, "quorum": "strict" }));
 }
+
+#[test]
+fn raising_n_is_a_step() {
+    let (explanation, steps) = story(&fixtures(), "raise-rf.json --seeds 1");
+    assert_eq!(count_steps(&steps, &["At 5 s", "N to 3"]), 1, "{steps:#?}");
+    assert_eq!(explanation["has_all_faults"], true);
+}
+
+/// In the trace, n3 coordinates a put of 280.413 ms again at 1.129864 s. The puts of a/2 and a/3 are in order.
+#[test]
+#[ignore = "slow"]
+fn second_timestamp_of_an_old_put_is_a_step_and_the_cause() {
+    let arguments = r#"stamped-twice.json --seeds 3..3 --set expect=["read_your_writes"]"#;
+    let (explanation, steps) = story(&fixtures(), arguments);
+    assert_eq!(count_steps(&steps, &["At 1.129864 s n3 coordinates", "280.413 ms"]), 1, "{steps:#?}");
+    assert_eq!(count_steps(&steps, &["a/2"]) + count_steps(&steps, &["a/3"]), 0, "{steps:#?}");
+    assert_has_all(explanation["cause"].as_str().unwrap(), &["280.413 ms", "778.314 ms"]);
+}
+
+/// In the trace, app/3's request for k5 fails at 7.813592 s, because the admission queue is full.
+#[test]
+fn refused_request_is_explained_by_the_admission_queue() {
+    let (explanation, steps) = story(&fixtures(), "admission.json --seeds 10..10");
+    assert_eq!(count_steps(&steps, &["At 7.813592 s", "app/3", "k5", "no_coordinator"]), 1, "{steps:#?}");
+    assert_has_all(explanation["cause"].as_str().unwrap(), &["admission queue"]);
+    assert_eq!(explanation["fix"]["set"], json!({ "cluster.coordination.admission.limit": "unlimited" }));
+}

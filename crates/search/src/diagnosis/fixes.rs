@@ -54,6 +54,7 @@ impl Examiner<'_> {
         let trials = Trials { examiner: self, violation, replay, control_seed, changed, accept };
         let kind = match self.property {
             Property::NoResurrectedSiblings => CheckHarmKind::ReturningDeletes,
+            Property::AvailableWhenReachable => CheckHarmKind::FailedOperations,
             Property::NewestWriteWins => CheckHarmKind::Divergence,
             property => CheckHarmKind::from_property(property).unwrap_or(CheckHarmKind::StaleReads),
         };

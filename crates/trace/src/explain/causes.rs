@@ -94,13 +94,23 @@ impl WriteTracker<'_> {
                 };
                 // A winner that the node has lost since then hides nothing.
                 let is_kept = || self.loss_cause(write, node, read.responded_at(node)).is_none();
-                self.operation(winner).filter(|winner| read.returned(winner) || was_there_first(winner) && is_kept())
+                let direct = self.operation(winner);
+                let direct = direct.filter(|winner| read.returned(winner) || was_there_first(winner) && is_kept());
+                // The write that replaced this one may have lost to the returned one in turn.
+                let by_timestamp = self.find_higher_timestamp(read, write).filter(|_| is_kept());
+                by_timestamp.or(direct)
             }
             (_, ReplicaEvent::Stored | ReplicaEvent::Restored) if !read.has_stand_in() => {
                 self.returned_writes(read).find(|winner| self.has_prevailed(winner.id, write.id))
             }
             _ => None,
         })
+    }
+
+    /// Returns the write that a read returned, if that has a higher timestamp than `write`.
+    fn find_higher_timestamp(&self, read: &TrackedOp, write: &TrackedOp) -> Option<&TrackedOp> {
+        let missed = write.version.as_ref().filter(|_| self.uses_timestamps())?;
+        self.source_write(read.read.iter().find(|returned| self.prevails(returned, missed))?)
     }
 
     /// Returns the writes between which `write` was hidden from a read: `write` or a later one that includes it, and the

@@ -25,6 +25,31 @@ pub enum Mechanism {
     ValueInHint,
     MissedReplacement,
     LateValue,
+    Refusal(Refusal),
+    FailedRequest,
+}
+
+/// Why a node refused a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Refusal {
+    AdmissionQueueFull,
+    AdmissionExpired,
+    Stopping,
+    ReplicaQueueFull,
+    ReplicaExpired,
+}
+
+impl Refusal {
+    /// Returns the end of a sentence about the node, after "because".
+    pub(super) const fn reason(self) -> &'static str {
+        match self {
+            Refusal::AdmissionQueueFull => "its admission queue was full",
+            Refusal::AdmissionExpired => "the request had waited too long for admission",
+            Refusal::Stopping => "it was shutting down",
+            Refusal::ReplicaQueueFull => "its queue of replica requests was full",
+            Refusal::ReplicaExpired => "the request had passed its deadline",
+        }
+    }
 }
 
 impl Mechanism {
@@ -65,6 +90,12 @@ impl Mechanism {
             Mechanism::ValueInHint => "an old value in a hint",
             Mechanism::MissedReplacement => "a replica that missed a write",
             Mechanism::LateValue => "an old value that arrives late",
+            Mechanism::Refusal(Refusal::AdmissionQueueFull) => "a full admission queue",
+            Mechanism::Refusal(Refusal::AdmissionExpired) => "a long wait for admission",
+            Mechanism::Refusal(Refusal::Stopping) => "a node that is shutting down",
+            Mechanism::Refusal(Refusal::ReplicaQueueFull) => "a full queue on a replica",
+            Mechanism::Refusal(Refusal::ReplicaExpired) => "an expired deadline on a replica",
+            Mechanism::FailedRequest => "a failed request",
         }
     }
 }

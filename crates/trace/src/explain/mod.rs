@@ -2,10 +2,11 @@
 //! copy, and which replicas responded to the read.
 //!
 //! `tracker` observes the run, and the checker says which write is concerned. `causes` classifies missed writes,
-//! and `losses` and `resurrections` explain those harms, as `steps`. `told` lists the facts in those steps, and
+//! and `losses`, `resurrections` and `failures` explain those harms, as `steps`. `told` lists the facts in those steps, and
 //! `sentences` words them. No code reads the words.
 
 mod causes;
+mod failures;
 mod losses;
 mod mechanism;
 mod resurrections;
@@ -24,7 +25,7 @@ use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
 pub(crate) use causes::StaleReadCause;
-pub use mechanism::Mechanism;
+pub use mechanism::{Mechanism, Refusal};
 pub use sentences::join_with_and;
 use steps::{Change, Event, Finding, Mention, Step};
 pub(crate) use told::Told;
@@ -78,7 +79,7 @@ impl Explanation {
 }
 
 impl WriteTracker<'_> {
-    /// Returns whether violations of `property` come down to a missing write, and can therefore be explained.
+    /// Returns whether violations of `property` come down to a missing write or a failed request, and can therefore be explained.
     pub const fn can_explain(property: Property) -> bool {
         use Property::*;
         matches!(
@@ -86,6 +87,7 @@ impl WriteTracker<'_> {
             Regular | ReadYourWrites | MonotonicReads | Linearizable | MonotonicWrites | WritesFollowReads
         ) || matches!(property, NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe)
             || matches!(property, Convergence | NewestWriteWins | NoResurrectedDeletes | NoResurrectedSiblings)
+            || matches!(property, AvailableWhenReachable)
     }
 
     /// Explains a violation on the tracked key. Returns `None` if no missing write is found. The checker must have
@@ -123,6 +125,7 @@ impl WriteTracker<'_> {
             NoResurrectedDeletes | NoResurrectedSiblings => {
                 self.explain_resurrection(write?, property == NoResurrectedDeletes, time)
             }
+            AvailableWhenReachable => self.explain_failure(time),
             _ => None,
         }
     }
@@ -269,13 +272,17 @@ impl WriteTracker<'_> {
             return explanation;
         }
         let mut steps = self.write_steps(write);
-        if let Some((loser, winner)) = self.find_hiding(read, write) {
+        let hiding = self.find_hiding(read, write);
+        if let Some((loser, winner)) = hiding {
             steps.extend(self.successor_steps(write, loser));
             steps.extend(self.write_steps(winner));
             steps.extend(self.first_read_step(winner, loser, read).filter(|_| winner.creations.len() > 1));
         }
         steps.extend(earlier.into_iter().flat_map(|earlier| self.sighting_steps(write, earlier)));
-        steps.extend(self.absences_from_read((write, write.mention()), read));
+        steps.extend(match hiding {
+            Some((_, winner)) if self.uses_timestamps() => self.hiding_steps(read, write, winner),
+            _ => [self.absences_from_read((write, write.mention()), read), self.transfer_steps(read)].concat(),
+        });
         steps.push(Step::of_read(read, Finding::Misses(Mention::TheWrite)));
         self.explanation(write, steps, self.describe_miss(read, write))
     }

@@ -194,7 +194,8 @@ impl WriteTracker<'_> {
     fn stage_clause(&self, request: &TrackedOp, stage: Stage) -> String {
         let plain = self.subject(request);
         let is_namesake = |other: &TrackedOp| {
-            let overlaps = other.started_at <= request.ended_at() && request.started_at <= other.ended_at();
+            let last_stage = request.ended_at().max(request.coordinated_at());
+            let overlaps = other.started_at <= last_stage && request.started_at <= other.ended_at();
             other.id != request.id && overlaps && self.subject(other) == plain
         };
         let subject = if self.writes().any(is_namesake) { self.dated_subject(request) } else { plain.clone() };
@@ -258,6 +259,7 @@ impl WriteTracker<'_> {
             Change::Loses(it, cause) => {
                 format!("{name} {}", incident_phrases(cause, crashes, &self.noun(it)).unwrap_or_default().0)
             }
+            Change::Refuses(it, refusal) => format!("{name} refuses {} because {}", self.noun(it), refusal.reason()),
             Change::LosesDisk => format!("{name} loses its disk"),
             Change::Drops { dropped, kept } => {
                 format!("{name} drops {} in favour of {}", self.noun(dropped), self.noun(kept))

@@ -4,10 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use super::mechanism::Refusal;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
+use crate::protocol::node_event::AppliedBy;
+use crate::protocol::operation::operation_of;
 
 /// An event that led to a violation.
 #[derive(Clone, Debug)]
@@ -76,6 +79,7 @@ pub(super) enum Change {
     /// The checker has recorded this loss of a copy.
     Loses(Mention, LossCause),
     LosesDisk,
+    Refuses(Mention, Refusal),
     Drops {
         dropped: Mention,
         kept: Mention,
@@ -210,6 +214,39 @@ impl WriteTracker<'_> {
         let responses = BTreeSet::from_iter(read.quorum_replicas.iter().map(|node| (*node, read.responded_at(*node))));
         let lacking = responses.into_iter().filter(|(node, time)| !write.is_held_by(*node, *time));
         lacking.map(|(node, time)| self.named_absence_step((write, it), node, time)).collect()
+    }
+
+    /// Tells why the replicas that served `read` lacked `write`, which `hiding_write` hides by its timestamp. Other
+    /// writes that have replaced `write` on some of them are not to blame.
+    pub(super) fn hiding_steps(&self, read: &TrackedOp, write: &TrackedOp, hiding_write: &TrackedOp) -> Vec<Step> {
+        let mut steps = self.absences_from_read((write, write.mention()), read);
+        steps.retain_mut(|step| {
+            let Event::Replica(node, Change::Lacks { reason, .. }) = step.event else { return true };
+            if !matches!(reason, Absence::Fate(ReplicaEvent::Displaced(other), _) if other != hiding_write.id) {
+                return true;
+            }
+            let copy = hiding_write.last_event(node, read.responded_at(node)).filter(|(_, event)| event.is_holding());
+            let Some((since, event)) = copy else { return false };
+            let it = Mention::Distinct(hiding_write.id, write.id);
+            *step = Step::at_replica(since, node, Change::Obtains { write: hiding_write.id, it, event });
+            true
+        });
+        steps
+    }
+
+    /// Tells the range transfers from which the replicas that served `read` had the values that it returned.
+    pub(super) fn transfer_steps(&self, read: &TrackedOp) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for write in read.read.iter().filter_map(|version| self.operation(operation_of(version.write()))) {
+            for &(at, node, by) in &write.repairs {
+                if by == AppliedBy::Transfer && read.quorum_replicas.contains(&node) && at <= read.responded_at(node) {
+                    let it = if write.is_initial() { Mention::TheInitialValue } else { Mention::Dated(write.id) };
+                    let change = Change::Obtains { write: write.id, it, event: ReplicaEvent::Stored };
+                    steps.push(Step::at_replica(at, node, change));
+                }
+            }
+        }
+        steps
     }
 
     /// Like `absence_step`, but calls the write `it`.

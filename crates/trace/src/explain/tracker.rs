@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use super::StaleReadCause;
+use super::mechanism::Refusal;
 use crate::check::checker::is_cut_between;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
@@ -15,7 +16,7 @@ use crate::network::{DropReason, Leg, MessageFate};
 use crate::node::message::Message;
 use crate::protocol::config::{Deletes, Quorum, StampClock};
 use crate::protocol::disk::DiskFate;
-use crate::protocol::node_event::{AppliedBy, NodeEvent};
+use crate::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
 use crate::protocol::operation::{Outcome, operation_of};
 use crate::ring::Placement;
 use crate::version::Version;
@@ -101,6 +102,8 @@ pub(super) struct TrackedOp {
     pub forwards: Vec<(SimTime, NodeId, NodeId)>,
     /// When the request reached a paused node on its way to a coordinator, and which.
     pub holdups: Vec<(SimTime, NodeId)>,
+    /// When, where and why the request was refused.
+    pub refusals: Vec<(SimTime, NodeId, Refusal)>,
     /// The skews of the clock that gave the write its timestamp.
     pub skews: Vec<ClockSkew>,
     /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
@@ -302,6 +305,12 @@ impl<'a> WriteTracker<'a> {
         }
     }
 
+    fn record_refusal(&mut self, op: OpId, (now, node): (SimTime, NodeId), refusal: Refusal) {
+        if let Some(request) = self.operations.get_mut(&op).filter(|request| request.ended.is_none()) {
+            request.refusals.push((now, node, refusal));
+        }
+    }
+
     fn on_forward(&mut self, now: SimTime, header: Header) {
         if let Some((from, to)) = header.from.as_node().zip(header.to.as_node())
             && let Some(write) = self.operations.get_mut(&header.op)
@@ -449,7 +458,17 @@ impl<'a> WriteTracker<'a> {
             }
             NodeEvent::Suspected { peer, .. } if self.tracked_key.is_some() => self.suspicions.push((now, node, *peer)),
             NodeEvent::Replied { op, .. } => self.on_reply(site, *op, nodes),
-            NodeEvent::Shed { op, .. } => self.record_event(*op, (now, node, ReplicaEvent::Shed)),
+            NodeEvent::Shed { op, expired_after, .. } => {
+                self.record_event(*op, (now, node, ReplicaEvent::Shed));
+                let refusal = if expired_after.is_some() { Refusal::ReplicaExpired } else { Refusal::ReplicaQueueFull };
+                self.record_refusal(*op, site, refusal);
+            }
+            NodeEvent::Admission { op, step, .. } => match step {
+                AdmissionEvent::QueueFull => self.record_refusal(*op, site, Refusal::AdmissionQueueFull),
+                AdmissionEvent::Expired { .. } => self.record_refusal(*op, site, Refusal::AdmissionExpired),
+                AdmissionEvent::Stopping => self.record_refusal(*op, site, Refusal::Stopping),
+                AdmissionEvent::Queued { .. } | AdmissionEvent::Admitted { .. } => {}
+            },
             NodeEvent::HintDropped { key, .. } => self.poll_key(site, *key, ReplicaEvent::HintDropped, nodes),
             NodeEvent::Applied { key, .. } | NodeEvent::HintStored { key, .. } | NodeEvent::Reaped { key } => {
                 self.poll_key(site, *key, ReplicaEvent::Discarded, nodes)
@@ -604,6 +623,7 @@ impl TrackedOp {
             id, kind, key, is_part, started_at, ended, coordinator, owners, former_owners, suspected,
             quorum_replicas, read, missed, resends, version, skews, creations, replica_events, fallbacks, pending,
             is_missed: false, repairs: Vec::new(), context: Vec::new(), forwards: Vec::new(), holdups: Vec::new(),
+            refusals: Vec::new(),
         };
         operation
     }

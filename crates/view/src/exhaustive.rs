@@ -2,8 +2,6 @@
 //!
 //! `campaign::exhaustive` searches the executions, which the output calls "stories".
 
-mod background;
-mod narration;
 mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,12 +13,11 @@ use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Om
 use crate::measure::humanize::pluralize;
 use crate::scenario::defaults::version_1::converted_json;
 use crate::scenario::generate::swarm::{FaultKind, PinnedField};
-use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{CrashScope, Routing, Spec};
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
-use crate::search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Scope, SearchOutcome};
+use crate::search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Narration, Scope, SearchOutcome};
 use crate::search::shrink::regression::with_control_operations;
 use dynamo_sim_core::check::Expectation;
 
@@ -121,7 +118,7 @@ impl Report {
         }
     }
 
-    pub fn add(&mut self, setting: &Setting, scope: &Scope, search: SearchOutcome) -> Result<(), InputError> {
+    pub fn add(&mut self, setting: &Setting, scope: &Scope, search: SearchOutcome, narrations: Vec<Narration>) {
         self.executions += search.executions;
         self.digest.update(&search.digest.to_le_bytes());
         self.allowed_kinds.retain(|kind| scope.fault_kinds().contains(*kind));
@@ -143,7 +140,7 @@ impl Report {
             }
         }
 
-        for (goal, outcome) in scope.goals.iter().zip(search.outcomes) {
+        for ((goal, outcome), narration) in scope.goals.iter().zip(search.outcomes).zip(narrations) {
             let mut finding = self.build_finding(setting, goal, &outcome);
             if search.has_failed_fast && matches!(outcome, GoalOutcome::Survived(_)) {
                 finding.not_tested = Some("--fail-fast stopped the search early".into());
@@ -157,7 +154,6 @@ impl Report {
                 finding.status = Status::Inconclusive;
             }
             if let GoalOutcome::Violated { execution: story, spec, example } = outcome {
-                let (steps, cause) = narration::narrate(scope, &story, &spec, goal)?;
                 let description = counterexample_about(&finding.property, story.faults);
                 finding.story = Some(scope.render_file(&spec, goal, &description));
                 if goal.is_asserted() {
@@ -165,12 +161,11 @@ impl Report {
                         .map(|controlled| scope.render_file(&controlled, goal, &description));
                 }
                 finding.client_groups = scope.client_groups(&story);
-                finding.steps = steps;
-                finding.cause = Some(cause.unwrap_or(example));
+                finding.steps = narration.steps;
+                finding.cause = Some(narration.cause.unwrap_or(example));
             }
             self.findings.push(finding);
         }
-        Ok(())
     }
 
     fn build_finding(&self, setting: &Setting, goal: &Goal, outcome: &GoalOutcome) -> StoryFinding {

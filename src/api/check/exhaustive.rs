@@ -126,7 +126,8 @@ impl Scenario {
             search.failures_left = max_failures.saturating_sub(report.failure_count());
             search.on_failure = &announce;
             let outcome = self.search_executions(search, limits, position)?;
-            report.add(setting, &scope, outcome).map_err(|reason| self.input_error(reason.into()))?;
+            let narrations = outcome.narrate(&scope).map_err(|reason| self.input_error(reason.into()))?;
+            report.add(setting, &scope, outcome, narrations);
         }
 
         // If the file expects no property, `check` has appended the expectation `all`. Leave that one out here.

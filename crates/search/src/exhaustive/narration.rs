@@ -6,6 +6,7 @@ use crate::kernel::time::SimTime;
 use crate::protocol::config::JoinMode;
 use std::sync::Arc;
 
+use super::{Choice, Execution, Goal, GoalOutcome, KEY, NextStart, Onset, OutageKind, Phase, Scope, SearchOutcome};
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::measure::humanize::span;
@@ -13,17 +14,28 @@ use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
-use crate::search::exhaustive::{Choice, Execution, Goal, KEY, NextStart, Onset, OutageKind, Phase, Scope};
 use crate::trace::explain::{WriteTracker, join_with_and};
 use crate::trace::op_kind_name;
 
-/// Replays a counterexample. Returns its events as sentences, and the cause of the violation if it is known.
-pub(super) fn narrate(
-    scope: &Scope,
-    execution: &Execution,
-    spec: &Spec,
-    goal: &Goal,
-) -> Result<(Vec<String>, Option<String>), InputError> {
+/// The events of a counterexample as sentences, and the cause of its violation if that is known.
+#[derive(Default)]
+pub struct Narration {
+    pub steps: Vec<String>,
+    pub cause: Option<String>,
+}
+
+impl SearchOutcome {
+    /// Replays the counterexamples. Returns a narration for each goal, which is empty unless the goal is violated.
+    pub fn narrate(&self, scope: &Scope) -> Result<Vec<Narration>, InputError> {
+        let narrations = scope.goals.iter().zip(&self.outcomes).map(|(goal, outcome)| match outcome {
+            GoalOutcome::Violated { execution, spec, .. } => narrate(scope, execution, spec, goal),
+            GoalOutcome::Survived(_) | GoalOutcome::NotTested(_) => Ok(Narration::default()),
+        });
+        narrations.collect()
+    }
+}
+
+fn narrate(scope: &Scope, execution: &Execution, spec: &Spec, goal: &Goal) -> Result<Narration, InputError> {
     let property = goal.property;
     let config = scope.build_config(spec)?;
     let key = config.keys.id(KEY);
@@ -44,7 +56,10 @@ pub(super) fn narrate(
     let until = last_read.or(site.and_then(|site| site.at)).unwrap_or(SimTime::MAX);
     steps.extend(observer.events.iter().filter(|event| event.at <= until).map(|event| (event.at, event.sentence())));
     steps.sort_by_key(|(at, _)| *at);
-    Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause.text)))
+    Ok(Narration {
+        steps: steps.into_iter().map(|(_, step)| step).collect(),
+        cause: cause.map(|explanation| explanation.cause.text),
+    })
 }
 
 /// Describes the choices and operations of an execution, with their times. `operations` describes the result of each

@@ -17,6 +17,7 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{self, Name, Select, Step, Targets};
 use crate::shrink::MAX_SCRIPTED_REQUESTS;
 use crate::shrink::record::Request;
+use crate::shrink::search::remove_chunks;
 use crate::trace::explain::Explanation;
 
 /// How much of the budget a script of the whole run takes, beyond the unit that each script takes.
@@ -122,19 +123,10 @@ impl Reduction<'_> {
         is_as_like
     }
 
-    /// Tries to remove `items` in one pass, in chunks that grow after a success and shrink after a failure.
-    fn remove_each<T>(&mut self, mut items: &[T], without: impl Fn(&Replay, &[T]) -> Replay) {
-        let mut len = items.len().div_ceil(2);
-        while !items.is_empty() && self.budget_left > 0 {
-            len = len.min(items.len());
-            if self.try_script(without(&self.best, &items[..len])) {
-                (items, len) = (&items[len..], len * 2);
-            } else if len > 1 {
-                len /= 2;
-            } else {
-                items = &items[1..];
-            }
-        }
+    fn remove_each<T>(&mut self, items: &[T], without: impl Fn(&Replay, &[T]) -> Replay) {
+        remove_chunks(items, items.len().div_ceil(2), |chunks| {
+            chunks.iter().position(|chunk| self.budget_left > 0 && self.try_script(without(&self.best, chunk)))
+        });
     }
 
     fn remove_steps(&mut self, steps: &[TimedStep]) {

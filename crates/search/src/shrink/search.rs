@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
+use std::iter::successors;
 
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -34,6 +35,24 @@ pub fn judge_by(chunk_size: usize, candidates: &[String], judge: impl Fn(&[Strin
         }
     }
     verdicts
+}
+
+/// Tries to remove `items` in one pass, in chunks that begin with `len` items, double after a success and halve after a
+/// failure. `remove_first` removes the first of the given chunks that can be removed, and returns its index.
+pub(crate) fn remove_chunks<T>(
+    mut items: &[T],
+    mut len: usize,
+    mut remove_first: impl FnMut(&[&[T]]) -> Option<usize>,
+) {
+    while !items.is_empty() {
+        let lengths = successors(Some(len.clamp(1, items.len())), |len| Some(len / 2)).take_while(|len| *len > 0);
+        let prefixes = lengths.map(|len| 0..len);
+        let ranges = Vec::from_iter(prefixes.chain((1..items.len()).map(|index| index..index + 1)));
+        let chunks = Vec::from_iter(ranges.iter().map(|range| &items[range.clone()]));
+        let Some(index) = remove_first(&chunks) else { return };
+        len = 2 * ranges[index].len();
+        items = &items[ranges[index].end..];
+    }
 }
 
 /// The maximum number of candidates passed to the [`Judge`] in one call.
@@ -136,41 +155,26 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         self.take_first([candidate]).is_some()
     }
 
-    /// Removes as many of `count` items as possible: all, then halves, then quarters, down to single items, which are
-    /// retried until none can be removed. `without` builds a candidate from the original and the indices to remove.
-    /// Returns whether any item was removed.
+    /// Removes as many of `count` items as possible, in passes that are repeated until none can be removed.
+    /// `without` builds a candidate from the original and the indices to remove. Returns whether any item was removed.
     pub fn take_away<C: Into<Option<T>>>(&mut self, count: usize, without: impl Fn(&T, &BTreeSet<usize>) -> C) -> bool {
         if self.is_spent() {
             return false;
         }
         let original = self.best.clone();
-        let mut remaining: Vec<usize> = (0..count).collect();
-        let mut chunk_size = count;
-        while chunk_size > 0 && !remaining.is_empty() && !self.is_spent() {
-            let previous_len = remaining.len();
-            let mut from = 0;
-            while from < remaining.len() && !self.is_spent() {
-                let removed_with = |start: usize| -> BTreeSet<usize> {
-                    let is_kept = |item: &usize| {
-                        let index = remaining.binary_search(item);
-                        index.is_ok_and(|index| index < start || index >= start + chunk_size)
-                    };
-                    (0..count).filter(|item| !is_kept(item)).collect()
-                };
-                let starts: Vec<usize> = (from..remaining.len()).step_by(chunk_size).collect();
-                let candidates = starts.iter().map(|start| without(&original, &removed_with(*start)));
-                let Some(index) = self.take_first(candidates) else { break };
-                let start = starts[index];
-                remaining.drain(start..(start + chunk_size).min(remaining.len()));
-                from = start;
-            }
-            if chunk_size > 1 {
-                chunk_size = chunk_size.div_ceil(2);
-            } else if remaining.len() == previous_len {
-                break;
+        let mut removed = BTreeSet::new();
+        loop {
+            let remaining = Vec::from_iter((0..count).filter(|item| !removed.contains(item)));
+            remove_chunks(&remaining, remaining.len(), |chunks| {
+                let with_chunk = |chunk: &[usize]| removed.iter().chain(chunk).copied().collect();
+                let index = self.take_first(chunks.iter().map(|chunk| without(&original, &with_chunk(chunk))))?;
+                removed.extend(chunks[index].iter().copied());
+                Some(index)
+            });
+            if removed.len() + remaining.len() == count {
+                return !removed.is_empty();
             }
         }
-        remaining.len() < count
     }
 }
 

@@ -1,6 +1,6 @@
 //! The last pass over operations, which tries to delete every sequence of consecutive operations.
 //!
-//! The earlier passes use delta debugging, which misses some reductions. It tries only halves, quarters and so on, so
+//! The earlier passes use delta debugging, which misses some reductions. It tries only some of the chunks, so
 //! it can overlook operations that must be removed together. It also cannot delete an operation without deleting those
 //! that wait for it.
 

@@ -211,7 +211,10 @@ impl Scenario {
         let host = &*self.host;
         let run_trials = |trials: &[Trial], done, budget| {
             host.progress(Progress::Experiments { done, budget });
-            host.map(trials, |trial| host.catch_unless_stopped(|| check.run_trial(trial, simulate)).ok().flatten())
+            let changed = check.changed_scenarios(trials);
+            host.map(trials, |trial| {
+                host.catch_unless_stopped(|| check.run_trial(trial, &changed, simulate)).ok().flatten()
+            })
         };
         let judge = Judge::new(check, seeds, &run_trials);
         let explain = |depth| {

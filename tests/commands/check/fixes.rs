@@ -70,20 +70,20 @@ fn advice_for_write_all_and_for_retries_meets_the_rule() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn each_fix_of_a_drawn_failure_meets_the_rule() {
     const COMMAND: &str = "check a.json --seeds 20";
     let wanted = search_size(10, 100);
     let mut failures = 0;
     let mut fixes = 0;
-    for number in scenario_numbers(2 * wanted) {
+    for number in scenario_numbers(3 * wanted) {
         let mut file = draw_weak_scenario(&mut TestRng::new(number));
         file["duration"] = "4s".into();
         let dir = folder(&[("a.json", &file.to_string())]);
         let report = json_output(&dir, COMMAND);
         print_progress(&format!("{number}: {file}"));
         fixes += assert_fixes_help(&dir, COMMAND, &report);
-        failures += u64::from(report["status"] == "violated");
+        failures += u64::from(report["seeds"]["failing"] != 0);
         if failures == wanted {
             break;
         }

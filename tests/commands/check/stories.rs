@@ -57,12 +57,13 @@ fn resurrection_names_the_node_that_restored_the_value() {
     assert_has_all(explanation["cause"].as_str().unwrap(), &["n3", "flushing"]);
 }
 
+/// The read also needs a power failure. With `joins=with_data` the seed still fails, and with durable writes it passes.
 #[test]
 fn join_is_a_step() {
     let (explanation, steps) = story(&fixtures(), "empty-join.json --seeds 1..1");
     assert_eq!(count_steps(&steps, &["n10 joins"]), 1, "{steps:#?}");
     assert_has_all(explanation["cause"].as_str().unwrap(), &["n10", "n9"]);
-    assert_eq!(explanation["fix"]["set"], json!({ "cluster.transfer.joins": "with_data" }));
+    assert_eq!(explanation["fix"]["set"], json!({ "cluster.storage.flush": "before_ack" }));
 }
 
 /// Seed 1 has a tie of timestamps, and seed 3 loses a write to power failures.
@@ -175,4 +176,11 @@ fn refused_request_is_explained_by_the_admission_queue() {
     assert_eq!(count_steps(&steps, &["At 7.813592 s", "app/3", "k5", "no_coordinator"]), 1, "{steps:#?}");
     assert_has_all(explanation["cause"].as_str().unwrap(), &["admission queue"]);
     assert_eq!(explanation["fix"]["set"], json!({ "cluster.coordination.admission.limit": "unlimited" }));
+}
+
+#[test]
+fn empty_join_is_fixed_by_joining_with_data() {
+    let arguments = format!("empty-join.json --seeds 1..1 --set r=one --set w=all --set chaos=[\"join\"] {DURABLE}");
+    let (explanation, _) = story(&fixtures(), &arguments);
+    assert_eq!(explanation["fix"]["set"], json!({ "cluster.transfer.joins": "with_data" }));
 }

@@ -4,7 +4,6 @@
 //! Any change shifts a run's timing, and a rare harm may vanish for that reason alone. A control run therefore repeats
 //! the faults with different randomness for clients and delays, and a candidate counts only if the harm recurs there.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -18,11 +17,11 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::Checks;
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::kernel::dist::Dist;
-use crate::scenario::Setting;
 use crate::scenario::build::run_config;
 use crate::scenario::generate::swarm::FaultKind;
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::sweep::describe;
+use crate::scenario::{Loaded, Setting};
 use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.
@@ -61,6 +60,9 @@ pub struct TrialResult {
     pub(super) violated: Vec<Property>,
 }
 
+/// The scenarios with the changes of some trials, by setting and change; `None` for an invalid one.
+pub struct ChangedScenarios<'t>(BTreeMap<(&'t [String], &'t Overrides), Option<Loaded>>);
+
 /// Simulates trials in parallel. The second argument is the number of trials already run, and the third is the budget.
 pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<TrialResult>> + 'a;
 
@@ -95,19 +97,40 @@ struct HarmUnderTest<'a> {
 }
 
 impl Check<'_> {
+    /// Loads each changed scenario once for all its seeds, since that can take as long as a run.
+    pub fn changed_scenarios<'t>(&self, trials: &'t [Trial]) -> ChangedScenarios<'t> {
+        let mut scenarios = BTreeMap::new();
+        for trial in trials {
+            if let Variation::Set(overrides) = &trial.variation
+                && !self.swarm.decodes_each_seed()
+            {
+                let load = || self.changed_scenario(trial.seed, &trial.setting, overrides);
+                scenarios.entry((&trial.setting[..], overrides)).or_insert_with(load);
+            }
+        }
+        ChangedScenarios(scenarios)
+    }
+
     /// Runs a trial. Returns `None` if its changes make the scenario invalid or the run fails.
-    pub fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<TrialResult> {
-        let changes = if let Variation::Set(overrides) = &trial.variation { &overrides[..] } else { &[] };
-        let changed;
-        let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
-            let loaded = &self.campaign.loaded;
-            let setting = loaded.settings.iter().find(|setting| axis_labels(&setting.values) == trial.setting)?;
-            (loaded, setting, self.swarm.resample(&setting.spec, trial.seed))
+    pub fn run_trial<'t>(
+        &self,
+        trial: &'t Trial,
+        changed: &ChangedScenarios<'t>,
+        simulate: &Simulator<'_>,
+    ) -> Option<TrialResult> {
+        let of_seed;
+        let (loaded, setting) = if self.swarm.decodes_each_seed() {
+            let changes = if let Variation::Set(overrides) = &trial.variation { &overrides[..] } else { &[] };
+            of_seed = self.changed_scenario(trial.seed, &trial.setting, changes)?;
+            (&of_seed, of_seed.settings.first()?)
+        } else if let Variation::Set(overrides) = &trial.variation {
+            let loaded = changed.0.get(&(&trial.setting[..], overrides))?.as_ref()?;
+            (loaded, loaded.settings.first()?)
         } else {
-            changed = self.changed_scenario(trial.seed, &trial.setting, changes)?;
-            let setting = changed.settings.first()?;
-            (&changed, setting, Cow::Borrowed(&setting.spec))
+            let loaded = &self.campaign.loaded;
+            (loaded, loaded.settings.iter().find(|setting| axis_labels(&setting.values) == trial.setting)?)
         };
+        let spec = self.swarm.resample(&setting.spec, trial.seed);
         let mut config = run_config(&spec, trial.seed, &loaded.files).ok()?.config;
         config.precomputed = Arc::clone(&self.campaign.precomputed);
         // Drop the windows before, during and after faults. Harms are counted over the whole run, and these windows

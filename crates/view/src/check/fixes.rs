@@ -7,7 +7,7 @@ use crate::results::command::assignments;
 use crate::search::check::{AffectedRuns, Effect, Overrides, Problem};
 use crate::trace::explain::join_with_and;
 
-/// Formats a fix, as in `fixed by --set r=2 (12 → 0 of 20 runs); but failed operations in 9 runs instead of 4`.
+/// Formats a fix, as in `fixed by --set r=2 (12 → 0 of 20 runs), but it adds failed operations (4 → 9)`.
 pub(super) fn fix_line(overrides: &Overrides, effect: &Effect) -> String {
     let AffectedRuns { before, after } = effect.affected;
     let verb = if after == 0 { "fixed" } else { "partly fixed" };
@@ -19,13 +19,14 @@ pub(super) fn fix_line(overrides: &Overrides, effect: &Effect) -> String {
         let names = effect.lost_guarantees.iter().map(|property| property.name().to_string());
         prices.push(format!("gives up {}", join_with_and(names.collect())));
     }
-    for (problem, AffectedRuns { before, after }) in &effect.worsened {
-        prices.push(match problem {
-            Problem::Violation(property) => format!("adds violations of {} ({before} → {after})", property.name()),
-            Problem::Harm(kind) => format!("adds {} ({before} → {after})", kind.words()),
+    if !effect.worsened.is_empty() {
+        let problems = effect.worsened.iter().map(|(problem, AffectedRuns { before, after })| match problem {
+            Problem::Violation(property) => format!("violations of {} ({before} → {after})", property.name()),
+            Problem::Harm(kind) => format!("{} ({before} → {after})", kind.words()),
         });
+        prices.push(format!("adds {}", join_with_and(problems.collect())));
     }
-    if prices.is_empty() { line } else { format!("{line}, but it {}", prices.join(", ")) }
+    if prices.is_empty() { line } else { format!("{line}, but it {}", prices.join(", and ")) }
 }
 
 pub(super) fn effect_to_json(effect: &Effect) -> Json {

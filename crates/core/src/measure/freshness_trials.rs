@@ -95,17 +95,17 @@ pub(crate) struct TrialOutcome {
 pub(crate) struct FreshnessTrials {
     group_makes_pairs: Vec<bool>,
     pending: BTreeMap<KeyId, Trial>,
+    /// Whether a node has stored a hint. A stand-in may then respond from it, which no threshold accounts for.
+    pub(super) has_hints: bool,
 }
 
 impl FreshnessTrials {
     /// Returns `None` unless some group makes pairs whose thresholds depend on message delays alone. That rules out
-    /// read repair (reads propagate writes), hints (stand-ins respond from them) and queues (requests wait for each
-    /// other).
+    /// read repair (reads propagate writes) and queues (requests wait for each other).
     pub(crate) fn new(config: &RunConfig) -> Option<FreshnessTrials> {
-        let Config { read_repair, hints, storage, .. } = &config.node;
+        let Config { read_repair, storage, .. } = &config.node;
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();
         if read_repair.is_some()
-            || hints.is_some()
             || super::models::scene::unsupported_reason(config).is_some()
             || !is_instant
             || storage.throughput.is_some()
@@ -115,7 +115,11 @@ impl FreshnessTrials {
             return None;
         }
         let group_makes_pairs: Vec<bool> = config.groups.iter().map(writes_only_in_pairs).collect();
-        group_makes_pairs.contains(&true).then(|| FreshnessTrials { group_makes_pairs, pending: BTreeMap::new() })
+        group_makes_pairs.contains(&true).then(|| FreshnessTrials {
+            group_makes_pairs,
+            pending: BTreeMap::new(),
+            has_hints: false,
+        })
     }
 
     /// Records the start of an operation in the given `windows`.
@@ -150,10 +154,12 @@ impl FreshnessTrials {
         self.group_makes_pairs.get(group) == Some(&true)
     }
 
-    /// Returns whether this read measures freshness but its group makes no pairs.
+    /// Returns whether this read measures freshness but belongs to no pair: its group makes none, or a hint exists.
     pub(super) fn is_unpaired(&self, finished: &FinishedOperation<'_>) -> bool {
         let follows_a_write = finished.verdict.is_some_and(|verdict| verdict.newest_ack.is_some());
-        follows_a_write && finished.outcome == Outcome::Ok && !self.makes_pairs(finished.group.index())
+        follows_a_write
+            && finished.outcome == Outcome::Ok
+            && (self.has_hints || !self.makes_pairs(finished.group.index()))
     }
 
     /// Returns the trial whose read is `op`.
@@ -285,7 +291,7 @@ mod tests {
 
     #[test]
     fn pair_stays_pending_until_whole_quorum_stores_write() {
-        let mut trials = FreshnessTrials { group_makes_pairs: vec![true], pending: BTreeMap::new() };
+        let mut trials = FreshnessTrials { group_makes_pairs: vec![true], pending: BTreeMap::new(), has_hints: false };
         trials.pending.insert(KEY, pair([Some(40), None]));
         assert_eq!(trials.on_stored(ms(80), NodeId(2), KEY), None, "node 2 is not in the read quorum");
         let outcome = trials.on_stored(ms(90), NodeId(1), KEY).expect("the whole quorum has the write");
@@ -297,7 +303,7 @@ mod tests {
 
     #[test]
     fn data_loss_clears_stored_write() {
-        let mut trials = FreshnessTrials { group_makes_pairs: vec![true], pending: BTreeMap::new() };
+        let mut trials = FreshnessTrials { group_makes_pairs: vec![true], pending: BTreeMap::new(), has_hints: false };
         trials.pending.insert(KEY, pair([Some(14), None]));
         trials.on_data_lost(NodeId(0), Some(KeyId(1)));
         assert_eq!(trials.pending[&KEY].threshold(), Some(Threshold::From(Span::from_ms(1))));
@@ -307,7 +313,8 @@ mod tests {
 
     #[test]
     fn trial_ignores_unrelated_reads() {
-        let mut trials = FreshnessTrials { group_makes_pairs: vec![true, false], pending: BTreeMap::new() };
+        let mut trials =
+            FreshnessTrials { group_makes_pairs: vec![true, false], pending: BTreeMap::new(), has_hints: false };
         trials.on_started(OpKind::Put, WRITE, 0, KEY, 1);
         trials.on_started(OpKind::Put, OpId(8), 1, KeyId(10), 1);
         assert_eq!(trials.pending.len(), 1, "the other group makes no pairs");

@@ -384,6 +384,10 @@ impl Recorder {
                     trials.on_data_lost(node, Some(*key));
                     None
                 }
+                NodeEvent::HintStored { .. } => {
+                    trials.has_hints = true;
+                    None
+                }
                 NodeEvent::Served { op, key } => {
                     trials.on_read_served(now, node, *op, *key);
                     None

@@ -31,7 +31,7 @@ const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
 pub(super) const SPARSE_DATA_HINT: &str = "a curve needs at least five points (times since a write) with ten or more stale \
      reads each; to get a point at every time, use clients with the mix `write_then_read` and \"keys\": \"new\", and \
-     disable read repair, hints, retries and disk latency";
+     disable read repair, retries and disk latency";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {

@@ -121,9 +121,17 @@ fn harms_and_warnings_are_printed_with_and_without_show() {
         folder.run("run plain.json -o one");
         let summary = folder.json("one/summary.json");
         let is_informational = |text| {
-            ["remark", "partial_quorum", "assumption", "unguaranteed", "unnoticed", "few_ineffective_faults"]
-                .iter()
-                .any(|kind| summary["notice_kinds"][kind].as_array().is_some_and(|notices| notices.contains(text)))
+            [
+                "remark",
+                "partial_quorum",
+                "assumption",
+                "unguaranteed",
+                "unnoticed",
+                "few_ineffective_faults",
+                "failed_operations",
+            ]
+            .iter()
+            .any(|kind| summary["notice_kinds"][kind].as_array().is_some_and(|notices| notices.contains(text)))
         };
         for command in ["run plain.json", "run shown.json", "sweep plain.json --seeds 1", "sweep shown.json --seeds 1"]
         {

@@ -158,11 +158,19 @@ impl Outcome {
     /// too few samples.
     pub fn tail_latency(&self, class: OpClass, stat: Stat) -> Cell {
         let Some(operations) = self.operation(class) else { return gap_cell(MissingReason::NoEvent) };
-        let failed = operations.failure_rate();
-        if operations.failed >= TAIL_SAMPLES_MIN && falls_among_failures(&class.latency_metric(Stat::P99), failed) {
-            return Cell::from_failure_rate(failed);
+        match self.marked_failure_rate(class) {
+            Some(failed) => Cell::from_failure_rate(failed),
+            None => operations.latency_with_failures(class, stat),
         }
-        operations.latency_with_failures(class, stat)
+    }
+
+    /// Returns the failure rate of an operation class if it is over 1 %, so that no latency may be shown without it.
+    pub fn marked_failure_rate(&self, class: OpClass) -> Option<f64> {
+        let operations = self.operation(class)?;
+        let failed = operations.failure_rate();
+        let is_marked =
+            operations.failed >= TAIL_SAMPLES_MIN && falls_among_failures(&class.latency_metric(Stat::P99), failed);
+        is_marked.then_some(failed)
     }
 }
 

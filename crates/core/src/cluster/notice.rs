@@ -114,6 +114,8 @@ pub enum NoticeKind {
     Unnoticed,
     /// The counts of session guarantee violations are lower bounds.
     ForgottenSessions,
+    /// So many operations failed that the stored latency percentiles, which include their times, mislead.
+    FailedOperations,
 }
 
 /// How strongly a notice affects the results, which determines where it is shown.
@@ -138,7 +140,7 @@ impl NoticeKind {
                 NoticeSeverity::Warning
             }
             Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault | FewIneffectiveFaults
-            | Unguaranteed | Assumption | Unnoticed => NoticeSeverity::Info,
+            | Unguaranteed | Assumption | Unnoticed | FailedOperations => NoticeSeverity::Info,
         }
     }
 }

@@ -24,13 +24,14 @@ use crate::campaign::{Campaign, Status};
 use crate::check::expectation::Subject;
 use crate::check::{ExpectationResult, PropertyResult};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
-use crate::cluster::notice::Notice;
+use crate::cluster::notice::{Notice, NoticeKind};
 use crate::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
 use crate::encoding::Named;
 use crate::kernel::ids::{GroupId, NodeId};
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{FilterDimension, Unit};
 use crate::measure::{Metric, RunMetrics, Scope};
-use crate::outcomes::builder;
+use crate::outcomes::{self, ALL_CLIENTS, CLASSES, Outcome, Window, builder};
 use crate::overview::RunOverview;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::analysis::quorums::write_spread::write_spreads;
@@ -147,8 +148,26 @@ pub fn build_summary(
     let summaries = RunSummaries::from_runs(&campaign.checks, [run.summary()]);
     let bound_notices = in_flight::notices(loaded, expectations, &summaries, judgements);
     summary.add_notices([notices, &run.end.notices, &bound_notices].concat());
+    summary.add_notices(failures_notice(&summary.outcomes));
     summary.withdraw_violated_guarantees();
     summary
+}
+
+/// Returns a notice if a P99 falls among the failed operations. The terminal then shows their rate, but a program that
+/// reads only the metric would see the time that they took to fail.
+fn failures_notice(table: &[Outcome]) -> Option<Notice> {
+    let whole_run = outcomes::find(table, 0, Window::Whole, ALL_CLIENTS)?;
+    let mut rates = Vec::new();
+    for class in CLASSES {
+        if let Some(rate) = whole_run.marked_failure_rate(class) {
+            rates.push(format!("{} of {}s", precise_percent(rate), class.as_str().replace('_', "-")));
+        }
+    }
+    if rates.is_empty() {
+        return None;
+    }
+    let text = format!("{} failed; the stored `latency` metrics include their time to failure", rates.join(" and "));
+    Some(Notice::new(NoticeKind::FailedOperations, text))
 }
 
 /// Formats an expectation. For a duration that never ended, a single run can report the elapsed time.

@@ -74,7 +74,7 @@ fn parse_subject(key: &str) -> Option<NoticeSubject> {
     })
 }
 
-const KEYS: [(NoticeKind, &str); 17] = [
+const KEYS: [(NoticeKind, &str); 18] = [
     (NoticeKind::Unrecovered, "unrecovered"),
     (NoticeKind::Saturated, "saturated"),
     (NoticeKind::IneffectiveFaults, "ineffective_faults"),
@@ -92,6 +92,7 @@ const KEYS: [(NoticeKind, &str); 17] = [
     (NoticeKind::IdleField, "idle_field"),
     (NoticeKind::Unnoticed, "unnoticed"),
     (NoticeKind::ForgottenSessions, "forgotten_sessions"),
+    (NoticeKind::FailedOperations, "failed_operations"),
 ];
 
 /// The kinds and subjects of notices, keyed by message. Result files list notices as plain strings, and store this

@@ -11,8 +11,6 @@ use crate::legend::LegendEntry;
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Grids {
-    /// The value that gets the darkest shade. Figures that are compared with each other use the same value.
-    pub scale_max: f64,
     /// The value that gets the lightest shade.
     pub scale_min: f64,
     /// Whether the values are fractions.
@@ -29,7 +27,7 @@ pub struct Grids {
 
 impl Grids {
     fn cells(&self) -> impl Iterator<Item = &Cell> {
-        self.sections.iter().flat_map(|section| &section.grids).flat_map(|grid| &grid.cells).flatten().flatten()
+        self.sections.iter().flat_map(Section::cells)
     }
 }
 
@@ -39,7 +37,15 @@ pub struct Section {
     pub title: String,
     /// Text that explains the margins. The text is drawn beside the title if it fits there, and otherwise below.
     pub margin_note: String,
+    /// The value that gets the darkest shade. Sections of one measure use the same value, also in other figures.
+    pub scale_max: f64,
     pub grids: Vec<Grid>,
+}
+
+impl Section {
+    pub fn cells(&self) -> impl Iterator<Item = &Cell> {
+        self.grids.iter().flat_map(|grid| &grid.cells).flatten().flatten()
+    }
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]

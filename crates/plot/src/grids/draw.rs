@@ -34,10 +34,11 @@ struct Block<'a> {
     available_width: f64,
 }
 
-/// What all cells of a figure have in common.
+/// What all cells of a section have in common.
 #[derive(Clone, Copy)]
 struct CellStyle<'a> {
     figure: &'a Grids,
+    section: &'a Section,
     row_height: f64,
     scale: Option<CellScale>,
 }
@@ -46,13 +47,12 @@ struct CellStyle<'a> {
 pub(crate) fn paint(figure: &Grids, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     let columns = if sheet.is_slide() { section_columns(figure, frame) } else { 1 };
     let available_width = section_width(frame, columns);
-    let scale = CellScale::new(figure);
-    let min_height = TIGHT_LINE_HEIGHT + 1.0 + if scale.is_some() { intervals::HEIGHT } else { 0.0 };
+    let has_error_bars = figure.sections.iter().any(|section| CellScale::new(figure, section).is_some());
+    let min_height = TIGHT_LINE_HEIGHT + 1.0 + if has_error_bars { intervals::HEIGHT } else { 0.0 };
     let mut row_height = (stretch * if available_width > 700.0 { 30.0 } else { 22.0 }).max(min_height);
     if figure.cells().any(|cell| !cell.detail.is_empty()) {
         row_height += TIGHT_LINE_HEIGHT;
     }
-    let style = CellStyle { figure, row_height, scale };
     let lines = |cell: f64| {
         figure.sections.iter().map(|section| arrange_blocks(section, cell, available_width).len()).sum::<usize>()
     };
@@ -67,6 +67,7 @@ pub(crate) fn paint(figure: &Grids, frame: &Frame, sheet: &Sheet, stretch: f64, 
             top = top.max(draw_heading(section, (left(column), y), available_width, canvas));
         }
         for (column, section) in sections.iter().enumerate() {
+            let style = CellStyle { figure, section, row_height, scale: CellScale::new(figure, section) };
             y = y.max(draw_blocks(&arrange_blocks(section, cell, available_width), (left(column), top), style, canvas));
         }
         y += PADDING;
@@ -160,7 +161,7 @@ fn split_label(text: &str) -> Vec<&str> {
 }
 
 /// Returns the fill and text colours of a cell. Shades darken monotonically, so they keep their order in greyscale.
-fn cell_colors(value: Option<f64>, figure: &Grids) -> (Color, Color) {
+fn cell_colors(value: Option<f64>, figure: &Grids, section: &Section) -> (Color, Color) {
     const RAMP: [[f64; 3]; 3] = [[254.0, 232.0, 205.0], [246.0, 150.0, 72.0], [135.0, 42.0, 4.0]];
     if value.is_some_and(f64::is_infinite) {
         return (PAPER, BLACK);
@@ -168,7 +169,7 @@ fn cell_colors(value: Option<f64>, figure: &Grids) -> (Color, Color) {
     let Some(value) = value.filter(|value| *value > 0.0) else {
         return (Color::solid("tint", (245, 245, 245)), GRAY);
     };
-    let span = figure.scale_max - figure.scale_min;
+    let span = section.scale_max - figure.scale_min;
     let ramp_position = if value > figure.scale_min { (2.0 * (value - figure.scale_min) / span).min(2.0) } else { 0.0 };
     let (from, fraction) = if ramp_position < 1.0 { (0, ramp_position) } else { (1, ramp_position - 1.0) };
     let rgb = [0, 1, 2]
@@ -281,7 +282,7 @@ impl Block<'_> {
         &self,
         (row, column): (usize, usize),
         area: Rect,
-        CellStyle { figure, scale, .. }: CellStyle,
+        CellStyle { figure, section, scale, .. }: CellStyle,
         canvas: &mut dyn Canvas,
     ) -> Vec<[CanvasPoint; 2]> {
         let Grid { rows, columns, cells, .. } = self.grid;
@@ -289,7 +290,7 @@ impl Block<'_> {
         let Some(cell) = cell_at(row, column) else { return Vec::new() };
         let right = area.x + area.width;
         let bottom = area.y + area.height;
-        let (fill, color) = cell_colors(cell.value, figure);
+        let (fill, color) = cell_colors(cell.value, figure, section);
         canvas.open(&|| {
             let form = if figure.is_percent { NumberFormat::Percent } else { NumberFormat::Plain };
             let value = cell

@@ -21,6 +21,9 @@ const GUARANTEED: &str = "✓";
 const NONE_SEEN: &str = "0";
 const MEDIAN_ZERO: &str = "0*";
 
+/// A figure, with the harm that each of its sections shows.
+type HarmGrids = (Grids, Vec<HarmKind>);
+
 /// Builds one figure per combination of the axes other than N, R and W.
 pub(super) fn figures(settings: &Settings) -> Vec<Grids> {
     let groups = levels::groups(settings);
@@ -30,33 +33,36 @@ pub(super) fn figures(settings: &Settings) -> Vec<Grids> {
     let latencies = Latencies::from_settings(settings);
     let mut figures = Vec::new();
     for (group, name, note) in levels::assign_file_names("quorums", &groups) {
-        let Some(mut grids) = figure(settings, &latencies, group) else { continue };
+        let Some((mut grids, kinds)) = figure(settings, &latencies, group) else { continue };
         grids.notes.extend(note);
-        figures.push(Grids { name, ..grids });
+        figures.push((Grids { name, ..grids }, kinds));
     }
-    with_shared_color_scale(figures)
+    with_scale_per_harm(figures)
 }
 
 /// Builds the grids for before, during and after a fault.
 pub(super) fn fault_figures(settings: &Settings, name: &str) -> Vec<Grids> {
-    with_shared_color_scale(
+    with_scale_per_harm(
         phases::phase_figures(settings, name).into_iter().map(|file| phase_figure(settings, file)).collect(),
     )
 }
 
-fn phase_figure(settings: &Settings, file: PhaseFigure) -> Grids {
+fn phase_figure(settings: &Settings, file: PhaseFigure) -> HarmGrids {
     let has_reads = settings.files.values.outcomes.iter().any(|outcome| outcome.reads > 0);
     let kind = if has_reads { HarmKind::StaleReads } else { HarmKind::FailedOperations };
     let mut sections = Vec::new();
+    let mut kinds = Vec::new();
     for phase in &file.rows {
         let [reads, writes] = [Parameter::R, Parameter::W].map(|side| phase.percentile_name(side));
         let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
         let first = phase_section(phase, kind, Some(phase));
         sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..first });
+        kinds.push(kind);
 
         let mut failures = phase.settings.iter().filter_map(|setting| phase.harm(setting, HarmKind::FailedOperations));
         if has_reads && failures.any(|harm| harm.zero_meaning().is_none()) {
             sections.push(phase_section(phase, HarmKind::FailedOperations, None));
+            kinds.push(HarmKind::FailedOperations);
         }
     }
 
@@ -64,30 +70,31 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Grids {
     let mut losses = last.iter().filter_map(|setting| setting.harm_cell(HarmKind::LostWrites));
     if losses.any(|harm| harm.zero_meaning().is_none()) {
         let grids = grids_by_n(last, None, &|setting| harm_cell(setting, setting.harm_cell(HarmKind::LostWrites)));
-        sections.push(Section { title: "Whole runs: lost writes (%)".into(), margin_note: String::new(), grids });
+        sections.push(Section { title: "Whole runs: lost writes (%)".into(), grids, ..Section::default() });
+        kinds.push(HarmKind::LostWrites);
     }
 
     let mut notes = file.notes;
     notes.push(margin_note());
     notes.extend(unseen_zero_note(&file.settings, &[kind]));
-    Grids {
+    let figure = Grids {
         name: file.name,
-        scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
         title: format!("{} by R and W, with and without the fault{}", uppercase_first(kind.words()), file.title_suffix),
-        subtitle: settings.subtitle("Darker is worse."),
+        subtitle: settings.subtitle("Darker is worse, on a scale for each measure."),
         legend: legend(&file.settings, &sections),
         sections,
         notes,
-    }
+    };
+    (figure, kinds)
 }
 
 fn phase_section(phase: &PhaseRow, kind: HarmKind, margins: Option<&dyn TradeOffMetrics>) -> Section {
     Section {
         title: format!("{}: {} (%)", phase.title, kind.words()),
-        margin_note: String::new(),
         grids: grids_by_n(&phase.settings, margins, &|setting| harm_cell(setting, phase.harm(setting, kind))),
+        ..Section::default()
     }
 }
 
@@ -106,20 +113,21 @@ fn margin_note() -> String {
     )
 }
 
-fn with_shared_color_scale(mut figures: Vec<Grids>) -> Vec<Grids> {
-    let cells = figures
-        .iter()
-        .flat_map(|figure| &figure.sections)
-        .flat_map(|section| &section.grids)
-        .flat_map(|grid| &grid.cells);
-    let darkest = cells.flatten().flatten().filter_map(|cell| cell.value).fold(0.0, f64::max);
-    for figure in &mut figures {
-        figure.scale_max = darkest;
+/// Gives each harm one colour scale in all figures. On the scale of failures, all stale read rates would look alike.
+fn with_scale_per_harm(mut figures: Vec<HarmGrids>) -> Vec<Grids> {
+    for kind in HarmKind::ALL {
+        let sections = figures.iter_mut().flat_map(|(figure, kinds)| figure.sections.iter_mut().zip(&*kinds));
+        let sections: Vec<_> = sections.filter(|(_, shown)| **shown == kind).map(|(section, _)| section).collect();
+        let cells = sections.iter().flat_map(|section| section.cells());
+        let darkest = cells.filter_map(|cell| cell.value).fold(0.0, f64::max);
+        for section in sections {
+            section.scale_max = darkest;
+        }
     }
-    figures
+    figures.into_iter().map(|(figure, _)| figure).collect()
 }
 
-fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<Grids> {
+fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<HarmGrids> {
     let members = &group.settings[..];
     let mut kinds = HarmKind::grid_order();
     kinds.retain(|&kind| {
@@ -143,27 +151,28 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
             sections.push(Section {
                 title,
                 margin_note: margin_label,
+                scale_max: 0.0,
                 grids: grids_by_n(members, margins, &failures_cell),
             });
         } else {
             let grids = grids_by_n(members, margins, &|setting| harm_cell(setting, setting.harm_cell(kind)));
-            sections.push(Section { title: format!("{harm} (%)"), margin_note: margin_label, grids });
+            sections.push(Section { title: format!("{harm} (%)"), margin_note: margin_label, scale_max: 0.0, grids });
         }
     }
 
     notes.extend(unseen_zero_note(members, &kinds));
     let title_suffix = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
-    Some(Grids {
+    let figure = Grids {
         name: String::new(),
-        scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
         title: format!("{} by R and W{title_suffix}", uppercase_first(kinds.first()?.words())),
-        subtitle: settings.subtitle("Darker is worse."),
+        subtitle: settings.subtitle("Darker is worse, on a scale for each measure."),
         legend: legend(members, &sections),
         sections,
         notes,
-    })
+    };
+    Some((figure, kinds))
 }
 
 fn grid(settings: &[&Setting], margins: Option<&dyn TradeOffMetrics>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
@@ -278,8 +287,7 @@ fn has_boundary(sections: &[Section]) -> bool {
 }
 
 fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
-    let grids = sections.iter().flat_map(|section| &section.grids);
-    let cells: Vec<_> = grids.flat_map(|grid| &grid.cells).flatten().flatten().collect();
+    let cells: Vec<_> = sections.iter().flat_map(Section::cells).collect();
     let rule = if has_named_levels(settings) { "reads and writes always overlap" } else { "R+W>N" };
     let overlap = match cells.iter().filter(|cell| cell.is_past_boundary).count() {
         0 => Some(LegendSymbol::None.with_label("in every cell, a read may miss a write's replicas")),

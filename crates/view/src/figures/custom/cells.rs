@@ -108,13 +108,13 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     } else {
         ""
     };
+    let scale_max = finite_values.clone().fold(0.0, f64::max);
     Ok(Grids {
-        scale_max: finite_values.clone().fold(0.0, f64::max),
         scale_min: finite_values.reduce(f64::min).unwrap_or(0.0),
         is_percent: unit == Unit::Fraction,
         legend: vec![LegendSymbol::None.with_label(format!("Darker is higher{interval_note}.{hatch_note}"))],
         notes: not_drawn.map(|note| note + " Use --where to select them.").into_iter().collect(),
-        sections: vec![Section { title, margin_note: String::new(), grids }],
+        sections: vec![Section { title, margin_note: String::new(), scale_max, grids }],
         ..Grids::default()
     })
 }

@@ -14,6 +14,7 @@ pub(super) use mechanisms::{MetricColumns, metric_columns};
 pub use subset_columns::ColumnScope;
 pub(super) use topics::active_topics;
 pub use topics::hide_idle;
+pub use varying::is_seen_by_clients;
 
 use std::io;
 

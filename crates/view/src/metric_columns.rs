@@ -6,7 +6,7 @@ use super::replicas::load_ends_in_fault;
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
 use crate::results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
-use crate::results::settings_table::{Average, Column};
+use crate::results::settings_table::{Average, Column, is_seen_by_clients};
 use crate::results::summary::SweepSummary;
 use dynamo_sim_core::check::expectation::Query;
 
@@ -46,8 +46,8 @@ pub(super) fn mechanisms(sweep: &SweepSummary) -> Vec<&Column> {
     sweep.mechanisms.iter().filter(|column| column.leads || !(ends_in_fault && column.is_recovery_time())).collect()
 }
 
-/// Returns the columns of the second table: the named metrics, and then the others that differ. `displayed` lists the
-/// queries of the first table, which an expectation need not repeat.
+/// Returns the columns of the second table: the named metrics, and then the others that differ, with those that clients
+/// see first. `displayed` lists the queries of the first table, which an expectation need not repeat.
 pub(super) fn second_table<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<&'a Column> {
     let mut columns = requested(sweep);
     // A script already shows what each of its operations did.
@@ -70,7 +70,10 @@ pub(super) fn second_table<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> 
 
     let has_throughput = sweep.outcomes.iter().any(|outcome| outcome.throughput_per_s.is_some());
     let limit = columns.len() + UNNAMED_MAX;
-    for column in mechanisms(sweep).into_iter().chain(&sweep.varying) {
+    let mut unnamed = mechanisms(sweep);
+    unnamed.extend(&sweep.varying);
+    unnamed.sort_by_key(|column| !column.query().is_some_and(|query| is_seen_by_clients(&query.metric)));
+    for column in unnamed {
         let Some(query) = column.query() else { continue };
         let is_shown = has_query(&columns, &query)
             || displayed.contains(&query)

@@ -82,7 +82,8 @@ pub(super) fn find_axis_metrics(loaded: &Loaded, families: &[FamilyVariation]) -
     metrics
 }
 
-/// Returns a distinguishing metric for each family that has none in `involved`, the largest difference first.
+/// Returns a distinguishing metric for each family that has none in `involved`: first those that clients see, and then
+/// the largest difference first.
 pub(super) fn most_varying_metrics(families: &[FamilyVariation], involved: &[Metric]) -> Vec<Metric> {
     let mut found = Vec::new();
     for FamilyVariation { members, .. } in families {
@@ -91,7 +92,15 @@ pub(super) fn most_varying_metrics(families: &[FamilyVariation], involved: &[Met
         }
     }
     found.sort_by(|a, b| b.ratio.total_cmp(&a.ratio));
+    found.sort_by_key(|member| !is_seen_by_clients(&member.metric));
     found.into_iter().map(|member| member.metric.clone()).collect()
+}
+
+/// Returns whether clients can observe a metric, apart from the harms and latencies that every table has.
+pub fn is_seen_by_clients(metric: &Metric) -> bool {
+    const SEEN: [MetricFamily; 4] =
+        [MetricFamily::Shadowing, MetricFamily::Items, MetricFamily::Throughput, MetricFamily::Siblings];
+    MetricFamily::group_metrics(std::slice::from_ref(metric)).iter().any(|(family, _)| SEEN.contains(family))
 }
 
 pub(super) struct FamilyVariation {

@@ -2,22 +2,23 @@
 //! bound or appears in the terminal output.
 
 use super::availability::success_during_single_fault;
-use super::common::{describe_window, metric_phrase, tail_percentile, unfinished_estimate, uppercase_first};
+use super::common::{describe_window, metric_phrase, unfinished_estimate, uppercase_first};
 use super::harms::{bar, format_rate};
+use super::latency_criteria::LatencyColumns;
 use super::settings::{Setting, Settings, window_query};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::harms::HarmKind;
-use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
-use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic, ZeroMeaning};
+use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, zero_label_index};
+use crate::results::lookup::{Cell, MissingReason, Statistic, ZeroMeaning};
 
 use crate::measure::Metric;
 use crate::measure::humanize::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
-use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
+use crate::measure::metrics::{MetricOp, OpClass, Unit};
 use crate::metric_columns::has_custom_table;
-use crate::percentile::{Percentile, stat_label};
+use crate::percentile::Percentile;
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
-use crate::results::outcomes::{self, ALL_CLIENTS, GETS, Outcome, PERCENTILES, PUTS, Window};
-use crate::results::settings_table::{Average, Column as StoredColumn};
+use crate::results::outcomes::{self, ALL_CLIENTS, GETS, Outcome, PUTS, Window};
+use crate::results::settings_table::{Average, Column as StoredColumn, ColumnScope};
 use crate::results::tables::POOLED_PREFIX;
 use crate::scope_labels::{describe_filters, describe_scope};
 
@@ -26,7 +27,7 @@ const NARROW_COLUMNS_MAX: usize = 4;
 
 /// A latency or throughput during faults gets a column if it is at least this multiple of the same one before them, or
 /// the reverse.
-const FAULT_RATIO: f64 = 1.25;
+pub(super) const FAULT_RATIO: f64 = 1.25;
 
 /// Failures after a fault get a column from this rate. Fewer are usual while the clients find the recovered nodes.
 const LASTING_FAILURE_RATE: f64 = 0.01;
@@ -36,16 +37,14 @@ const THROUGHPUT: Metric = Metric::Throughput(MetricOp::Ops);
 /// A quantity by which settings are compared, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Category {
-    MultiGetLatency,
-    ReadLatency,
-    WriteLatency,
+    Latency(OpClass),
     Harm(HarmKind),
 }
 
 const CATEGORIES: [Category; 6] = [
-    Category::MultiGetLatency,
-    Category::ReadLatency,
-    Category::WriteLatency,
+    Category::Latency(OpClass::MultiGet),
+    Category::Latency(GETS),
+    Category::Latency(PUTS),
     Category::Harm(HarmKind::StaleReads),
     Category::Harm(HarmKind::FailedOperations),
     Category::Harm(HarmKind::LostWrites),
@@ -54,9 +53,9 @@ const CATEGORIES: [Category; 6] = [
 impl Category {
     fn from_column(column: &str) -> Option<Category> {
         match column.split('.').collect::<Vec<_>>()[..] {
-            ["multi_get", "latency", _] => Some(Category::MultiGetLatency),
-            ["get", "latency", _] => Some(Category::ReadLatency),
-            ["put" | "update", "latency", _] => Some(Category::WriteLatency),
+            ["multi_get", "latency", _] => Some(Category::Latency(OpClass::MultiGet)),
+            ["get", "latency", _] => Some(Category::Latency(GETS)),
+            ["put" | "update", "latency", _] => Some(Category::Latency(PUTS)),
             [_, "success"] => Some(Category::Harm(HarmKind::FailedOperations)),
             _ => super::harms::harm_kind_for_column(column).map(Category::Harm),
         }
@@ -64,9 +63,9 @@ impl Category {
 
     fn title(self) -> String {
         match self {
-            Category::MultiGetLatency => "Multi-get latency".into(),
-            Category::ReadLatency => "Read latency".into(),
-            Category::WriteLatency => "Write latency".into(),
+            Category::Latency(OpClass::MultiGet) => "Multi-get latency".into(),
+            Category::Latency(GETS) => "Read latency".into(),
+            Category::Latency(_) => "Write latency".into(),
             Category::Harm(kind) => uppercase_first(kind.words()),
         }
     }
@@ -74,9 +73,9 @@ impl Category {
     /// Returns the remark for a setting that violates a bound in this category.
     fn violation_label(self) -> &'static str {
         match self {
-            Category::MultiGetLatency => "slow multi-gets",
-            Category::ReadLatency => "slow reads",
-            Category::WriteLatency => "slow writes",
+            Category::Latency(OpClass::MultiGet) => "slow multi-gets",
+            Category::Latency(GETS) => "slow reads",
+            Category::Latency(_) => "slow writes",
             Category::Harm(HarmKind::FailedOperations) => "failures",
             Category::Harm(kind) => kind.words(),
         }
@@ -110,7 +109,7 @@ pub(super) struct Criterion {
 }
 
 impl Criterion {
-    fn new(column: Column, cells: Vec<Bar>, source: Source) -> Criterion {
+    pub(super) fn new(column: Column, cells: Vec<Bar>, source: Source) -> Criterion {
         Criterion {
             column,
             cells,
@@ -147,13 +146,15 @@ pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion>
     // metrics of recovery from faults get columns.
     let mut criteria = Vec::new();
     for category in CATEGORIES {
-        let bounded = bound_criteria(visible, bounds, Some(category));
-        if bounded.is_empty() {
-            criteria.extend(default_criteria(settings, visible, category));
-        } else {
-            criteria.extend(bounded);
+        let mut columns = bound_criteria(visible, bounds, Some(category));
+        match category {
+            Category::Latency(class) => {
+                LatencyColumns { settings, visible, class, title: category.title() }.add_to_bounds(&mut columns, bounds)
+            }
+            Category::Harm(kind) if columns.is_empty() => columns = harm_criteria(settings, visible, kind),
+            Category::Harm(_) => {}
         }
-        add_fault_latency(&mut criteria, settings, visible, category);
+        criteria.extend(columns);
     }
     criteria.extend(bound_criteria(visible, bounds, None));
     if bounds.iter().all(|bound| bound.metric != Some(THROUGHPUT.column())) {
@@ -171,17 +172,17 @@ pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion>
 }
 
 fn criteria_without_bounds(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
-    let extras = CATEGORIES.map(|category| largest_difference_criterion(settings, visible, category));
-
-    // A narrow figure has no room for two extra columns, so each then replaces its category's default column.
-    let is_crowded = extras.iter().flatten().count() > 1;
     let mut criteria = Vec::new();
-    for (category, extra) in CATEGORIES.into_iter().zip(extras) {
-        if extra.is_none() || !is_crowded {
-            criteria.extend(default_criteria(settings, visible, category));
+    for category in CATEGORIES {
+        match category {
+            Category::Latency(class) => {
+                criteria.extend(LatencyColumns { settings, visible, class, title: category.title() }.without_bounds())
+            }
+            Category::Harm(kind) => {
+                criteria.extend(harm_criteria(settings, visible, kind));
+                criteria.extend(largest_difference_criterion(settings, visible, kind));
+            }
         }
-        criteria.extend(extra);
-        add_fault_latency(&mut criteria, settings, visible, category);
     }
 
     let mut extra_stored = extra_columns(settings);
@@ -199,14 +200,11 @@ fn criteria_without_bounds(settings: &Settings, visible: &[&Setting]) -> Vec<Cri
     criteria
 }
 
-fn default_criteria(settings: &Settings, visible: &[&Setting], category: Category) -> Vec<Criterion> {
-    Vec::from_iter(match category {
-        Category::MultiGetLatency => latency_criterion(settings, visible, "multi_get", category),
-        Category::ReadLatency => latency_criterion(settings, visible, "get", category),
-        Category::WriteLatency => latency_criterion(settings, visible, "put", category),
-        Category::Harm(HarmKind::FailedOperations) => return failure_criteria(settings, visible),
-        Category::Harm(kind) => harm_criterion(visible, kind, settings.harm_window()),
-    })
+fn harm_criteria(settings: &Settings, visible: &[&Setting], kind: HarmKind) -> Vec<Criterion> {
+    if kind == HarmKind::FailedOperations {
+        return failure_criteria(settings, visible);
+    }
+    Vec::from_iter(harm_criterion(visible, kind, settings.harm_window()))
 }
 
 /// Returns the outcome for all clients during a setting's fault, or `None` if the sweep has several faults.
@@ -278,128 +276,39 @@ fn lasting_failures_criterion(settings: &Settings, visible: &[&Setting]) -> Opti
     Some(Criterion::new(column, cells, Source::Pooled))
 }
 
-/// Builds a column for the window or clients in which the settings differ most.
-fn largest_difference_criterion(settings: &Settings, visible: &[&Setting], category: Category) -> Option<Criterion> {
-    settings.files.values.columns.iter().find_map(|column| {
-        let apart = column.apart.as_ref()?;
-        // The default columns already cover a single fault's failures, including requests in flight when it began.
-        let is_outage = category == Category::Harm(HarmKind::FailedOperations) && apart.clients.is_none();
-        if is_outage && visible.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
-            return None;
-        }
-        let mut scope = describe_scope(apart, "\"").join(" ");
-        // Beside columns for a fault, one without a window would seem to cover that fault too.
-        if apart.step.is_none() && apart.window == "all" && outcomes::windows(&settings.files.values.outcomes).len() > 1
-        {
-            scope = format!("{scope} {}", describe_window("all")).trim().into();
-        }
-        stored_column_criterion(settings, visible, column, category, &scope)
-    })
+/// Builds a harm's column for the window or clients in which the settings differ most.
+fn largest_difference_criterion(settings: &Settings, visible: &[&Setting], kind: HarmKind) -> Option<Criterion> {
+    let sweep = &settings.files.values;
+    let stored = sweep.columns.iter().find(|column| column.apart.is_some() && column.of == kind.key())?;
+    let scope = stored.apart.as_ref()?;
+    // The default columns already cover a single fault's failures, including requests in flight when it began.
+    let is_outage = kind == HarmKind::FailedOperations && scope.clients.is_none();
+    if is_outage && visible.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
+        return None;
+    }
+    let cells: Vec<_> = visible.iter().map(|setting| bar(&sweep.cell(stored, setting.number), &format_rate)).collect();
+    let column = Column {
+        title: Category::Harm(kind).title(),
+        details: vec![scope_label(settings, scope)],
+        bounds: Vec::new(),
+        bar_max: bar_scale_max(&cells, None, Unit::Fraction),
+    };
+    Some(Criterion::new(column, cells, Source::Pooled))
+}
+
+/// Names the window and clients of a column.
+pub(super) fn scope_label(settings: &Settings, scope: &ColumnScope) -> String {
+    let label = describe_scope(scope, "\"").join(" ");
+    // Beside columns for a fault, one without a window would seem to cover that fault too.
+    if scope.step.is_none() && scope.window == "all" && outcomes::windows(&settings.files.values.outcomes).len() > 1 {
+        return format!("{label} {}", describe_window("all")).trim().into();
+    }
+    label
 }
 
 fn outcome_cell(settings: &Settings, setting: &Setting, window: Window, read: &dyn Fn(&Outcome) -> Cell) -> Cell {
     let outcome = outcomes::find(&settings.files.values.outcomes, setting.number, window, ALL_CLIENTS);
     outcome.map_or(Cell::missing(MissingReason::NoData, Statistic::Pooled), read)
-}
-
-/// The latencies of one class of operations in the phases of a fault.
-struct PhaseLatencies<'a> {
-    settings: &'a Settings<'a>,
-    visible: &'a [&'a Setting<'a>],
-    class: OpClass,
-}
-
-impl PhaseLatencies<'_> {
-    fn cells(&self, window: Window, stat: Stat) -> Vec<Cell> {
-        let read = |outcome: &Outcome| outcome.latency(self.class, stat);
-        self.visible.iter().map(|setting| outcome_cell(self.settings, setting, window, &read)).collect()
-    }
-
-    /// Returns the bars for `stat`. If a failure rate replaces some latency, the other rows state their rates too, or they
-    /// would seem to have no failures.
-    fn bars_during_faults(&self, stat: Stat) -> Vec<Bar> {
-        let cells = self.cells(Window::During, stat);
-        let has_rates = cells.iter().any(|cell| cell.value == Err(MissingReason::TooManyFailures));
-        let mut bars = Vec::new();
-        for (cell, setting) in cells.iter().zip(self.visible) {
-            let mut latency = bar(cell, &|ms| with_unit(ms, Unit::Ms));
-            let failed =
-                outcome_cell(self.settings, setting, Window::During, &|outcome| outcome.failure_rate(self.class));
-            if let Ok(rate @ MIN_REPORTED_FAILURE_RATE..) = failed.value
-                && has_rates
-                && cell.value.is_ok()
-            {
-                latency.note = cell_text(&Cell::from_failure_rate(rate), &format_rate);
-            }
-            bars.push(latency);
-        }
-        bars
-    }
-
-    /// Returns the statistics that may represent the time during faults, in order of preference. Most settings must have
-    /// enough samples, or the few that do would look slower than the rest.
-    fn candidates(&self) -> Vec<Stat> {
-        if let Some(requested) = self.settings.request.percentile {
-            return PERCENTILES.into_iter().filter(|stat| stat.word() == requested).collect();
-        }
-        let mut stats = Vec::new();
-        for stat in [Stat::P99, Stat::P999, Stat::P50] {
-            let cells = self.cells(Window::During, stat);
-            let lacking = cells.iter().filter(|cell| cell.value == Err(MissingReason::TooFewSamples)).count();
-            if 2 * lacking < cells.len() {
-                stats.push(stat);
-            }
-        }
-        // Only the maximum can show a fault that is too short for P99.
-        if !stats.contains(&Stat::P99) {
-            stats.push(Stat::Max);
-        }
-        stats
-    }
-
-    /// Returns whether the faults change `stat` in some setting.
-    fn is_changed(&self, stat: Stat) -> bool {
-        let before = self.cells(Window::Before, stat);
-        let maxima_before = self.cells(Window::Before, Stat::Max);
-        let during = self.cells(Window::During, stat);
-        (0..during.len()).any(|row| match (before[row].value, maxima_before[row].value, during[row].value) {
-            // Chance moves a maximum much further, and a shorter phase tends to have a lower one.
-            (Ok(before), _, Ok(during)) if stat == Stat::Max => during > 2.0 * before,
-            (Ok(before), _, Ok(during)) => before.max(during) > FAULT_RATIO * before.min(during),
-            // The time before the fault may be too short for this percentile, which cannot exceed the maximum.
-            (Err(_), Ok(maximum), Ok(during)) => during > FAULT_RATIO * maximum,
-            (Err(_), Err(_), _) | (_, _, Err(_)) => false,
-        })
-    }
-}
-
-/// Adds the latency of reads or writes during faults, if it differs from that before them and has no column yet.
-fn add_fault_latency(criteria: &mut Vec<Criterion>, settings: &Settings, visible: &[&Setting], category: Category) {
-    let class = match category {
-        _ if settings.files.window.is_some() => return,
-        Category::MultiGetLatency => OpClass::MultiGet,
-        Category::ReadLatency => GETS,
-        Category::WriteLatency => PUTS,
-        Category::Harm(_) => return,
-    };
-    let latencies = PhaseLatencies { settings, visible, class };
-    let Some(stat) = latencies.candidates().into_iter().find(|stat| latencies.is_changed(*stat)) else { return };
-
-    let cells = latencies.bars_during_faults(stat);
-    let detail = format!("{} {}", stat_label(stat), describe_window("during"));
-    let is_duplicate = |criterion: &Criterion| {
-        let texts = criterion.cells.iter().map(|cell| &cell.text);
-        criterion.column.title == category.title()
-            && (criterion.column.details[0] == detail || texts.eq(cells.iter().map(|cell| &cell.text)))
-    };
-    if !criteria.iter().any(is_duplicate) {
-        let bar_max = bar_scale_max(&cells, None, Unit::Ms);
-        let column = Column { title: category.title(), details: vec![detail], bounds: Vec::new(), bar_max };
-        let after = describe_window("after");
-        let is_later = |other: &Column| other.title == column.title && other.details[0].ends_with(&after);
-        let position = criteria.iter().position(|criterion| is_later(&criterion.column)).unwrap_or(criteria.len());
-        criteria.insert(position, Criterion { is_latency: true, ..Criterion::new(column, cells, Source::Pooled) });
-    }
 }
 
 /// Builds the columns for the throughput of closed-loop clients: in whole runs, and during faults if they change it.
@@ -534,45 +443,6 @@ fn empty_cell() -> Bar {
     Bar { text: NO_DATA.into(), ..Bar::default() }
 }
 
-fn latency_criterion(settings: &Settings, visible: &[&Setting], op: &str, category: Category) -> Option<Criterion> {
-    let window = settings.latency_window();
-    let percentile = tail_percentile(settings, op, window, false)?;
-    let metric = percentile.column_name();
-    let cells: Vec<_> = visible
-        .iter()
-        .map(|setting| bar(&setting.column_cell(&metric, window), &|ms| with_unit(ms, Unit::Ms)))
-        .collect();
-    let details = vec![format!("{} {}", percentile.label(""), describe_window(window))];
-    let column =
-        Column { title: category.title(), details, bounds: Vec::new(), bar_max: bar_scale_max(&cells, None, Unit::Ms) };
-    let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
-    Some(Criterion { is_latency: true, ..Criterion::new(column, cells, source) })
-}
-
-/// Builds a criterion from a column of the terminal table, if it is in `category`. `scope` names its window or clients.
-fn stored_column_criterion(
-    settings: &Settings,
-    visible: &[&Setting],
-    stored: &StoredColumn,
-    category: Category,
-    scope: &str,
-) -> Option<Criterion> {
-    let (detail, unit) = match (category, Percentile::from_table_column(stored)) {
-        (Category::ReadLatency, Some(percentile @ Percentile { op: "get", .. }))
-        | (Category::WriteLatency, Some(percentile @ Percentile { op: "put", .. })) => {
-            (format!("{} {scope}", percentile.label("")), Unit::Ms)
-        }
-        (Category::Harm(kind), _) if kind.key() == stored.of => (scope.into(), Unit::Fraction),
-        _ => return None,
-    };
-    let format_value = |value: f64| if unit == Unit::Fraction { format_rate(value) } else { with_unit(value, unit) };
-    let cells: Vec<_> =
-        visible.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &format_value)).collect();
-    let bar_max = bar_scale_max(&cells, None, unit);
-    let column = Column { title: category.title(), details: vec![detail], bounds: Vec::new(), bar_max };
-    Some(Criterion { is_latency: unit == Unit::Ms, ..Criterion::new(column, cells, Source::Pooled) })
-}
-
 /// Builds the criterion for a harm. Lost writes get a column only if there are any.
 fn harm_criterion(visible: &[&Setting], kind: HarmKind, window: &str) -> Option<Criterion> {
     visible
@@ -701,12 +571,10 @@ fn bound_criterion(
     };
     let op = metric.split('.').next().unwrap_or_default();
     let (title, detail) = match category {
-        Some(category @ Category::WriteLatency) if op != "put" => {
+        Some(category @ Category::Latency(PUTS)) if op != "put" => {
             (category.title(), format!("{} {scope}", statistic_label(metric, &format!(" of {op}s"))))
         }
-        Some(category @ (Category::MultiGetLatency | Category::ReadLatency | Category::WriteLatency)) => {
-            (category.title(), format!("{} {scope}", statistic_label(metric, "")))
-        }
+        Some(category @ Category::Latency(_)) => (category.title(), format!("{} {scope}", statistic_label(metric, ""))),
         Some(_) if display.is_inverted && op != "ops" => (format!("Failed {op}s"), scope),
         Some(category) if unit == Unit::Count => (category.title(), format!("mean per run, {scope}")),
         Some(category) => (category.title(), scope),

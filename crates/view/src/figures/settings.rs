@@ -18,6 +18,7 @@ use crate::measure::share::percent;
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
 use crate::plot::group_digits;
 use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
+use crate::results::outcomes::{self, Outcome};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingSummary};
 use crate::scenario::sweep::original_axis_name;
@@ -37,6 +38,8 @@ pub(crate) struct Setting<'a> {
     /// The N, R and W that clients use; R and W may be the names of consistency levels, or lists where groups differ.
     pub levels: [String; 3],
     pub stored: &'a SettingSummary,
+    /// The setting's rows of the sweep's table.
+    pub outcomes: &'a [Outcome],
     /// The window names.
     pub windows: Vec<&'a str>,
     pub staleness: Vec<Row<'a>>,
@@ -186,6 +189,7 @@ impl<'a> Settings<'a> {
                 quorum: quorum_labels(stored, &levels),
                 levels,
                 stored,
+                outcomes: outcomes::for_setting(&files.values.outcomes, stored.setting),
                 windows: numbers.windows(stored.setting).collect(),
                 staleness: staleness.remove(&*stored.setting.to_string()).unwrap_or_default(),
                 harms: Vec::new(),

@@ -1,11 +1,12 @@
 //! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
-use super::availability::{failure_window_label, worst_failures};
+use super::availability::failure_window_label;
 use super::common::{axis, parse_metric};
 use super::harms::zero_notes;
 use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_named_levels};
 use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
+use super::table_cells::MARK_MEANING;
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::cell::{ZERO_LABELS, zero_label_index};
 use crate::measure::Metric;
@@ -14,12 +15,10 @@ use crate::numbers::format_failure_range;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{NumberFormat, Point, Scale};
 use crate::plot::legend::LegendSymbol;
-use crate::results::outcomes::QUORUM_OPS;
+use crate::results::outcomes::{ALL_CLIENTS, QUORUM_OPS};
 use crate::results::summary::expectation_kind::ExpectationSubject;
 use dynamo_sim_core::check::evaluate::median;
 
-/// An R or W value is flagged if the failure rate during a fault exceeds this in all its settings.
-const HIGH_FAILURE_RATE: f64 = 0.05;
 /// Rates within this factor of each other share one label.
 const SIMILAR_RATE_FACTOR: f64 = 1.1;
 /// Stale read rates that span more than this factor get a logarithmic axis.
@@ -160,11 +159,8 @@ fn figure(
     }
     let mut figure = assemble_labelled(settings, latencies, &all_settings, rows, sides)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
-        figure.legend.push(LegendSymbol::None.with_label(format!(
-            "† over {}% fail {}",
-            HIGH_FAILURE_RATE * 100.0,
-            failure_window_label(&all_settings)
-        )));
+        let window = failure_window_label(&all_settings);
+        figure.legend.push(LegendSymbol::None.with_label(format!("† {MARK_MEANING} {window}")));
     }
     let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
     let title_suffix =
@@ -365,7 +361,7 @@ impl PanelBuilder<'_> {
                 .into_iter()
                 .partition(|setting| tail(setting).is_some_and(|cell| cell.dominant_failure_rate().is_some()));
             let times: Vec<_> = members.iter().filter_map(|setting| tail(setting)?.value.ok()).collect();
-            let label = if self.flags_failures && members.iter().all(has_high_failure_rate) {
+            let label = if self.flags_failures && members.iter().all(|setting| fails_in_a_fault(setting, varied)) {
                 format!("{value}†")
             } else {
                 value.clone()
@@ -410,6 +406,9 @@ impl PanelBuilder<'_> {
     }
 }
 
-fn has_high_failure_rate(setting: &&Setting) -> bool {
-    worst_failures(setting).is_some_and(|worst| worst.rate > HIGH_FAILURE_RATE)
+/// Returns whether the latency of reads (R) or writes (W) would be marked in any fault.
+fn fails_in_a_fault(setting: &Setting, side: Parameter) -> bool {
+    let class = QUORUM_OPS[usize::from(side == Parameter::W)];
+    let mut windows = setting.numbers.fault_windows(setting.number);
+    windows.any(|window| setting.marked_failure_rate(class, window, ALL_CLIENTS).is_some())
 }

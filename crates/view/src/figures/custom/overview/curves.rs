@@ -40,6 +40,8 @@ pub(super) struct Curve {
     pub covers_all_clients: bool,
     /// For a column of the first table, its cell for each setting.
     pub table_cells: Option<Vec<Cell>>,
+    /// The settings in which a latency needs the mark for failures.
+    pub marked_settings: Vec<usize>,
 }
 
 impl Curve {
@@ -52,6 +54,7 @@ impl Curve {
             style: PLAIN_STYLE.index(),
             covers_all_clients: true,
             table_cells: None,
+            marked_settings: Vec::new(),
         }
     }
 }
@@ -93,6 +96,11 @@ pub(super) fn select(settings: &Settings) -> (Vec<Curve>, Vec<String>) {
                 }
                 let mut curve = outcome_curve(measure, window, shares_panel);
                 curve.table_cells = Some(table_cells(settings, measure, window, name));
+                if let Measure::Latency(class, _) = measure {
+                    let rows = shown.iter().filter(|outcome| outcome.window == window && outcome.clients == name);
+                    let marked = rows.filter(|outcome| outcome.marked_failure_rate(class).is_some());
+                    curve.marked_settings = marked.map(|outcome| outcome.setting).collect();
+                }
                 if name != ALL_CLIENTS {
                     curve = Curve { line_name: name.into(), style: index - 1, covers_all_clients: false, ..curve };
                 } else if clients.len() > 1 {

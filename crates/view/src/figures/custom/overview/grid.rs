@@ -4,6 +4,7 @@ use super::curves::Curve;
 use crate::figures::common::{axis, uppercase_first};
 use crate::figures::metric::choose_scale;
 use crate::figures::metric_labels::QuantityLabels;
+use crate::figures::table_cells::MARK_MEANING;
 use crate::outcome_tables::labels::window_label;
 use crate::plot::facets::{Dot, Facet, Line, PanelRow};
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
@@ -46,7 +47,9 @@ impl<'a> PanelGrid<'a> {
         let index = find_or_push(&mut panel.lines, |other| other.name == line.name, || line.clone());
         let dots = &mut panel.lines[index].dots;
         for point in points {
-            dots.insert(dots.partition_point(|dot| dot.point.x <= point.x), Dot::from(point.clone()));
+            let is_hollow = point.setting.is_some_and(|setting| curve.marked_settings.contains(&(setting as usize)));
+            let dot = Dot { is_hollow, ..Dot::from(point.clone()) };
+            dots.insert(dots.partition_point(|dot| dot.point.x <= point.x), dot);
         }
     }
 
@@ -101,6 +104,9 @@ impl<'a> PanelGrid<'a> {
         for line in lines {
             let symbol = LegendSymbol::Sample { kind: line.kind, style: line.style, is_pale: false };
             find_or_push(&mut entries, |entry: &LegendEntry| entry.text == line.name, || symbol.with_label(&line.name));
+        }
+        if self.panels().flat_map(Facet::dots).any(|dot| dot.is_hollow) {
+            entries.push(LegendSymbol::Hollow.with_label(MARK_MEANING));
         }
         entries
     }

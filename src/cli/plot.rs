@@ -28,6 +28,9 @@ pub(super) struct PlotArguments {
     /// Draw only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
+    /// Draw every figure that has something to show [default: those of `show`, and for a sweep at most three more]
+    #[arg(long, conflicts_with_all = ["figure", "y"])]
+    all: bool,
     /// Draw a custom figure of a topic like hints, a metric like 'ops.success in cut of region:ap', or the CDF of
     /// 'get.latency'; may be repeated
     #[arg(long, value_name = "METRIC")]
@@ -118,7 +121,8 @@ impl LayoutArguments {
 pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, CliError> {
     let PlotArguments { directories, out, format, figure, y, x, by, height, layout_args, .. } = arguments;
     let figures = match (&y[..], &figure[..]) {
-        ([], []) => FigureChoice::All,
+        ([], []) if arguments.all => FigureChoice::All,
+        ([], []) => FigureChoice::Main,
         ([], _) => FigureChoice::Named(figure.clone()),
         _ => FigureChoice::Metrics { y: y.clone(), x: x.clone(), by: by.clone() },
     };

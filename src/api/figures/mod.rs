@@ -4,6 +4,8 @@ pub(super) mod edits;
 #[cfg(not(target_family = "wasm"))]
 pub(super) mod output_paths;
 #[cfg(not(target_family = "wasm"))]
+mod page_fit;
+#[cfg(not(target_family = "wasm"))]
 pub(super) mod plot;
 pub(super) mod reference_curves;
 pub(super) mod selection;
@@ -91,6 +93,9 @@ pub enum FigureChoice {
     /// All figures that the results have data for.
     #[default]
     All,
+    /// The figures that the scenario's `show` defines and, for a sweep, at most three more that answer its question.
+    /// For a single run, all figures.
+    Main,
     /// The figures with these names.
     Named(Vec<String>),
     /// A custom figure that plots one metric of a sweep.

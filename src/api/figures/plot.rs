@@ -8,7 +8,6 @@ use crate::api::files::overwrite_guard::{check_overwrite, check_own_output, chec
 use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results};
 use crate::plot::Drawing;
 use crate::results::files::{NewFile, create_directory, output_error, replace_all, write_batch};
-use crate::results::summary::Summary;
 use crate::scenario::errors::nearest;
 use crate::scenario::show::options::UNWINDOWED_FIGURES;
 use crate::view::figures;
@@ -83,7 +82,7 @@ pub struct PlotOptions {
     /// The output directory; by default `figures` beside the results. A path that ends in `.svg`, `.png`, `.pdf`,
     /// `.csv`, `.md` or `.tex` is the file of a single figure, unless it is a directory already.
     pub out: Option<PathBuf>,
-    /// The figures to draw.
+    /// The figures to draw. Those that are empty or flat are drawn only if they are named.
     pub figures: FigureChoice,
     /// The file formats.
     pub format: ImageFormat,
@@ -170,7 +169,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     layout.figure_sheet().map_err(Error::input)?;
     let mut notes = Vec::new();
     let mut selected = figures_to_plot(results, options, &mut notes)?;
-    if options.figures == FigureChoice::All {
+    if options.figures.is_unnamed() {
         omit_oversized_overviews(&mut selected, layout, &mut notes);
     }
     notes.extend(edits.apply(selected.iter_mut().flat_map(|(_, figures)| figures))?);
@@ -258,10 +257,16 @@ fn figures_to_plot<'a>(
     for results in all_results {
         // Users' scripts expect the files to exist, so pass `true` to include figures that have little data.
         match results.select_figures(choice, scope, true) {
-            Ok(built) => {
-                notes.extend(
-                    [built.notes, built.omitted, results.ineffective_option_notes(&built.figures, options)].concat(),
-                );
+            Ok(mut built) => {
+                let ineffective = results.ineffective_option_notes(&built.figures, options);
+                if *choice == FigureChoice::All && scope.kind.is_none() {
+                    results.omit_flat_figures(&mut built, scope)?;
+                }
+                notes.extend([built.notes, built.omitted, ineffective].concat());
+                if !built.others.is_empty() {
+                    let (directory, names) = (results.directory().display(), built.others.join(", "));
+                    notes.push(format!("{directory}: --all or --figure NAME draws more: {names}"));
+                }
                 selected.push((results, built.figures));
             }
             // A single run beside a sweep may lack the sweep's figures, so its error is deferred.
@@ -276,7 +281,7 @@ fn figures_to_plot<'a>(
     }
     notes.extend(deferred_errors.iter().map(Error::to_string));
     let window = scope.window.as_ref().filter(|name| *name != "all");
-    if is_empty && window.is_some() && *choice == FigureChoice::All {
+    if is_empty && window.is_some() && choice.is_unnamed() {
         return Err(Error::input(
             "--window: none of the built-in figures for these results can be restricted to a window; use --y to \
              plot a metric",
@@ -305,31 +310,19 @@ fn omit_oversized_overviews(selected: &mut FiguresByResults<'_>, layout: &Layout
     }
 }
 
-/// With more figures than this, `plot` suggests which ones to look at first.
-const MAX_SUGGESTED_FIGURES: usize = 3;
-
 impl Results {
-    /// Returns notes on which figures to look at first, and on what they lack.
+    /// Returns notes on the figures' names, their size, and what they lack.
     fn figure_notes(&self, drawn: &[Figure], options: &PlotOptions, location: &Location) -> Result<Vec<String>, Error> {
         let tables = self.tables()?;
-        let is_all = options.figures == FigureChoice::All && options.scope.kind.is_none();
+        let is_all = options.figures.is_unnamed() && options.scope.kind.is_none();
         let mut notes = Vec::new();
         let prefix = &location.prefixes[0];
         if let Some(later) = &location.superseded_by {
             notes
                 .push(format!("these results are older than {}; their figures begin with `{prefix}`", later.display()));
-        } else if is_all && drawn.len() > MAX_SUGGESTED_FIGURES {
-            let is_shown =
-                |figure: &Figure| self.configured_figures().iter().any(|shown| figure.name().starts_with(&shown.name));
-            let drawings: Vec<_> = drawn.iter().map(|figure| &figure.drawing).collect();
-            let names = match (drawn.iter().take_while(|figure| is_shown(figure)).count(), &self.summary) {
-                (0, Summary::Sweep(sweep)) => figures::suggestions(sweep, &drawings, MAX_SUGGESTED_FIGURES),
-                (shown, _) => drawn[..shown.max(1)].iter().map(Figure::name).collect(),
-            };
-            let names: Vec<_> = names.iter().map(|name| format!("{prefix}{name}")).collect();
-            if !names.is_empty() {
-                notes.push(format!("look at these figures first: {}", names.join(", ")));
-            }
+        }
+        if options.figures != FigureChoice::All {
+            notes.extend(self.oversize_notes(drawn, options));
         }
         notes.extend(tables.omissions());
         if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all") {
@@ -374,7 +367,7 @@ fn require_each_figure(
 ) -> Result<(), Error> {
     let mut drawn = selected.iter().flat_map(|(_, figures)| figures);
     let missing = match choice {
-        FigureChoice::All if scope.kind.is_some() && drawn.next().is_none() => {
+        FigureChoice::All | FigureChoice::Main if scope.kind.is_some() && drawn.next().is_none() => {
             return Err(Error::input("a table of a single run requires --by with region, client, node or window"));
         }
         FigureChoice::Metric { .. } | FigureChoice::Metrics { .. } if drawn.next().is_none() => {

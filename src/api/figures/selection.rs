@@ -25,9 +25,17 @@ pub(in crate::api) struct SelectedFigures {
     pub notes: Vec<String>,
     /// The figures of `show` that could not be drawn, each with its reason.
     pub omitted: Vec<String>,
+    /// The names of the other figures that have something to show, if only the main ones were selected.
+    pub others: Vec<String>,
 }
 
 impl FigureChoice {
+    /// Returns whether the user named no figure and no metric.
+    #[cfg(not(target_family = "wasm"))]
+    pub(in crate::api) fn is_unnamed(&self) -> bool {
+        matches!(self, FigureChoice::All | FigureChoice::Main)
+    }
+
     /// Returns whether `y` names only topics (groups of metrics, such as `hints`), with no option that changes how they
     /// are drawn. Each topic is then drawn as a scorecard of its metrics.
     pub(in crate::api) fn has_only_topic_cards(&self, scope: &FigureScope) -> bool {
@@ -67,8 +75,8 @@ impl Results {
         let mut selected = SelectedFigures::default();
         let kind = options.kind().map_err(|(_, error)| error.field("--kind"))?;
         let (y, x, by) = match choice.clone() {
-            FigureChoice::All if kind == FigureKind::Table => (Vec::new(), None, None),
-            FigureChoice::All | FigureChoice::Named(_)
+            FigureChoice::All | FigureChoice::Main if kind == FigureKind::Table => (Vec::new(), None, None),
+            FigureChoice::All | FigureChoice::Main | FigureChoice::Named(_)
                 if kind != FigureKind::Markers || !options.baseline.is_empty() =>
             {
                 return Err(Error::input(
@@ -76,6 +84,7 @@ impl Results {
                 ));
             }
             FigureChoice::All => return self.named_figures(None, &self.resolve_axis_names(options)?, includes_sparse),
+            FigureChoice::Main => return self.main_figures(&self.resolve_axis_names(options)?, includes_sparse),
             FigureChoice::Named(names) => {
                 return self.named_figures(Some(&names), &self.resolve_axis_names(options)?, includes_sparse);
             }
@@ -111,6 +120,42 @@ impl Results {
         }
         group_figures(&mut selected.figures, &[]);
         Ok(selected)
+    }
+
+    /// Builds the figures of `show`, followed by the few built-in ones that answer a sweep's question.
+    fn main_figures(&self, options: &FigureOptions, includes_sparse: bool) -> Result<SelectedFigures, Error> {
+        let mut selected = self.named_figures(None, options, includes_sparse)?;
+        let reader::Results::Sweep(sweep) = self.tables()? else { return Ok(selected) };
+        let request = self.figure_request(options, includes_sparse)?;
+        let built_in = selected.figures.split_off(selected.configured_count);
+        let drawings: Vec<_> = built_in.iter().map(|figure| &figure.drawing).collect();
+
+        let main = figures::main_figures(sweep, &request, &drawings);
+        selected.figures.extend(main.iter().map(|index| built_in[*index].clone()));
+        for (index, is_useful) in figures::has_something_to_show(sweep, &request, &drawings).into_iter().enumerate() {
+            let name = figures::kind_name(built_in[index].name()).to_string();
+            if is_useful && !main.contains(&index) && !selected.others.contains(&name) {
+                selected.others.push(name);
+            }
+        }
+        Ok(selected)
+    }
+
+    /// Removes the built-in figures of a sweep that are empty, all zeros or flat.
+    #[cfg(not(target_family = "wasm"))]
+    pub(in crate::api) fn omit_flat_figures(
+        &self,
+        selected: &mut SelectedFigures,
+        scope: &FigureScope,
+    ) -> Result<(), Error> {
+        let reader::Results::Sweep(sweep) = self.tables()? else { return Ok(()) };
+        let options =
+            self.resolve_axis_names(FigureOptions { only: scope.only.clone(), ..FigureOptions::default() })?;
+        let built_in = selected.figures.split_off(selected.configured_count);
+        let drawings: Vec<_> = built_in.iter().map(|figure| &figure.drawing).collect();
+        let useful = figures::has_something_to_show(sweep, &self.figure_request(&options, true)?, &drawings);
+        selected.figures.extend(built_in.into_iter().zip(useful).filter(|(_, keep)| *keep).map(|(figure, _)| figure));
+        Ok(())
     }
 
     /// Replaces each field path in the options, such as `cluster.replication.r`, with the name of the sweep axis that

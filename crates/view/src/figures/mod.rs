@@ -23,7 +23,6 @@ mod node_load;
 mod numeric_axis;
 mod phases;
 mod quorums;
-#[cfg(not(target_family = "wasm"))]
 mod recommendations;
 mod request;
 mod scorecard;
@@ -53,8 +52,7 @@ pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
 pub use metric::custom_figure_hint;
 pub use numeric_axis::unit_size_on_axis;
-#[cfg(not(target_family = "wasm"))]
-pub use recommendations::suggestions;
+pub use recommendations::{has_something_to_show, kind_name, main_figures};
 pub use request::{Request, axis_value};
 pub(super) use settings::quorums_overlap;
 pub(super) use settings::window_query;
@@ -88,12 +86,14 @@ const CURVES: &str = "trade-off";
 const GRIDS: &str = "quorums";
 const FAULT_CURVES: &str = "fault-trade-off";
 const FAULT_GRIDS: &str = "fault-quorums";
+const READ_CURVES: &str = "trade-off-get";
+const WRITE_CURVES: &str = "trade-off-put";
 /// The read-only and write-only variants of the curves.
-pub const SINGLE_SIDE_CURVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
+pub const SINGLE_SIDE_CURVES: [&str; 2] = [READ_CURVES, WRITE_CURVES];
 
 const SWEEP_FIGURES: &[(&str, SweepFigureBuilder)] = &[
     (OVERVIEW, |sweep| into_drawings(overview::figure(sweep), Drawing::Facets)),
-    ("throughput-latency", |sweep| into_drawings(throughput_latency::figure(sweep), Drawing::Chart)),
+    (throughput_latency::NAME, |sweep| into_drawings(throughput_latency::figure(sweep), Drawing::Chart)),
     CURVES_BY_PHASE,
     GRIDS_BY_PHASE,
     ("scorecard", |sweep| into_drawings(scorecard::figure(sweep), Drawing::Scorecard)),
@@ -101,8 +101,8 @@ const SWEEP_FIGURES: &[(&str, SweepFigureBuilder)] = &[
     (CURVES, |sweep| into_drawings(trade_off::figures(sweep), Drawing::Facets)),
     (GRIDS, |sweep| into_drawings(quorums::figures(sweep), Drawing::Grids)),
     ("visibility", |sweep| into_drawings(visibility::sweep_figure(sweep), Drawing::Facets)),
-    (SINGLE_SIDE_CURVES[0], |sweep| single_side_drawings(sweep, R, SINGLE_SIDE_CURVES[0])),
-    (SINGLE_SIDE_CURVES[1], |sweep| single_side_drawings(sweep, W, SINGLE_SIDE_CURVES[1])),
+    (READ_CURVES, |sweep| single_side_drawings(sweep, R, READ_CURVES)),
+    (WRITE_CURVES, |sweep| single_side_drawings(sweep, W, WRITE_CURVES)),
     ("lost-writes", |sweep| {
         into_drawings(harms::figure(sweep, HarmKind::LostWrites, "lost-writes"), Drawing::Scorecard)
     }),
@@ -128,10 +128,7 @@ fn into_drawings<T>(figures: impl IntoIterator<Item = T>, wrap: fn(T) -> Drawing
 }
 
 fn single_side_drawings(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
-    match trade_off::single_side_figure(settings, side, name) {
-        Some(curves) => vec![Drawing::Facets(curves)],
-        None => into_drawings(scorecard::fallback_figure(settings, name), Drawing::Scorecard),
-    }
+    into_drawings(trade_off::single_side_figure(settings, side, name), Drawing::Facets)
 }
 
 /// Returns whether `name` refers to the figure with the file stem `stem`.
@@ -147,7 +144,7 @@ pub fn matches_name(stem: &str, name: &str) -> bool {
 #[cfg(not(target_family = "wasm"))]
 pub fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
-        CURVES => Some(
+        CURVES | READ_CURVES | WRITE_CURVES => Some(
             "curves require a sweep over R or W that measures stale reads and latency; use `scorecard` to compare \
              arbitrary settings",
         ),
@@ -242,8 +239,9 @@ fn overview_position(settings: &Settings, drawings: &[Drawing]) -> usize {
     let has_ordered_axis = settings.axes.iter().any(|axis| overview::is_ordered(settings, axis));
     // Only the scorecard shows the verdicts on bounds.
     let compares_phases = windows(&settings.files.values.outcomes).len() > 1 && settings.answer.is_none();
-    match after("throughput-latency") {
-        Some(position) => position,
+    match after(throughput_latency::NAME) {
+        Some(position) if throughput_latency::does_load_vary(settings) => position,
+        Some(_) => 0,
         None if has_ordered_axis || compares_phases => 0,
         None => after("scorecard").unwrap_or(0),
     }

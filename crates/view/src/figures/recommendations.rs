@@ -1,38 +1,76 @@
-//! Decides which figures of a sweep to recommend.
+//! Decides which figures of a sweep `plot` draws if none is named.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{SINGLE_SIDE_CURVES, known, matches_name, sanitize_file_name};
+use super::settings::Settings;
+use super::{CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, known, levels, matches_name};
+use super::{throughput_latency, visibility};
 use crate::cell::{are_close, cells_agree};
-use crate::measure::Metric;
-use crate::metric_columns::do_failed_writes_explain_sync;
 use crate::outcome_tables::measure::class_label;
 use crate::plot::Drawing;
 use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
+use crate::results::reader::SweepFiles;
 use crate::results::summary::SweepSummary;
 
-/// The figures that rarely answer a sweep's question, and so come last.
-const BACKGROUND: [&str; 6] = ["failures", "stale-reads", "availability", "latency-get", "latency-put", "convergence"];
+/// The maximum number of figures that are drawn although nobody asked for them.
+const MAIN_FIGURES_MAX: usize = 3;
+/// The maximum number of those that are parts of one figure, each for a combination of the other axes.
+const PARTS_MAX: usize = 2;
 
-/// Returns the names of up to `count` figures that answer the most, in reading order.
-pub fn suggestions<'a>(sweep: &SweepSummary, drawings: &[&'a Drawing], count: usize) -> Vec<&'a str> {
-    let names: Vec<_> = drawings.iter().map(|drawing| drawing.caption().name).collect();
-    // A figure that is split over many files shows only a slice of the sweep in each.
-    let is_slice = |name: &str| {
-        let mut kinds = known().filter(|kind| matches_name(name, kind));
-        kinds.any(|kind| names.iter().filter(|other| matches_name(other, kind)).count() > count)
+/// Returns the name by which `--figure` selects all parts of the figure with this file stem.
+pub fn kind_name(stem: &str) -> &str {
+    let unwindowed = stem.split_once("-in-").map_or(stem, |(name, _)| name);
+    known().chain([super::tail::NAME]).find(|name| matches_name(unwindowed, name)).unwrap_or(stem)
+}
+
+/// Returns the indices of the few `drawings` that answer the sweep's question, the most important first.
+pub fn main_figures(sweep: &SweepFiles, request: &Request, drawings: &[&Drawing]) -> Vec<usize> {
+    let settings = Settings::new(sweep, request);
+    let useful = has_something_to_show(sweep, request, drawings);
+    let parts = |name: &str| -> Vec<usize> {
+        let is_part = |index: &usize| useful[*index] && kind_name(drawings[*index].caption().name) == name;
+        (0..drawings.len()).filter(is_part).take(PARTS_MAX).collect()
     };
-    let mut candidates = drawings.to_vec();
-    candidates.retain(|drawing| !SINGLE_SIDE_CURVES.contains(&drawing.caption().name));
-    candidates.retain(|drawing| !is_diagonal_grid(drawing));
-    if do_failed_writes_explain_sync(sweep) {
-        candidates.retain(|drawing| !is_about_sync(drawing.caption().name));
-    }
-    candidates.sort_by_key(|drawing| (is_slice(drawing.caption().name), BACKGROUND.contains(&drawing.caption().name)));
 
-    let compares_settings = sweep.settings.len() > 1 && !sweep.has_cases();
-    let informative = candidates.into_iter().filter(|drawing| !compares_settings || shows_difference(sweep, drawing));
-    informative.take(count).map(|drawing| drawing.caption().name).collect()
+    let mut names = vec!["drills"];
+    if levels::vary_independently(&settings) {
+        names.push(if parts(FAULT_CURVES).is_empty() { CURVES } else { FAULT_CURVES });
+    }
+    names.push(throughput_latency::NAME);
+    let mut later = vec![super::tail::NAME, OVERVIEW, "balance"];
+    if visibility::is_exact(&settings) {
+        later.push(visibility::NAME);
+    }
+    // Only the scorecard shows the verdicts on bounds.
+    later.insert(if settings.answer.is_some() { 0 } else { later.len() }, "scorecard");
+
+    let mut chosen: Vec<_> = names.into_iter().flat_map(&parts).collect();
+    if chosen.is_empty() {
+        chosen = parts(OVERVIEW);
+        later.retain(|name| *name != OVERVIEW);
+    }
+    chosen.extend(later.into_iter().flat_map(&parts));
+    if chosen.is_empty() {
+        chosen.extend((0..drawings.len()).filter(|index| useful[*index]));
+    }
+    chosen.truncate(MAIN_FIGURES_MAX);
+    chosen
+}
+
+/// Returns for each of the built-in `drawings` whether it is neither empty, nor all zeros, nor flat.
+pub fn has_something_to_show(sweep: &SweepFiles, request: &Request, drawings: &[&Drawing]) -> Vec<bool> {
+    let settings = Settings::new(sweep, request);
+    let is_useful = |drawing: &&Drawing| match kind_name(drawing.caption().name) {
+        _ if settings.list.len() < 2 || sweep.values.has_cases() => true,
+        // These are built only if they have something to show, or show it within each setting.
+        OVERVIEW | visibility::NAME | super::tail::NAME => true,
+        "scorecard" if settings.answer.is_some() => true,
+        throughput_latency::NAME => throughput_latency::does_load_vary(&settings),
+        // Without failures, every point is an arrow at the edge.
+        fault_availability::NAME => drawing.data().iter().any(|record| record.x.value.is_some_and(f64::is_finite)),
+        _ => !is_diagonal_grid(drawing) && shows_difference(&sweep.values, drawing),
+    };
+    drawings.iter().map(is_useful).collect()
 }
 
 /// Returns whether a figure has only grids with at most one cell in each row and column, as when R and W vary together.
@@ -47,11 +85,6 @@ fn is_diagonal_grid(drawing: &Drawing) -> bool {
     })
 }
 
-fn is_about_sync(name: &str) -> bool {
-    let metrics = [Metric::SyncTime, Metric::SyncKeysBehind, Metric::RecoveryTime];
-    name == "convergence" || metrics.iter().any(|metric| name.starts_with(&sanitize_file_name(&metric.column())))
-}
-
 /// Returns whether the values in a figure differ between the settings by more than 5 %.
 fn shows_difference(sweep: &SweepSummary, drawing: &Drawing) -> bool {
     let name = drawing.caption().name;
@@ -60,13 +93,21 @@ fn shows_difference(sweep: &SweepSummary, drawing: &Drawing) -> bool {
     }
 
     // Success rates of 99 % and 100 % are far apart, so compare the failure rates.
-    let has_success_rates = name == "availability" || name.contains("success");
+    let has_success_rates = kind_name(name) == "availability" || name.contains("success");
     let mut quantities: BTreeMap<String, BTreeMap<u64, Vec<f64>>> = BTreeMap::new();
     for record in drawing.data() {
-        let measured = if record.y.name.is_some() { record.x } else { record.y };
-        let Some((setting, value)) = record.setting.zip(measured.value) else { continue };
-        let value = if has_success_rates { 1.0 - value } else { value };
-        quantities.entry(measured.label).or_default().entry(setting).or_default().push(value);
+        // A curve of stale reads against latency has two measured coordinates.
+        let is_curve = [CURVES, FAULT_CURVES].contains(&kind_name(name));
+        let measured = match record.y.name {
+            Some(_) => vec![record.x],
+            None if is_curve => vec![record.x, record.y],
+            None => vec![record.y],
+        };
+        for coordinate in measured {
+            let Some((setting, value)) = record.setting.zip(coordinate.value) else { continue };
+            let value = if has_success_rates { 1.0 - value } else { value };
+            quantities.entry(coordinate.label).or_default().entry(setting).or_default().push(value);
+        }
     }
     quantities.values().any(|by_setting| !do_lists_agree(&Vec::from_iter(by_setting.values())))
 }
@@ -85,5 +126,7 @@ fn do_percentiles_differ(sweep: &SweepSummary, op: &str) -> bool {
     let Some(class) = CLASSES.into_iter().find(|class| class_label(*class) == op) else { return false };
     let differs =
         |stat| !cells_agree(&Vec::from_iter(outcomes.iter().map(|outcome| outcome.tail_latency(class, stat))));
-    outcomes.is_empty() || PERCENTILES.into_iter().any(differs)
+    // Early formats have distributions, but no percentiles in their table.
+    let is_known = outcomes.iter().filter_map(|outcome| outcome.operation(class)).any(|row| row.has_latencies());
+    !is_known || PERCENTILES.into_iter().any(differs)
 }

@@ -42,21 +42,6 @@ pub(super) fn figure(settings: &Settings) -> Option<Scorecard> {
     })
 }
 
-/// Returns the scorecard, renamed to `name`, as a substitute for a trade-off figure that has no data. Users' scripts
-/// rely on that figure's file to exist.
-pub(super) fn fallback_figure(settings: &Settings, name: &str) -> Option<Scorecard> {
-    if settings.files.values.axes.iter().all(|axis| axis.load) && settings.frontier.is_none() {
-        return None;
-    }
-    let mut card = figure(settings)?;
-    card.notes.push(
-        "Showing the scorecard instead, because curves require a sweep over R or W that measures stale reads and \
-         latency."
-            .into(),
-    );
-    Some(Scorecard { name: name.into(), ..card })
-}
-
 /// Returns the best `ROWS_MAX` settings, in sweep order.
 fn visible_settings<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
     let mut visible: Vec<&Setting> = settings.list.iter().collect();

@@ -1,5 +1,7 @@
 //! Plots latency and throughput against load, with the sweep's bounds.
 
+use std::collections::BTreeMap;
+
 use super::common::{
     LINES_MAX, axis, describe_window, distinct, failing_settings_note, format_list, metric_axis, metric_label,
     not_drawn_note, series, tail_latency_column,
@@ -8,13 +10,17 @@ use super::metric::{choose_scale, choose_sweep_axis_scale};
 use super::numeric_axis::NumericAxis;
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::Bound;
+use crate::cell::are_close;
+use crate::kernel::math::sqrt;
 use crate::measure::humanize::{exact_with_unit, precise_percent};
 use crate::measure::metrics::{Metric, MetricOp, Unit};
 use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::results::lookup::{Cell, Statistic};
+use crate::results::outcomes::ALL_CLIENTS;
 use crate::results::tables::POOLED_PREFIX;
 use crate::scenario::values::quantity::AxisUnit;
 
+pub(super) const NAME: &str = "throughput-latency";
 const LATENCY_PANELS_MAX: usize = 3;
 /// The palette index for bounds: black.
 const BOUND_COLOR: usize = 6;
@@ -53,6 +59,25 @@ fn load_axis(settings: &Settings) -> Option<NumericAxis> {
         if sweep_axis.load && settings.axes.contains(&axis.name) { Some(axis) } else { None }
     });
     numeric.max_by_key(|axis| settings.values(&axis.name).len())
+}
+
+/// Returns whether the clients' operations per run vary along the load axis. More clients that share one rate, for
+/// example, add no load.
+pub(super) fn does_load_vary(settings: &Settings) -> bool {
+    let Some(load) = load_axis(settings) else { return false };
+    let mut counts_by_line: BTreeMap<Vec<&str>, Vec<f64>> = BTreeMap::new();
+    for setting in &settings.list {
+        // Early formats have no table, so the axis must be trusted.
+        let Some(outcome) = setting.outcome("all", ALL_CLIENTS) else { return true };
+        let line = settings.axes.iter().filter(|axis| **axis != load.name).map(|axis| setting.value(axis));
+        let count = outcome.count as f64 / setting.stored.runs.max(1) as f64;
+        counts_by_line.entry(line.collect()).or_default().push(count);
+    }
+    counts_by_line.values().any(|counts| {
+        let lowest = counts.iter().copied().fold(f64::INFINITY, f64::min);
+        // Random arrivals move a count by a few times its square root.
+        !are_close(counts) && counts.iter().any(|count| count - lowest > 4.0 * sqrt(*count))
+    })
 }
 
 pub(super) fn figure(settings: &Settings) -> Option<Figure> {
@@ -104,7 +129,7 @@ pub(super) fn figure(settings: &Settings) -> Option<Figure> {
     };
     let scale = choose_sweep_axis_scale(settings.list.iter().filter_map(|setting| lines.load.position(setting)));
     Some(Figure {
-        name: "throughput-latency".into(),
+        name: NAME.into(),
         title,
         about: settings.subtitle(&statistics_note(settings, are_pooled)),
         x: axis(label, scale, NumberFormat::Plain),

@@ -16,7 +16,7 @@ use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Serie
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::reader::{Row, RunFiles};
 
-const NAME: &str = "visibility";
+pub(super) const NAME: &str = "visibility";
 const TITLE: &str = "How soon a write becomes visible (t-visibility)";
 /// A line ends where fewer than this number of reads are stale.
 const STALE_READS_MIN: f64 = 10.0;
@@ -51,6 +51,11 @@ fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
 /// so they are too narrow.
 fn has_band(row: &Row<'_>) -> bool {
     !row.text("independent").is_empty()
+}
+
+/// Returns whether the clients read back their writes, which they do in order to measure this figure.
+pub(super) fn is_exact(settings: &Settings) -> bool {
+    settings.files.staleness.rows().any(|row| row.text("independent") == "pairs")
 }
 
 /// Describes the confidence band for the caption.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use super::ranking::Relevance;
 use crate::campaign::harms::CheckHarmKind;
 use crate::cell::cells_agree;
-use crate::figures::common::{PANELS_MAX, SERIES_MAX, not_drawn_note, uppercase_first};
+use crate::figures::common::{SERIES_MAX, uppercase_first};
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::settings::Settings;
 use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
 use crate::metric_columns::{do_failed_writes_explain_sync, second_table, unequal_runs_note};
 use crate::outcome_tables::by_setting::row_outcomes;
 use crate::outcome_tables::measure::{Measure, add_p90, all_measures, class_label};
@@ -19,6 +20,7 @@ use crate::plot::Style;
 use crate::results::lookup::{Cell, MissingReason, Statistic};
 use crate::results::outcomes::sample_size::needs_maximum;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
+use crate::results::settings_table::is_seen_by_clients;
 use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity};
 use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
@@ -42,6 +44,7 @@ pub(super) struct Curve {
     pub table_cells: Option<Vec<Cell>>,
     /// The settings in which a latency needs the mark for failures.
     pub marked_settings: Vec<usize>,
+    pub relevance: Relevance,
 }
 
 impl Curve {
@@ -55,12 +58,25 @@ impl Curve {
             covers_all_clients: true,
             table_cells: None,
             marked_settings: Vec::new(),
+            relevance: Relevance::SeenByClients,
+        }
+    }
+
+    /// Returns the cell of each setting.
+    pub(super) fn cells(&self, settings: &Settings) -> Vec<Cell> {
+        match (&self.table_cells, self.quantity.metric()) {
+            (Some(cells), _) => cells.clone(),
+            (None, Some(metric)) => {
+                let query = Query { metric: metric.clone(), narrow: self.quantity.narrow.clone() };
+                settings.list.iter().map(|setting| settings.numbers.cell(&query, setting.number)).collect()
+            }
+            (None, None) => Vec::new(),
         }
     }
 }
 
-/// Returns the curves, and notes on what they lack.
-pub(super) fn select(settings: &Settings) -> (Vec<Curve>, Vec<String>) {
+/// Returns a curve for each column of the tables that differs, in each window.
+pub(super) fn select(settings: &Settings) -> Vec<Curve> {
     let table = &settings.files.values.outcomes;
     let windows = windows(table);
     let mut rows = row_outcomes(&settings.files.values);
@@ -111,17 +127,20 @@ pub(super) fn select(settings: &Settings) -> (Vec<Curve>, Vec<String>) {
         }
     }
 
-    let mut notes = latency_notes(&measures, &shown);
-    let quantities = whole_run_quantities(settings, &queries);
-    notes.extend(not_drawn_note(&Vec::from_iter(quantities.iter().map(PlottedQuantity::to_string)), PANELS_MAX));
-    if quantities.iter().any(|quantity| matches!(quantity.metric(), Some(Metric::SyncTime | Metric::SyncKeysBehind))) {
+    for (quantity, relevance) in whole_run_quantities(settings, &queries) {
+        let label = quantity.axis().label;
+        curves.push(Curve { relevance, ..Curve::new(Window::Whole, quantity, label) });
+    }
+    curves
+}
+
+/// Returns notes on what the drawn `curves` lack.
+pub(super) fn notes(settings: &Settings, curves: &[Curve]) -> Vec<String> {
+    let mut notes = latency_notes(settings, curves);
+    if curves.iter().any(|curve| matches!(curve.quantity.metric(), Some(Metric::SyncTime | Metric::SyncKeysBehind))) {
         notes.extend(unequal_runs_note(&settings.files.values).map(|note| uppercase_first(note) + "."));
     }
-    for quantity in quantities.into_iter().take(PANELS_MAX) {
-        let label = quantity.axis().label;
-        curves.push(Curve::new(Window::Whole, quantity, label));
-    }
-    (curves, notes)
+    notes
 }
 
 /// Returns `ALL_CLIENTS`, followed by the groups and regions among `rows`.
@@ -224,18 +243,17 @@ fn outcome_curve(measure: Measure, window: Window, shares_panel: bool) -> Curve 
     }
 }
 
-fn latency_notes(measures: &[Measure], shown: &[&Outcome]) -> Vec<String> {
-    let mut cells = Vec::new();
-    for measure in measures.iter().filter(|measure| matches!(measure, Measure::Latency(..))) {
-        cells.extend(shown.iter().map(|outcome| measure.cell(outcome)));
-    }
+fn latency_notes(settings: &Settings, curves: &[Curve]) -> Vec<String> {
+    let latencies = curves.iter().filter(|curve| curve.quantity.unit() == Unit::Ms);
+    let cells: Vec<_> = latencies.flat_map(|curve| curve.table_cells.iter().flatten()).collect();
+    let mut outcomes = settings.list.iter().flat_map(|setting| setting.outcomes);
     let has_gap = |reason| cells.iter().any(|cell| cell.value == Err(reason));
 
     let mut notes = Vec::new();
     if has_gap(MissingReason::TooManyFailures) {
         notes
             .push("Latencies cover only successful operations, and are not drawn where most operations failed.".into());
-    } else if !cells.is_empty() && shown.iter().any(|outcome| outcome.failed > 0) {
+    } else if !cells.is_empty() && outcomes.any(|outcome| outcome.failed > 0) {
         notes.push("Latencies cover only successful operations.".into());
     }
     if has_gap(MissingReason::TooFewSamples) {
@@ -246,23 +264,31 @@ fn latency_notes(measures: &[Measure], shown: &[&Outcome]) -> Vec<String> {
 
 /// Returns the harms that are counted per run, and the columns of the second table that differ. `displayed` lists the
 /// queries of the first table.
-fn whole_run_quantities(settings: &Settings, displayed: &[Query]) -> Vec<PlottedQuantity> {
+fn whole_run_quantities(settings: &Settings, displayed: &[Query]) -> Vec<(PlottedQuantity, Relevance)> {
     let sweep = &settings.files.values;
     let mut quantities = Vec::new();
     for kind in run_harms::seen(sweep) {
         let is_rate = kind == CheckHarmKind::LostWrites;
         let metric = if is_rate { Metric::LostFraction } else { kind.declaration().metric.clone() };
-        quantities.push(PlottedQuantity::new(DataSource::Metric(metric), QueryFilter::default()));
+        let quantity = PlottedQuantity::new(DataSource::Metric(metric), QueryFilter::default());
+        quantities.push((quantity, Relevance::SeenByClients));
     }
 
     let hides_sync = do_failed_writes_explain_sync(sweep);
     for column in second_table(sweep, displayed) {
         let Some(query) = column.query().filter(|query| !displayed.contains(query)) else { continue };
+        let relevance = if column.asked || column.limit.is_some() {
+            Relevance::Requested
+        } else if is_seen_by_clients(&query.metric) {
+            Relevance::SeenByClients
+        } else {
+            Relevance::Internal
+        };
         let quantity = PlottedQuantity::new(DataSource::Metric(query.metric), query.narrow);
         let cells: Vec<_> = settings.list.iter().map(|setting| column.cell(setting.number)).collect();
         let is_misleading = hides_sync && column.is_about_recovery();
-        if !cells_agree(&cells) && !is_misleading && !quantities.contains(&quantity) {
-            quantities.push(quantity);
+        if !cells_agree(&cells) && !is_misleading && quantities.iter().all(|(known, _)| *known != quantity) {
+            quantities.push((quantity, relevance));
         }
     }
     quantities

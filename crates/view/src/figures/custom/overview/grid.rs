@@ -38,7 +38,7 @@ impl<'a> PanelGrid<'a> {
     }
 
     /// Adds `points` to the line in the curve's panel that has the name of `line`. The panel is added even without
-    /// points, so that all phases have the same columns.
+    /// points, so that phases have the same columns.
     pub(super) fn add(&mut self, curve: &Curve, line: Line, points: &[Point]) {
         let panel = self.panel(curve);
         if points.is_empty() {
@@ -65,6 +65,12 @@ impl<'a> PanelGrid<'a> {
         let new_panel = Facet { y_axis_index, ..Facet::default() };
         let index = find_or_push(panels, |panel| panel.y_axis_index == y_axis_index, || new_panel);
         &mut panels[index]
+    }
+
+    /// Puts the rows in the order of the phases. The first measure may lack some of them.
+    pub(super) fn sort_rows(&mut self) {
+        let titles = Window::PHASES.map(|window| self.row_title(window));
+        self.rows.sort_by_key(|row| titles.iter().position(|title| *title == row.title).unwrap_or(titles.len()));
     }
 
     fn row_title(&self, window: Window) -> String {

@@ -2,6 +2,7 @@
 
 mod curves;
 mod grid;
+mod ranking;
 
 use super::notes::point_notes;
 use super::values::Values;
@@ -53,7 +54,11 @@ pub(in crate::figures) fn figure(settings: &Settings) -> Option<Facets> {
         return None;
     }
 
-    let (curves, mut notes) = curves::select(settings);
+    let mut curves = curves::select(settings);
+    let cells: Vec<_> = curves.iter().map(|curve| curve.cells(settings)).collect();
+    let omitted = ranking::keep_best_panels(&mut curves, &cells);
+    let mut notes = curves::notes(settings, &curves);
+    notes.extend(omitted);
     let figure = CustomFigure {
         y: curves.iter().map(|curve| curve.quantity.clone()).collect(),
         topics: Vec::new(),
@@ -90,6 +95,7 @@ pub(in crate::figures) fn figure(settings: &Settings) -> Option<Facets> {
         }
     }
 
+    grid.sort_rows();
     let y = grid.fitted_axes();
     notes.extend(grid.arrow_note());
     let positions = content.traces.iter().flat_map(|trace| &trace.points).map(|point| point.x);

@@ -10,8 +10,9 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._figures import Figure
-from ._play import Source, _jobs, _of, _stoppable, _value, _what
+from ._play import Source, _jobs, _of, _stoppable, _what
 from ._table import Table
+from ._values import to_text
 
 type File = str | os.PathLike[str]
 
@@ -121,7 +122,7 @@ def import_files(
         "value_size": value_size,
         "round_trip": round_trip,
         "remote_round_trip": remote_round_trip,
-        "overrides": [(path, _value(value)) for path, value in (overrides or {}).items()],
+        "overrides": [(path, to_text(value)) for path, value in (overrides or {}).items()],
     }
     text, lists, unknown = _native.import_files([_file(file, number) for number, file in enumerate(files, 1)], options)
     taken, assumed, not_simulated, problems = ([Finding(*finding) for finding in findings] for findings in lists)

@@ -19,6 +19,7 @@ from ._policies import Policies, read
 from ._results import Check, ExhaustiveCheck, Prediction, Run, Shrunk, Size, Sweep
 from ._runner import Runner
 from ._threads import stoppable as _stoppable
+from ._values import to_json, to_text
 from ._work import Work, policies_in, reproducible
 
 Source: TypeAlias = str | os.PathLike[str] | Mapping[str, Any]
@@ -32,7 +33,7 @@ def _read(scenario: Source | None) -> tuple[str, str | bytes, str]:
     if scenario is None:
         return "@check", "", os.getcwd()
     if isinstance(scenario, Mapping):
-        return "scenario.json", json.dumps(scenario), os.getcwd()
+        return "scenario.json", to_json(scenario), os.getcwd()
     if isinstance(scenario, str) and scenario.lstrip("\ufeff").lstrip().startswith(("{", "//", "/*")):
         return "scenario.json", scenario, os.getcwd()
     if isinstance(scenario, str) and (text := example(scenario)) is not None:
@@ -51,10 +52,6 @@ def _seeds(seeds: Seeds) -> str | None:
     return None if seeds is None else str(seeds)
 
 
-def _value(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value)
-
-
 def _what(
     scenario: Source | None,
     overrides: Mapping[str, Any] | None,
@@ -63,7 +60,7 @@ def _what(
     policies: Policies = None,
 ) -> _native.What:
     """What is to be played, here or on a worker."""
-    changes = tuple((path, _value(value)) for path, value in (overrides or {}).items())
+    changes = tuple((path, to_text(value)) for path, value in (overrides or {}).items())
     return _read(scenario), changes, seeds, max_memory, None if policies is None else read(policies)
 
 

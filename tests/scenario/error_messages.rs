@@ -224,9 +224,9 @@ fn durations_need_a_unit() {
         &[r#""5m""#, r#""5ms""#, r#""5min""#],
     );
     assert_only_error(
-        &errors(&scenario(r#""nodes": 5"#, r#""warmup": "0.5ns""#)),
+        &errors(&scenario(r#""nodes": 5"#, r#""warmup": "0.4ns""#)),
         "x.json:4:11: warmup",
-        &["nanoseconds", r#""0.5ns""#],
+        &["1ns", r#""0.4ns""#],
     );
 }
 

@@ -21,20 +21,27 @@ const NUMBER_PATTERN: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";
 const TIME_UNIT_PATTERN: &str = "(ns|us|ms|s|min|h|d|µs|sec)";
 const SIZE_UNIT_PATTERN: &str = "B|kB|MB|GB|KiB|MiB|GiB|KB|TB|TiB";
 
-/// Parses a duration into whole nanoseconds, or returns why it is invalid.
+/// Parses a duration and rounds it to nanoseconds, or returns why it is invalid.
 pub fn parse_duration(text: &str) -> Result<Span, String> {
     Ok(try_parse_duration(text)?)
 }
 
 pub(crate) fn try_parse_duration(text: &str) -> Result<Span, InputError> {
     let parsed = Dimension::Time.parse(text, ParseContext::default());
-    match parsed.map_err(|error| Dimension::Time.to_input_error(&error, text))?.times(1) {
-        Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
-        Ok(_) | Err(Inexact::TooMany) => {
-            Err(InputError::new("duration too long").got(excerpt(text)).allowed("at most 292 years"))
+    let exact = parsed.map_err(|error| Dimension::Time.to_input_error(&error, text))?;
+    match nearest_integer(exact) {
+        0 if exact.digits > 0 => {
+            Err(InputError::new("duration too short").got(excerpt(text)).allowed("0s, or at least 1ns"))
         }
-        Err(Inexact::Fraction) => Err(InputError::new("must be a whole number of nanoseconds").got(excerpt(text))),
+        ns if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
+        _ => Err(InputError::new("duration too long").got(excerpt(text)).allowed("at most 292 years")),
     }
+}
+
+/// Rounds half up.
+fn nearest_integer(number: Decimal) -> u128 {
+    let first_decimal = number.shifted(1).floor() % 10;
+    number.floor().saturating_add(u128::from(number.scale > 0 && first_decimal >= 5))
 }
 
 /// Formats `amount` exactly, in the largest unit that does not exceed it. `units` are powers of ten, largest first.

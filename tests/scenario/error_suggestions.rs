@@ -18,8 +18,6 @@ fn scenarios_with_guessed_field_names_get_one_error_per_mistake() {
                 "`get`",
                 "`put`",
                 "`cut`",
-                r#""axes": { "r": [1, 2, 3] }"#,
-                r#""w": [1, 2, 3]"#,
             ],
         ),
         ("faults", &["`script`", r#""nodes": "n1""#, r#""nodes": "n1""#]),

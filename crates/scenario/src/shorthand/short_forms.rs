@@ -167,6 +167,7 @@ pub fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
                 entry.name = percentiles::canonical_field_name(&entry.name);
             }
         }
+        Value::Map(entries) if shapes.is_type("Sweep") => expand_axes(entries, shapes),
         Value::Map(_) if shapes.is_type("Axis") => expand_object_values(node),
         // An object with `path` or `points` is a single axis that lacks its brackets, not a map from paths to values.
         Value::Map(entries)
@@ -261,6 +262,33 @@ fn expand_rate(group: &mut Vec<Entry>) {
             entry.node = entry.node.clone().wrap_in("rate").wrap_in("open");
         }
     }
+}
+
+/// Moves each list under a field's path from `sweep` into `sweep.axes`, unless that is a list of axes.
+fn expand_axes(sweep: &mut Vec<Entry>, shapes: &SchemaCursor<'_>) {
+    let is_axes = |entry: &Entry| entry.name.eq_ignore_ascii_case("axes");
+    let is_axis = |entry: &Entry| {
+        matches!(entry.node.value, Value::List(_)) && shapes.field_name(&entry.name).is_none() && is_path(&entry.name)
+    };
+    let has_other_form = sweep.iter().any(|entry| is_axes(entry) && !matches!(entry.node.value, Value::Map(_)));
+    if has_other_form || !sweep.iter().any(is_axis) {
+        return;
+    }
+
+    let added: Vec<_> = sweep.extract_if(.., |entry| is_axis(entry)).collect();
+    match sweep.iter_mut().find(|entry| is_axes(entry)) {
+        Some(Entry { node: Node { value: Value::Map(axes), .. }, .. }) => axes.extend(added),
+        Some(_) | None => {
+            let origin = added[0].origin.clone();
+            sweep.push(Entry { name: "axes".into(), node: Node::new(Value::Map(added), origin.clone()), origin });
+        }
+    }
+}
+
+/// Returns whether a name starts like the path of a field. Any other name is probably misspelled, and gets a hint.
+fn is_path(name: &str) -> bool {
+    let schema = crate::shared_schema();
+    expand_path(name).contains('.') || SchemaCursor::new(&schema, [&*schema]).field_name(name).is_some()
 }
 
 fn build_axis((name, Entry { name: path, origin, node: values }): (String, Entry)) -> Node {
@@ -366,6 +394,7 @@ pub(crate) fn add_to_schema(defs: &mut Json) {
     also_allow(&mut defs["Expectation"], text);
     defs["Axis"]["properties"]["values"]["items"] = json!({});
     let by_path = json!({ "type": "object", "additionalProperties": defs["Axis"]["properties"]["values"] });
+    defs["Sweep"]["additionalProperties"] = defs["Axis"]["properties"]["values"].clone();
     also_allow(&mut defs["Sweep"]["properties"]["axes"], by_path);
     let group = &mut defs["ClientGroup"];
     group["properties"]["rate"] =

@@ -206,7 +206,7 @@ enum VerdictFormat {
 
 #[derive(Debug, clap::Args)]
 struct CheckArguments {
-    /// Scenario files or example names; `-` is standard input [default: built-in random scenarios]
+    /// Scenario files, directories of them, or example names; `-` is standard input [default: built-in random scenarios]
     #[arg(id = "file", value_name = "FILE")]
     files: Vec<String>,
     /// Seeds to check: a count, or `first..last` [default: 1..1000]
@@ -245,8 +245,8 @@ struct CheckArguments {
 
 #[derive(Debug, clap::Args)]
 struct RunArguments {
-    /// Scenario files or example names; `-` is standard input. With --chaos, may be omitted to use the built-in random
-    /// scenarios of `check`
+    /// Scenario files, directories of them, or example names; `-` is standard input. With --chaos, may be omitted to
+    /// use the built-in random scenarios of `check`
     #[arg(id = "file", value_name = "FILE", required_unless_present = "chaos")]
     files: Vec<String>,
     #[command(flatten)]

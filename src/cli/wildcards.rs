@@ -1,9 +1,10 @@
 //! Expands `*` and `?` and removes single quotes in path arguments, which Windows shells leave to the program.
+//! For `run` and `check`, also expands a directory to its scenarios.
 
 use std::ffi::OsString;
 use std::path::{Component, Path};
 
-/// Replaces each positional argument that is not an existing path with the paths that it matches, if there are any.
+/// Replaces each positional argument with the paths that it stands for, if there are any.
 pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &clap::ArgMatches) -> Vec<OsString> {
     let mut positionals = Vec::new();
     if let Some((name, sub_matches)) = matches.subcommand()
@@ -15,10 +16,16 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
     }
 
     let mut expanded = Vec::new();
-    for argument in arguments {
+    let takes_directories = matches!(matches.subcommand_name(), Some("run" | "check"));
+    for (index, argument) in arguments.iter().enumerate() {
+        // `run DIR -o DIR` names the directory twice, and a directory may be named like the command.
+        let is_other_argument = arguments[..index].last().is_some_and(|flag| flag == "-o" || flag == "--out")
+            || arguments.iter().position(|name| name.to_str() == matches.subcommand_name()) == Some(index);
         let paths = match argument.to_str() {
-            Some(text) if positionals.contains(&argument.as_os_str()) => matching_paths(text),
-            Some(_) | None => Vec::new(),
+            _ if is_other_argument || !positionals.contains(&argument.as_os_str()) => Vec::new(),
+            Some(text) if takes_directories && Path::new(text).is_dir() => scenarios_in(text),
+            Some(text) => matching_paths(text),
+            None => Vec::new(),
         };
         if paths.is_empty() {
             expanded.push(argument.clone());
@@ -27,6 +34,24 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
         }
     }
     expanded
+}
+
+/// Returns the `.json` and `.jsonc` files of a directory in alphabetical order, except hidden ones. Returns none if the
+/// directory holds results, or if its name is that of an example.
+fn scenarios_in(directory: &str) -> Vec<OsString> {
+    if Path::new(directory).join("manifest.json").exists() || crate::Scenario::example(directory).is_ok() {
+        return Vec::new();
+    }
+    let mut paths = Vec::new();
+    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
+        let path = entry.path();
+        let is_scenario = path.extension().is_some_and(|extension| extension == "json" || extension == "jsonc");
+        if is_scenario && !path.is_dir() && !entry.file_name().to_string_lossy().starts_with('.') {
+            paths.push(path.into_os_string());
+        }
+    }
+    paths.sort();
+    paths
 }
 
 /// Returns the paths that match `argument`, in alphabetical order, or an empty list if it is itself an existing path.

@@ -40,7 +40,8 @@ fn unreadable_input_errors_name_the_cause() {
         assert_command_refused(&run(&["validate", file], directory.path()), 2, message);
     };
     assert_rejected("missing.json", "missing.json");
-    assert_rejected(".", "directory");
+    std::fs::create_dir(directory.join("no-scenarios")).expect("it can be made");
+    assert_rejected("no-scenarios", "directory");
     assert_rejected("empty.json", "empty");
     assert_rejected("bom.json", "empty");
     assert_rejected("typo.json", "typo.json:1:");

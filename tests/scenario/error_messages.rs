@@ -576,7 +576,8 @@ fn up_to_twenty_errors_are_reported_at_once() {
     let steps: Vec<String> = (1..=30).map(|number| format!("{{ \"at\": {number} }}")).collect();
     let lines = script_errors(&steps.join(",\n"));
     assert_eq!(lines.lines().count(), 21);
-    assert!(lines.ends_with("x.json: and 40 more errors\n"), "{lines}");
+    // Each time is a different mistake, but the missing actions are one.
+    assert!(lines.ends_with("x.json: and 11 more errors\n"), "{lines}");
 }
 
 #[test]

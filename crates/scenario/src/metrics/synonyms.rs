@@ -16,6 +16,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("duration length lasts downtime", "for duration"),
     ("node target targets servers node_count num_nodes size count", "nodes node"),
     ("nodes name", "node"),
+    ("nodes node targets servers", "among"),
     ("fsync sync commitlog_sync_period", "flush"),
     ("rack_aware", "racks"),
     ("groups sides", "between"),

@@ -88,7 +88,7 @@ pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> 
         Origin::File { start, .. } => start,
         _ => u32::MAX,
     });
-    for (message, DecodeError { kind, segments, problem }) in explained {
+    for (message, DecodeError { kind, segments, problem }) in merge_repetitions(explained) {
         // Every point of an axis sets the same path, so report an unknown field there only once.
         let is_repeated =
             matches!(problem.origin, Origin::Point { .. }) && cx.unknown_fields().any(|path| path == problem.path);
@@ -97,6 +97,31 @@ pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> 
         }
     }
     if fixer.errors.is_empty() && !examples::contains_example(&fixer.tree) { Some(fixer.tree) } else { None }
+}
+
+/// Keeps the first error of each kind, with their count. Errors are of one kind if the decoder says the same about the
+/// same field of several items of a list.
+fn merge_repetitions(explained: Vec<(String, DecodeError)>) -> Vec<(String, DecodeError)> {
+    let is_index = |segment: &String| segment.parse::<usize>().is_ok();
+    let is_repetition = |first: &DecodeError, other: &DecodeError| {
+        let mut segments = first.segments.iter().zip(&other.segments);
+        first.problem.message == other.problem.message
+            && first.segments.len() == other.segments.len()
+            && first.segments != other.segments
+            && segments.all(|(left, right)| left == right || is_index(left) && is_index(right))
+    };
+    let mut kinds: Vec<(String, DecodeError, usize)> = Vec::new();
+    for (message, error) in explained {
+        match kinds.iter_mut().find(|(_, first, _)| is_repetition(first, &error)) {
+            Some((_, _, count)) => *count += 1,
+            None => kinds.push((message, error, 1)),
+        }
+    }
+    let with_count = |(message, error, count)| match count {
+        1 => (message, error),
+        _ => (format!("{message} (the first of {count} such errors)"), error),
+    };
+    kinds.into_iter().map(with_count).collect()
 }
 
 /// Deduplicates decoding errors across the combinations of a sweep, since many combinations share the same errors.

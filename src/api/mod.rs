@@ -89,6 +89,7 @@ pub use crate::search::fit::{
     ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
 };
 pub use crate::trace::Kind as EventKind;
+pub use crate::trace::exports::{OperationRow, Operations};
 #[cfg(feature = "cli")]
 pub(crate) use crate::view::ci::{
     junit_error_report, markdown_error_report,

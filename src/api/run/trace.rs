@@ -14,7 +14,7 @@ use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::scenario::input_error::InputError;
 use crate::trace::diagram::Diagram;
-use crate::trace::exports::{operations_csv, perfetto_json};
+use crate::trace::exports::{Operations, perfetto_json, record_operations};
 use crate::trace::recording::{HighlightKind, Recording, record};
 use crate::trace::{self, HighlightFilter, Lines, Loss, Style, TraceFilter};
 use crate::view::playback::is_idle;
@@ -212,7 +212,7 @@ impl Trace {
     /// Records the whole run now if an export in this format will need it, so that [`Trace::find`] need not simulate.
     #[cfg(feature = "cli")]
     pub(crate) fn prepare_for(&self, format: TraceFormat) {
-        if !matches!(format, TraceFormat::Text | TraceFormat::Json) {
+        if !matches!(format, TraceFormat::Text | TraceFormat::Json | TraceFormat::Csv) {
             self.recording();
         }
     }
@@ -271,7 +271,7 @@ impl Trace {
     ///
     /// - [`Error::Input`] if the filter names something that the run does not have, if the selected events cannot be
     ///   expressed in the format (such as too many messages for a diagram), or if the layout is invalid.
-    /// - [`Error::Interrupted`] if the host cancels an export as text or JSON.
+    /// - [`Error::Interrupted`] if the host cancels an export as text, JSON or CSV.
     pub fn export(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, Error> {
         if let TraceFormat::Text | TraceFormat::Json = format {
             let mut text = Vec::new();
@@ -281,7 +281,53 @@ impl Trace {
             })?;
             return Ok(text);
         }
+        if format == TraceFormat::Csv {
+            return Ok(self.selected_operations()?.csv());
+        }
         self.export_recording(format, layout).map_err(|error| self.selection.scenario.input_error(error.into()))
+    }
+
+    /// Simulates the run and returns its operations, as far as the filter selects them.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the filter names something that the run does not have. Also if the scenario was
+    ///   [restored from results](crate::Results::scenario), and they lack this run or have another digest for it.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::Scenario;
+    ///
+    /// let scenario = Scenario::from_text(r#"{
+    ///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+    /// }"#)?;
+    /// let operations = scenario.trace()?.operation_table()?;
+    /// assert!(operations.rows().all(|row| row.attempts == 1 && !row.stand_in));
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
+    pub fn operation_table(&self) -> Result<Operations, Error> {
+        let Selection { scenario, seed, .. } = &self.selection;
+        let stored = scenario.stored_digest(self.selection.setting().number, *seed)?;
+        let operations = self.selected_operations()?;
+        match stored {
+            Some(stored) if stored != operations.digest() => Err(Error::input(format!(
+                "the repeated run has the digest {:032x}, but the stored one has {stored:032x}; `replay` shows why",
+                operations.digest()
+            ))),
+            Some(_) | None => Ok(operations),
+        }
+    }
+
+    fn selected_operations(&self) -> Result<Operations, Error> {
+        let Selection { scenario, config, .. } = &self.selection;
+        let mut selection = None;
+        if self.filter != TraceFilter::default() {
+            let selected = self.filter.select_operations(self.recording(), config);
+            selection = Some(selected.map_err(|error| scenario.input_error(error.into()))?);
+        }
+        record_operations(config, selection.as_ref(), &|| scenario.host.is_stopped()).ok_or_else(Error::interrupted)
     }
 
     fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, InputError> {
@@ -308,8 +354,7 @@ impl Trace {
                     .into_bytes())
             }
             TraceFormat::Edn => Ok(export_edn(recording, config, &selected()?)?.into_bytes()),
-            TraceFormat::Csv => Ok(operations_csv(recording, config, &selected()?)),
-            TraceFormat::Text | TraceFormat::Json => unreachable!("these are written while the run goes on"),
+            TraceFormat::Text | TraceFormat::Json | TraceFormat::Csv => unreachable!("these need no recording"),
         }
     }
 

@@ -407,7 +407,7 @@ pub(super) fn tail_probability(percentile: f64) -> f64 {
 
 impl RunConfig {
     /// Returns the bit of a built-in window in an operation's window mask, or 0 if the run has no such window.
-    pub(crate) fn window_mask(&self, span: WindowSpan) -> u64 {
+    pub fn window_mask(&self, span: WindowSpan) -> u64 {
         self.windows.iter().position(|window| window.span == span).map_or(0, |index| 1 << index)
     }
 
@@ -476,6 +476,11 @@ impl RunConfig {
 
     pub(crate) fn client_location(&self, group: usize) -> ClientLocation {
         ClientLocation(super::environment::group_location(self, group))
+    }
+
+    /// Returns the index of a session's region, or `None` if its clients have no location.
+    pub fn session_region(&self, session: SessionId) -> Option<u32> {
+        self.client_location(self.session_group(session).index()).region_of(session)
     }
 
     /// Returns the group of a session. Each scripted client counts as its own group, numbered after the regular groups.

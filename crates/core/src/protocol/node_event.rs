@@ -139,6 +139,8 @@ pub enum NodeEvent {
         from: SmallVec<NodeId, 4>,
         /// The number of replies that the request required: R for a read, W for a write.
         need: u8,
+        /// Whether a node in `from` stands in for an owner.
+        has_stand_in: bool,
     },
     /// A node announces the membership change that an administrator's command asks for.
     CommandAnnounced { command: Admin },

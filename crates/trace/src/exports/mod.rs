@@ -1,7 +1,8 @@
-//! Exports a recording for other tools: trace events for Perfetto, and operations as CSV.
+//! Exports a run for other tools: trace events for Perfetto, and operations as CSV.
 
+mod operation_recorder;
 mod operations;
 mod perfetto;
 
-pub use operations::operations_csv;
+pub use operations::{OperationRow, Operations, record_operations};
 pub use perfetto::perfetto_json;

@@ -307,7 +307,7 @@ impl<'a> Checker<'a> {
                 self.defer(move || DeferredEvent::RepairSent { node, key, version: version.clone() })
             }
             NodeEvent::Replied { to, op, attempt, request } => self.responses.record(node, to, (op, attempt, request)),
-            NodeEvent::Counted { op, attempt, request, ref from, need } => {
+            NodeEvent::Counted { op, attempt, request, ref from, need, .. } => {
                 self.on_quorum_reached(node, (op, attempt, request), from, need)
             }
             NodeEvent::KeysExchanged { to, op, begun_at, ref keys } => {

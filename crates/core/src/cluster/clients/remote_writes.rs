@@ -1,10 +1,8 @@
 //! Detects stale reads that missed only writes from other regions, which no local consistency level prevents.
 
 use super::operation::PendingOperation;
-use crate::cluster::config::RunConfig;
 use crate::cluster::environment::Environment;
 use crate::cluster::observation::Observation;
-use crate::kernel::ids::SessionId;
 use crate::staleness::Staleness;
 use crate::version::Siblings;
 
@@ -16,11 +14,11 @@ pub(super) fn observe_stale_read(
     get: &PendingOperation,
     read: &Siblings,
 ) {
-    let local_region = region_of(env.config, get.session());
+    let local_region = env.config.session_region(get.session());
     let mut missed_local_write = false;
     staleness.check_read_with(env.now, get.key, get.first_sent_at, read, |put| {
         missed_local_write |= match put {
-            Some(put) => region_of(env.config, put.session()) == local_region,
+            Some(put) => env.config.session_region(put.session()) == local_region,
             // The initial value is local to every region.
             None => true,
         };
@@ -28,8 +26,4 @@ pub(super) fn observe_stale_read(
     if !missed_local_write {
         env.observe(&Observation::MissedOnlyRemoteWrites);
     }
-}
-
-fn region_of(config: &RunConfig, session: SessionId) -> Option<u32> {
-    config.client_location(config.session_group(session).index()).region_of(session)
 }

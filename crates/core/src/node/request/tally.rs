@@ -285,7 +285,13 @@ impl Request {
         let counts =
             |node: &NodeId| self.targets.iter().any(|target| target.node == *node && target.counts_toward_quorum);
         let RequestHeader { op, attempt, .. } = self.header;
-        NodeEvent::Counted { op, attempt, request: id, from: answered.filter(counts).collect(), need: self.need }
+        let from: SmallVec<NodeId, 4> = answered.filter(counts).collect();
+        let has_stand_in = self.targets.iter().any(|target| {
+            target.counts_toward_quorum
+                && target.owner.is_some_and(|owner| owner != target.node)
+                && from.contains(&target.node)
+        });
+        NodeEvent::Counted { op, attempt, request: id, from, need: self.need, has_stand_in }
     }
 }
 

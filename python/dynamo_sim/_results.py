@@ -148,6 +148,15 @@ class Result:
         return self._tidy(text.getvalue().encode())
 
     @cached_property
+    def table(self) -> Table:
+        """The terminal's table: a row for each setting, `phase`, `client` group and `measure`, with its interval.
+
+        A percentile such as `get.latency.p99_ms` is infinite if it falls among the failed operations.
+        """
+        with self._saved() as directory:
+            return self._tidy(_native.table(directory), ["phase", "measure"], ["approximate", "operations"])
+
+    @cached_property
     def slices(self) -> Table:
         """All stored numbers: a row for each run, window, group or region, and metric."""
         with self._saved() as directory:
@@ -159,9 +168,10 @@ class Result:
         with self._saved() as directory:
             return self._tidy(_native.series(directory))
 
-    def _tidy(self, table: bytes) -> Table:
+    def _tidy(self, table: bytes, own_texts: Sequence[str] = (), own_integers: Sequence[str] = ()) -> Table:
         texts = [*self._texts, *self.summary.get("setting", ()), "region", "node", "step"]
-        return Table(table, texts + [f"{name}_axis" for name in texts], self._integers, self.summary.get("axes", ()))
+        texts += [*(f"{name}_axis" for name in texts), *own_texts]
+        return Table(table, texts, [*self._integers, *own_integers], self.summary.get("axes", ()))
 
     def page(self) -> str:
         """The HTML page of `dynamo-sim report`."""
@@ -220,7 +230,10 @@ class Run(Result):
 
     @property
     def metrics(self) -> dict[str, float | None]:
-        """Every metric of the whole run, with its unit in its name."""
+        """Every metric of the whole run, with its unit in its name.
+
+        Latencies include the time that failed operations took. In `table`, those rank as the slowest instead.
+        """
         return self.summary["metrics"]
 
     @cached_property

@@ -52,7 +52,7 @@ mod _native {
     #[pymodule_export]
     use crate::commands::{drills, predict, shrink, trace};
     #[pymodule_export]
-    use crate::results::{Stored, choose, compare, save, screen, series, slices, values};
+    use crate::results::{Stored, choose, compare, save, screen, series, slices, table, values};
 
     /// Returns the simulator's name and version.
     #[pyfunction(name = "program")]

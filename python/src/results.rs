@@ -152,3 +152,8 @@ pub fn slices(py: Python<'_>, directory: PathBuf) -> PyResult<Vec<u8>> {
 pub fn series(py: Python<'_>, directory: PathBuf) -> PyResult<Vec<u8>> {
     without_gil(py, || Results::open(directory)?.series_csv())
 }
+
+#[pyfunction]
+pub fn table(py: Python<'_>, directory: PathBuf) -> PyResult<Vec<u8>> {
+    without_gil(py, || Results::open(directory)?.table_csv())
+}

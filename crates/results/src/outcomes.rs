@@ -198,7 +198,7 @@ impl OperationOutcome {
         Cell { range, has_outlier_seeds: range.is_some(), ..percentile_cell(&self.latencies_ms, stat) }
     }
 
-    pub(super) fn latency_with_failures(&self, class: OpClass, stat: Stat) -> Cell {
+    pub fn latency_with_failures(&self, class: OpClass, stat: Stat) -> Cell {
         let percentiles = if self.failed > 0 { &self.with_failures_ms } else { &self.latencies_ms };
         let cell = Cell {
             interval: percentile_bounds(&self.intervals_ms, stat),

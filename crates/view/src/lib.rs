@@ -36,6 +36,7 @@ pub mod table_files;
 mod tail;
 #[cfg(feature = "cli")]
 pub mod terminal;
+pub mod tidy_table;
 mod topics;
 mod wrap;
 

@@ -66,6 +66,16 @@ impl Results {
         Ok(found.into_values().flatten().collect())
     }
 
+    /// Returns the terminal's table as CSV, with a row for each setting, phase, group of clients and measure. A
+    /// percentile that falls among the failed operations is `inf`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
+    pub fn table_csv(&self) -> Result<Vec<u8>, Error> {
+        Ok(crate::view::tidy_table::csv(self.tables()?))
+    }
+
     /// Returns all stored metrics as CSV, with a row for each run, window, group or region, and metric.
     ///
     /// # Errors

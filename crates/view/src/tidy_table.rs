@@ -1,0 +1,188 @@
+//! The terminal's table as data: one row per setting, phase, clients and measure.
+
+use crate::campaign::harms::HarmKind;
+use crate::cell::cells_agree;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, OpClass};
+use crate::measure::number::plain;
+use crate::metric_columns::second_table;
+use crate::results::lookup::{Cell, MetricReader, MissingReason};
+use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
+use crate::results::reader::Results;
+use crate::results::summary::SweepSummary;
+use crate::results::tables::to_csv;
+use dynamo_sim_core::check::expectation::Query;
+
+const COLUMNS: [&str; 9] =
+    ["phase", "client", "measure", "value", "low", "high", "approximate", "failure_rate", "operations"];
+
+struct Row<'a> {
+    setting: usize,
+    window: &'a str,
+    clients: &'a str,
+    measure: String,
+    cell: Cell,
+    /// The metric whose stored samples give the interval that the table lacks.
+    query: Option<Query>,
+    /// Whether `query` is a success rate, of which `cell` is the complement.
+    is_complement: bool,
+    failure_rate: Option<f64>,
+    operations: Option<u64>,
+}
+
+/// Returns the table as CSV.
+pub fn csv(results: &Results) -> Vec<u8> {
+    let (outcomes, settings) = match results {
+        Results::Run(run) => (&run.values.outcomes, vec![&run.values.setting]),
+        Results::Sweep(sweep) => {
+            (&sweep.values.outcomes, sweep.values.settings.iter().map(|row| &row.values).collect())
+        }
+    };
+    let mut rows: Vec<_> = outcomes.iter().flat_map(outcome_rows).collect();
+    if let Results::Sweep(sweep) = results {
+        let displayed: Vec<_> = rows.iter().filter_map(|row| row.query.clone()).collect();
+        rows.extend(whole_run_rows(&sweep.values, &displayed));
+        rows.sort_by_key(|row| row.setting);
+    }
+
+    let mut header = vec!["setting".to_string()];
+    for axis in settings.iter().take(1).flat_map(|values| values.names()) {
+        let mut name = axis.to_string();
+        while header.contains(&name) || COLUMNS.contains(&name.as_str()) {
+            name += "_axis";
+        }
+        header.push(name);
+    }
+    header.extend(COLUMNS.map(String::from));
+
+    let numbers = MetricReader::new(results.into());
+    let queries = std::collections::BTreeSet::from_iter(rows.iter().filter_map(|row| row.query.clone()));
+    numbers.preload(queries);
+    let mut records = vec![header];
+    for row in &rows {
+        let Some(values) = settings.get(row.setting) else { continue };
+        let mut record = vec![row.setting.to_string()];
+        record.extend(values.0.iter().map(|(_, value)| value.clone()));
+        record.extend(row.cells(&numbers));
+        records.push(record);
+    }
+    to_csv(records)
+}
+
+fn outcome_rows(outcome: &Outcome) -> Vec<Row<'_>> {
+    let row = |metric: Metric, cell, class: Option<OpClass>| {
+        let operations = class.and_then(|class| outcome.operation(class));
+        Row {
+            setting: outcome.setting,
+            window: outcome.window.key(),
+            clients: &outcome.clients,
+            measure: metric.column(),
+            cell,
+            query: Some(Query { metric, narrow: outcome.window.to_filter(&outcome.clients) }),
+            is_complement: false,
+            failure_rate: operations.map(|operations| operations.failure_rate()),
+            operations: Some(operations.map_or(outcome.count, |operations| operations.count)),
+        }
+    };
+    let failures = |class: OpClass, cell| Row {
+        measure: format!("{}.failed.fraction", class.as_str()),
+        is_complement: true,
+        ..row(class.success_metric(), cell, Some(class))
+    };
+
+    let mut rows = vec![failures(MetricOp::Ops.into(), outcome.harm(HarmKind::FailedOperations))];
+    if outcome.reads > 0 {
+        let stale = row(Metric::StaleFraction, outcome.harm(HarmKind::StaleReads), None);
+        rows.push(Row { operations: Some(outcome.reads), ..stale });
+    }
+    if outcome.throughput_per_s.is_some() {
+        rows.push(row(Metric::Throughput(MetricOp::Ops), outcome.throughput(), None));
+    }
+    for class in CLASSES {
+        let Some(operations) = outcome.operation(class) else { continue };
+        rows.push(failures(class, outcome.failure_rate(class)));
+        if !operations.has_latencies() {
+            continue;
+        }
+        for stat in PERCENTILES {
+            rows.push(row(class.latency_metric(stat), operations.latency_with_failures(class, stat), Some(class)));
+            if let Some(op) = class.single_op() {
+                rows.push(row(Metric::LatencyOk(op, stat), operations.success_latency(stat), Some(class)));
+            }
+        }
+    }
+    rows
+}
+
+/// Returns the rows for lost writes and for the columns of the second table.
+fn whole_run_rows<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<Row<'a>> {
+    let row = |setting, measure, cell| Row {
+        setting,
+        window: Window::Whole.key(),
+        clients: "",
+        measure,
+        cell,
+        query: None,
+        is_complement: false,
+        failure_rate: None,
+        operations: None,
+    };
+    let mut rows = Vec::new();
+    for harm in sweep.harms.iter().filter(|harm| harm.kind == HarmKind::LostWrites) {
+        let lost = row(harm.setting, Metric::LostFraction.column(), harm.cell(false));
+        rows.push(Row { operations: Some(harm.operations), ..lost });
+    }
+    for column in second_table(sweep, displayed) {
+        let Some(query) = column.query().filter(|query| !displayed.contains(query)) else { continue };
+        let measure = format!("{} {}", query.metric.column(), column.narrowed).trim_end().to_string();
+        if rows.iter().any(|row| row.measure == measure) {
+            continue;
+        }
+        for setting in 0..sweep.settings.len() {
+            rows.push(Row { query: Some(query.clone()), ..row(setting, measure.clone(), column.cell(setting)) });
+        }
+    }
+    rows
+}
+
+impl Row<'_> {
+    /// Returns the table's cell, with the interval from the stored samples.
+    fn complete_cell(&self, numbers: &MetricReader) -> Cell {
+        let Some(query) = &self.query else { return self.cell };
+        let mut stored = numbers.cell(query, self.setting);
+        if self.is_complement {
+            stored = stored.complement();
+        }
+        // The table of a single run lacks the percentiles that rank failures last.
+        if self.cell.value == Err(MissingReason::NoData) && stored.statistic == self.cell.statistic {
+            return stored;
+        }
+        let is_same = stored.statistic == self.cell.statistic && cells_agree(&[self.cell, stored]);
+        if is_same && self.cell.interval.is_none() { self.cell.with_interval_of(&stored) } else { self.cell }
+    }
+
+    fn cells(&self, numbers: &MetricReader) -> [String; 9] {
+        let cell = self.complete_cell(numbers);
+        let format = |number: Option<f64>| match number {
+            Some(f64::INFINITY) => "inf".into(),
+            // Rates can be far below the six decimals of other result files.
+            Some(number) if number.abs() < 1.0 => number.to_string(),
+            Some(number) => plain(number),
+            None => String::new(),
+        };
+        let value = cell.value.ok().or(cell.magnitude().filter(|value| value.is_infinite()));
+        let interval = cell.estimate().and_then(|(_, interval)| interval);
+        let (low, high) = interval.unzip();
+        [
+            self.window.into(),
+            self.clients.into(),
+            self.measure.clone(),
+            format(value),
+            format(low),
+            format(high),
+            interval.map_or(String::new(), |_| u8::from(cell.is_approximate).to_string()),
+            format(self.failure_rate),
+            self.operations.map_or(String::new(), |count| count.to_string()),
+        ]
+    }
+}

@@ -32,7 +32,7 @@ from ._play import (
     trace,
     validate,
 )
-from ._replay import Replay, replay
+from ._replay import Replay, operations, replay
 from ._results import Check, ExhaustiveCheck, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
 
@@ -73,6 +73,7 @@ __all__ = [
     "fit",
     "import_files",
     "nines",
+    "operations",
     "policy",
     "predict",
     "replay",

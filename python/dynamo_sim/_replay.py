@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from typing import Any
 
 from . import _native
-from ._play import MAX_MEMORY, _stoppable, _value
+from ._play import MAX_MEMORY, _stoppable
 from ._policies import Policies, read
 from ._results import Result
 from ._screen import without_styles
+from ._table import LargeTable, Table
+from ._values import to_text
 
 
 class Replay:
@@ -43,10 +45,38 @@ def replay(
     In a sweep, `setting` is a number or values by axis, like `{"r": 1}`, and `seed` is by default the first. Raises
     `OutputError` if the results cannot be read, and `ScenarioError` if the run, a data file or a policy is missing.
     """
-    values = [(axis, _value(value)) for axis, value in setting.items()] if isinstance(setting, Mapping) else []
+    return Replay(*_repeat(_native.replay, results, seed, setting, policies, max_memory))
+
+
+def operations(
+    results: Result | str | os.PathLike[str],
+    *,
+    seed: int | None = None,
+    setting: int | Mapping[str, Any] | None = None,
+    policies: Policies = None,
+    max_memory: int = MAX_MEMORY,
+) -> Table:
+    """A row for each operation of a run, or of one run of a sweep, with the columns of `dynamo-sim trace --format csv`.
+
+    The run is simulated again. The arguments and errors are those of `replay`; a digest that differs from the stored one
+    raises `ScenarioError`.
+    """
+    texts = ["key", "name", "coordinator", "read", "written", "group", "region", "phase", "replicas"]
+    integers = ["size_bytes", "missed", "measured", "attempts", "stand_in", "stale", "siblings"]
+    return LargeTable(_repeat(_native.operations, results, seed, setting, policies, max_memory), texts, integers)
+
+
+def _repeat(
+    simulate: Callable[..., Any],
+    results: Result | str | os.PathLike[str],
+    seed: int | None,
+    setting: int | Mapping[str, Any] | None,
+    policies: Policies,
+    max_memory: int,
+) -> Any:
+    values = [(axis, to_text(value)) for axis, value in setting.items()] if isinstance(setting, Mapping) else []
     choice = (seed, None if isinstance(setting, Mapping) else setting, values)
     code = None if policies is None else read(policies)
     with ExitStack() as stack:
         path = os.fspath(stack.enter_context(results._saved()) if isinstance(results, Result) else results)
-        replayed = _stoppable(lambda stop: _native.replay(path, choice, code, max_memory, stop))
-    return Replay(*replayed)
+        return _stoppable(lambda stop: simulate(path, choice, code, max_memory, stop))

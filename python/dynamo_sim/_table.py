@@ -6,6 +6,7 @@ import csv
 import io
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -112,3 +113,42 @@ class Table:
         )
         body = "".join(f"<tr>{row}</tr>" for row in rows)
         return f"<table><tr>{head}</tr>{body}</table><p>{len(self)} rows, {len(self.columns)} columns</p>"
+
+
+class LargeTable(Table):
+    """A table that may have millions of rows. Data frames read its CSV directly, which is many times faster than Python."""
+
+    def __init__(self, data: bytes, texts: Sequence[str], integers: Sequence[str]) -> None:
+        self._data = data
+        self.columns = data[: data.index(b"\n")].decode().split(",")
+        self._types = column_types(self.columns, texts, integers)
+
+    @cached_property
+    def _cells(self) -> dict[str, list[Any]]:  # type: ignore[override]
+        return Table(self._data, self._columns_of(str), self._columns_of(int))._cells
+
+    def _columns_of(self, kind: type) -> list[str]:
+        return [name for name in self.columns if self._types[name] is kind]
+
+    def _guarded_columns(self) -> list[str]:
+        return self._columns_of(str) if GUARD.encode() in self._data else []
+
+    def to_pandas(self) -> pandas.DataFrame:
+        """A pandas data frame."""
+        import pandas
+
+        kinds = {int: "Int64", float: "float64", str: "string"}
+        # pandas parses floats much faster than nullable integers.
+        parsed = {name: "string" if kind is str else "float64" for name, kind in self._types.items()}
+        frame = pandas.read_csv(io.BytesIO(self._data), dtype=parsed, keep_default_na=False, na_values=[""])
+        for name in self._guarded_columns():
+            frame[name] = frame[name].str.removeprefix(GUARD)
+        return frame.astype({name: kinds[kind] for name, kind in self._types.items()})
+
+    def to_polars(self) -> polars.DataFrame:
+        """A polars data frame."""
+        import polars
+
+        kinds = {int: polars.Int64, float: polars.Float64, str: polars.String}
+        frame = polars.read_csv(self._data, schema={name: kinds[kind] for name, kind in self._types.items()})
+        return frame.with_columns(polars.col(name).str.strip_prefix(GUARD) for name in self._guarded_columns())

@@ -46,7 +46,7 @@ mod _native {
     #[pymodule_export]
     use super::program::{examples, main};
     #[pymodule_export]
-    use super::replay::replay;
+    use super::replay::{operations, replay};
     #[pymodule_export]
     use crate::cancellation::Stop;
     #[pymodule_export]

@@ -8,11 +8,11 @@ from ._policies import Code
 
 Files = list[tuple[str, bytes]]
 # Name, text and directory of a scenario (no directory: the example of this name); what is set; seeds; bytes that a run may need; policies.
-What = tuple[tuple[str, str | bytes, str], tuple[tuple[str, str], ...], str | None, int, Code | None]
+What = tuple[tuple[str, str | bytes, str], tuple[tuple[str, str], ...], str | None, int, Code | None, tuple[str, ...]]
 # Whether `check` has drawn faults and settings, and the setting.
 Which = tuple[bool, int | None]
 # Whether a setting is to be chosen, the bounds, the metric to rank by, the precision, and the budget.
-Goal = tuple[bool, list[str], str | None, str | None, int | None]
+Goal = tuple[bool, list[str], str | None, str | None, int | None, list[tuple[str, str]]]
 Sizes = tuple[int, int, int, float]
 
 def program() -> str: ...
@@ -108,6 +108,8 @@ class CheckPlan:
     def finish(self, records: Iterator[bytes], jobs: int, stop: Stop) -> tuple[str, str] | None: ...
 
 class Plan:
+    @property
+    def axes_note(self) -> str | None: ...
     def __init__(self, what: What, goal: Goal | None = None) -> None: ...
     @property
     def name(self) -> str: ...

@@ -58,10 +58,11 @@ def _what(
     seeds: str | None,
     max_memory: int = MAX_MEMORY,
     policies: Policies = None,
+    show: str | Iterable[str] = (),
 ) -> _native.What:
     """What is to be played, here or on a worker."""
     changes = tuple((path, to_text(value)) for path, value in (overrides or {}).items())
-    return _read(scenario), changes, seeds, max_memory, None if policies is None else read(policies)
+    return _read(scenario), changes, seeds, max_memory, None if policies is None else read(policies), tuple(_names(show))
 
 
 def _of(seed: int | None) -> str | None:
@@ -143,12 +144,17 @@ def sweep(
     by: str | None = None,
     precision: float | str | None = None,
     budget: int | None = None,
+    axes: Mapping[str, Iterable[Any]] | None = None,
+    show: str | Iterable[str] = (),
 ) -> Sweep:
     """Runs all settings of a scenario with all seeds.
 
     `seeds` is how many, a range, or a text like "1..20". `jobs` is the number of threads, by default one for each CPU
     that the process may use; with a Dask `client` its workers simulate the runs instead. `progress` shows a bar if tqdm is
     installed. The results do not depend on how the runs are distributed.
+
+    `axes` adds axes or replaces their values, like `{"r": [1, 2]}`, and `show` adds metrics or topics, as `--axis` and
+    `--show` do.
 
     Runs are written into the directory `out` as they end, by default a temporary one. A sweep that was interrupted there
     resumes; `force` starts over and overwrites the directory. Raises `ScenarioError`, `OutputError` and
@@ -160,8 +166,8 @@ def sweep(
     With `policies`, as in `run`, `jobs` are processes. A policy that is not deterministic raises `PolicyError`, and one
     that fails ends only its run, with a warning.
     """
-    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
-    goal = (False, _bounds(require), by, None if precision is None else str(precision), budget)
+    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies, show=show)
+    goal = (False, _names(require), by, None if precision is None else str(precision), budget, _axes(axes))
     return _swept(what, goal, jobs, client, progress, out, force)
 
 
@@ -193,9 +199,9 @@ def choose(
     if isinstance(source, str | os.PathLike) and os.path.isfile(os.path.join(source, MANIFEST)):
         if budget is not None or seeds is not None or overrides:
             raise ValueError("budget, seeds and overrides require a scenario, because a finished sweep is not simulated again")
-        return _choose_stored(Path(source), _bounds(require), by, policies, out, force)
+        return _choose_stored(Path(source), _names(require), by, policies, out, force)
     what = _what(source, overrides, _seeds(seeds), max_memory, policies=policies)
-    return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)
+    return _swept(what, (True, _names(require), by, None, budget, []), jobs, client, progress, out, force)
 
 
 def _choose_stored(
@@ -240,11 +246,16 @@ def drill(
     own = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
     name, text = _stoppable(lambda _: _native.drills(own, [names] if isinstance(names, str) else list(names)))
     what = ((name, text, own[0][2] or os.getcwd()), (), *own[2:])
-    return _swept(what, (False, _bounds(require), None, None, None), jobs, client, progress, out, force)
+    return _swept(what, (False, _names(require), None, None, None, []), jobs, client, progress, out, force)
 
 
-def _bounds(require: str | Iterable[str]) -> list[str]:
-    return [require] if isinstance(require, str) else list(require)
+def _names(names: str | Iterable[str]) -> list[str]:
+    return [names] if isinstance(names, str) else list(names)
+
+
+def _axes(axes: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    """Each path with its values, as for `--axis`."""
+    return [(path, values if isinstance(values, str) else ",".join(map(to_text, values))) for path, values in (axes or {}).items()]
 
 
 def _swept(
@@ -257,6 +268,8 @@ def _swept(
     force: bool,
 ) -> Sweep:
     planned = _plan(what, goal)
+    if planned.axes_note:
+        warnings.warn(planned.axes_note, stacklevel=3)
     # Workers know nothing of the goal, so they get the overrides that it stands for.
     what = (what[0], tuple(planned.overrides), *what[2:])
     place = None

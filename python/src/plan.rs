@@ -16,9 +16,9 @@ use crate::scenario::ScenarioArgs;
 /// The name and contents of each file.
 type Files = Vec<(String, Vec<u8>)>;
 
-/// Whether to choose a setting, the bounds, the metric to rank by, the precision, and the budget.
+/// Whether to choose a setting, the bounds, the metric to rank by, the precision, the budget, and added axes.
 #[derive(FromPyObject, Default)]
-pub struct SweepGoal(bool, Vec<String>, Option<String>, Option<String>, Option<u64>);
+pub struct SweepGoal(bool, Vec<String>, Option<String>, Option<String>, Option<u64>, Vec<(String, String)>);
 
 /// A sweep that is being written to a directory. Holds `None` once it is finished.
 #[pyclass(frozen, module = "dynamo_sim._native")]
@@ -65,6 +65,9 @@ impl SpotCheck {
 pub struct Plan {
     plan: dynamo_sim::Plan,
     worker: Worker,
+    /// Names the expectations that were dropped, because the added axes lack their settings.
+    #[pyo3(get)]
+    axes_note: Option<String>,
 }
 
 #[pymethods]
@@ -72,9 +75,10 @@ impl Plan {
     #[new]
     #[pyo3(signature = (what, goal = None))]
     fn new(py: Python<'_>, what: ScenarioArgs, goal: Option<SweepGoal>) -> PyResult<Plan> {
-        let SweepGoal(chooses, bounds, by, precision, budget) = goal.unwrap_or_default();
+        let SweepGoal(chooses, bounds, by, precision, budget, axes) = goal.unwrap_or_default();
         without_gil(py, || {
-            let scenario = bounds.iter().try_fold(what.scenario()?, |scenario, bound| scenario.require(bound))?;
+            let (scenario, axes_note) = what.scenario()?.with_axes(&axes)?;
+            let scenario = bounds.iter().try_fold(scenario, |scenario, bound| scenario.require(bound))?;
             let mut scenario = by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?;
             if let Some(precision) = &precision {
                 scenario = scenario.precision(parse::share(precision)?);
@@ -83,7 +87,7 @@ impl Plan {
                 scenario = scenario.budget(budget);
             }
             let plan = if chooses { scenario.plan_choice() } else { scenario.validate() }?;
-            Ok(Plan { worker: plan.worker(), plan })
+            Ok(Plan { worker: plan.worker(), plan, axes_note })
         })
     }
 

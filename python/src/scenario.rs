@@ -8,7 +8,8 @@ use dynamo_sim::{Error, Scenario, parse};
 
 use crate::policy::PolicyCode;
 
-/// The scenario's name, content and data directory; overrides; seeds; the memory limit per run in bytes; and policies.
+/// The scenario's name, content and data directory; overrides; seeds; the memory limit per run in bytes; policies;
+/// and the metrics to show.
 #[derive(FromPyObject)]
 pub struct ScenarioArgs(
     (String, ScenarioContent, String),
@@ -16,6 +17,7 @@ pub struct ScenarioArgs(
     Option<String>,
     u64,
     Option<PolicyCode>,
+    Vec<String>,
 );
 
 /// A scenario's text, or the bytes of its file.
@@ -30,7 +32,7 @@ pub type RunSelector = (bool, Option<u32>);
 
 impl ScenarioArgs {
     pub fn scenario(&self) -> Result<Scenario, Error> {
-        let ScenarioArgs((name, text, directory), overrides, seeds, max_memory, code) = self;
+        let ScenarioArgs((name, text, directory), overrides, seeds, max_memory, code, shown) = self;
         let bytes = match text {
             ScenarioContent::Text(text) => text.as_bytes(),
             ScenarioContent::Bytes(bytes) => bytes,
@@ -47,6 +49,7 @@ impl ScenarioArgs {
             Some(seeds) => scenario.seeds(seeds),
             None => scenario,
         };
+        let scenario = shown.iter().try_fold(scenario, |scenario, name| scenario.show(name))?;
         Ok(scenario.overrides(overrides.clone()).max_memory(*max_memory))
     }
 

@@ -68,8 +68,13 @@ impl Scenario {
     }
 
     /// Adds an axis for each path and its values, or replaces the values of the existing axis for that path. Also
-    /// returns a note if expectations about other values were dropped.
-    pub(crate) fn with_axes(mut self, requested: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
+    /// returns a note if expectations about other values were dropped. This is the option `--axis`, so values are
+    /// separated by commas, as in `("r", "1,2")`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`] if the scenario is invalid, and [`Error::Input`] if a path or its values are.
+    pub fn with_axes(mut self, requested: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
         if requested.is_empty() {
             return Ok((self, None));
         }

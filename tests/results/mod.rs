@@ -5,4 +5,5 @@ pub mod harms;
 mod latency_breakdown;
 pub mod mechanism_metrics;
 pub mod metrics;
+mod tidy_table;
 mod untrusted_input;

@@ -10,21 +10,13 @@ fn scenarios_with_guessed_field_names_get_one_error_per_mistake() {
     let files: [(&str, &[&str]); 8] = [
         (
             "mixed",
-            &[
-                r#""replication": { "n": 3 }"#,
-                r#""r": 1"#,
-                r#""w": 1"#,
-                "`within_region`",
-                "`get`",
-                "`put`",
-                "`cut`",
-            ],
+            &[r#""replication": { "n": 3 }"#, r#""r": 1"#, r#""w": 1"#, "`within_region`", "`get`", "`put`", "`cut`"],
         ),
         ("faults", &["`script`", r#""nodes": "n1""#, r#""nodes": "n1""#]),
         ("regions", &[r#""regions": ["us", "eu", "asia"], "nodes": 9"#, r#""location": "region:us""#]),
         ("vnodes", &[r#""ring": { "random_tokens": { "per_node": 64 } }"#]),
         ("lww", &[r#""versioning": "last_write_wins""#, r#""skew": { "by": "100ms""#]),
-        ("expectations", &["`expect`", "`at_most`", "`at_most`"]),
+        ("expectations", &["`expect`", "`at_most`"]),
         ("store", &[r#""store": "cassandra-4.1"` at the top level"#, r#""nodes": 6"#, "region:dc1"]),
         ("metrics", &["`measure`", "`bucket`", r#""series": ["get.latency.p99", "update.success"]` at the top level"#]),
     ];
@@ -108,4 +100,25 @@ fn misplaced_sibling_limit_points_to_its_section() {
     let [problem] = &error.problems()[..] else { panic!("{error}") };
     assert_eq!(problem.path, "cluster.max_siblings");
     assert!(problem.message.contains("coordination"), "{error}");
+}
+
+#[test]
+fn repeated_mistake_is_reported_once_with_its_count() {
+    let step = |second| {
+        format!(r#"{{ "at": "{second}s", "client": "ann", "put": {{ "key": "k" }}, "value": "v", "via": "n1" }}"#)
+    };
+    let steps = Vec::from_iter((1..=9).map(step)).join(",\n");
+    let scenario = format!(r#"{{ "version": 2, "cluster": {{ "nodes": 3 }}, "script": [{steps}] }}"#);
+    let output = combined_output(&folder(&[("s.json", &scenario)]).run("validate s.json"));
+    assert_eq!([output.lines().count(), output.matches("of 9 ").count()], [2, 2], "{output}");
+}
+
+#[test]
+fn hint_prefers_a_field_of_the_same_object() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
+        "clients": [{ "rate": "10/s", "routing": { "load_balancer": { "nodes": "n1" } } }] }"#;
+    let place =
+        folder(&[("s.json", scenario), ("fixed.json", &scenario.replace(r#""nodes": "n1""#, r#""among": "n1""#))]);
+    place.assert_refused("validate s.json", 2, "`among`");
+    place.run_ok("validate fixed.json");
 }

@@ -124,3 +124,27 @@ fn spare_resolves_to_first_unused_spare_per_setting() {
     // If a member is itself named "spare", the step refers to that node, which cannot join again.
     folder.assert_exit(r#"validate a.json --set cluster.nodes=["a","b","spare"]"#, 2, &["script.0.join"]);
 }
+
+/// Returns the digests of the runs of a small scenario with these further fields.
+fn digests(fields: &str) -> serde_json::Value {
+    let scenario = format!(r#"{{ "version": 2, "cluster": {{ "nodes": 3 }}, "clients": [{{ "rate": "100/s" }}], {fields} }}"#);
+    let place = crate::common::folder(&[("s.json", &scenario)]);
+    place.run_ok("run s.json -o out");
+    place.json("out/manifest.json")["digests"].clone()
+}
+
+#[test]
+fn axes_may_stand_directly_in_sweep() {
+    let sweep = |fields: &str| digests(&format!(r#""duration": "100ms", "sweep": {{ {fields} }}"#));
+    let long = sweep(r#""axes": { "r": [1, 2, 3], "w": [1, 2] }"#);
+    assert_eq!(long.as_array().unwrap().len(), 6);
+    assert_eq!(sweep(r#""w": [1, 2], "r": [1, 2, 3]"#), long);
+    assert_eq!(sweep(r#""r": [1, 2, 3], "axes": { "w": [1, 2] }"#), long);
+}
+
+#[test]
+fn durations_are_rounded_to_nanoseconds() {
+    let with_delay = |delay: &str| digests(&format!(r#""duration": "100ms", "network": {{ "within_region": "{delay}" }}"#));
+    assert_eq!(with_delay("0.3333333333333333ms"), with_delay("333333ns"));
+    assert_eq!(with_delay("0.6666666666666666ms"), with_delay("666667ns"));
+}

@@ -21,6 +21,7 @@ mod faults;
 mod intervals;
 mod label_overlap;
 mod latest_results;
+mod main_figures;
 mod measured_data;
 mod options;
 mod overview;
@@ -32,6 +33,7 @@ mod reference_curves;
 mod scorecard;
 mod styles;
 mod sweep_figures;
+mod table_agreement;
 mod tables;
 mod trade_offs;
 

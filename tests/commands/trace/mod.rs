@@ -7,6 +7,7 @@
 mod diagrams;
 mod exports;
 mod lost_writes;
+mod operation_table;
 
 use std::io::{BufRead, BufReader};
 

@@ -40,7 +40,7 @@ pub fn metrics_by_topic() -> Vec<(String, Vec<Listing>)> {
 
 /// Returns the names of the standard figures.
 pub fn figure_names() -> impl Iterator<Item = &'static str> {
-    crate::view::figures::known()
+    crate::scenario::show::built_in::BuiltIn::names()
 }
 
 /// Returns the coverage points, which are the rare states that runs count, each with a one-line description.

@@ -9,7 +9,7 @@ use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, 
 use crate::plot::Drawing;
 use crate::results::files::{NewFile, create_directory, output_error, replace_all, write_batch};
 use crate::scenario::errors::nearest;
-use crate::scenario::show::options::UNWINDOWED_FIGURES;
+use crate::scenario::show::built_in::BuiltIn;
 use crate::view::figures;
 
 /// The file formats of figures.
@@ -328,7 +328,7 @@ impl Results {
         if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all") {
             let mut absent = figures::names(tables);
             absent.retain(|name| {
-                UNWINDOWED_FIGURES.contains(name) && !name.starts_with("latency") && !name.starts_with("fault-")
+                BuiltIn::refuses_window(name) && !name.starts_with("latency") && !name.starts_with("fault-")
             });
             notes.push(format!("these figures cannot be restricted to a window: {}", absent.join(", ")));
         }

@@ -9,10 +9,9 @@ use crate::plot::Drawing;
 use crate::results::reader;
 use crate::results::summary::{SettingSummary, Summary};
 use crate::scenario::input_error::InputError;
+use crate::scenario::show::built_in::BuiltIn;
 use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity, parse_topic};
-use crate::scenario::show::options::{
-    FigureKind, FigureOptions, StyleOverride, UNWINDOWED_FIGURES, WINDOWED_FIGURES, no_window_error, parse_percentile,
-};
+use crate::scenario::show::options::{FigureKind, FigureOptions, StyleOverride, no_window_error, parse_percentile};
 use crate::scenario::show::tail;
 use crate::view::figures::{self, Request};
 
@@ -294,10 +293,8 @@ impl Results {
         includes_sparse: bool,
     ) -> Result<Vec<Drawing>, Error> {
         let request = self.figure_request(options, includes_sparse)?;
-        let unwindowed = names
-            .into_iter()
-            .flatten()
-            .find(|name| options.window.is_some() && UNWINDOWED_FIGURES.contains(&name.as_str()));
+        let unwindowed =
+            names.into_iter().flatten().find(|name| options.window.is_some() && BuiltIn::refuses_window(name));
         if let Some(name) = unwindowed {
             return Err(no_window_error(name).field("--window").into());
         }
@@ -309,7 +306,7 @@ impl Results {
                     self.numbers()?.restrict_to_window(sweep, window).map_err(|error| self.query_error(error))?;
                 let mut drawings = figures::build_drawings(&reader::Results::Sweep(Box::new(narrowed)), &request);
                 drawings.retain(|drawing| {
-                    WINDOWED_FIGURES.iter().any(|name| figures::matches_name(drawing.caption().name, name))
+                    BuiltIn::WINDOWED.iter().any(|figure| figures::matches_name(drawing.caption().name, figure.name()))
                 });
                 drawings
             }

@@ -1,5 +1,6 @@
 //! Resolves the fields `series` and `show`: what is displayed, and what runs must record for it.
 
+pub mod built_in;
 pub mod catalog;
 pub mod custom_figure;
 pub mod entry;
@@ -18,12 +19,12 @@ use super::values::quantity::same_label;
 use super::{Loaded, Setting};
 use crate::check::expectation::Query;
 use crate::measure::humanize::with_commas;
+use built_in::BuiltIn;
 use catalog::NameCatalog;
 use custom_figure::{CustomFigure, OptionError, XAxis, check_series};
 use entry::{ShowEntry, collect_successes};
 use options::{
-    AxisOverride, FORMATS, FigureKind, FigureOptions, StyleOverride, TABLE_FORMATS, UNWINDOWED_FIGURES,
-    WINDOWED_FIGURES, no_window_error, parse_percentile,
+    AxisOverride, FORMATS, FigureKind, FigureOptions, StyleOverride, TABLE_FORMATS, no_window_error, parse_percentile,
 };
 
 /// The maximum number of values in all time series of a run (buckets × series).
@@ -307,12 +308,11 @@ fn check_defaults(show: &Show) -> Result<(), OptionError> {
 
 /// Checks the options of a figure that can be validated without a scenario.
 fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
-    let built_in = || WINDOWED_FIGURES.into_iter().chain(UNWINDOWED_FIGURES);
     let invalid = |field, reason: &str| Err((field, InputError::new(reason)));
     let is_table = options.kind()? == FigureKind::Table;
     match options.figure.as_deref() {
-        Some(name) if built_in().all(|known| known != name) => {
-            Err(("figure", InputError::unknown("figure", name, built_in())))
+        Some(name) if BuiltIn::names().all(|known| known != name) => {
+            Err(("figure", InputError::unknown("figure", name, BuiltIn::names())))
         }
         Some(_) if !options.y.is_empty() || options.x.is_some() || options.by.is_some() || options.tail => {
             invalid("figure", "a built-in figure does not accept `y`, `x`, `by` or `tail`")
@@ -320,7 +320,7 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
         Some(_) if options.kind.is_some() || !options.baseline.is_empty() => {
             invalid("figure", "a built-in figure does not accept `kind` or `baseline`; specify a metric in `y` instead")
         }
-        Some(name) if options.window.is_some() && !WINDOWED_FIGURES.contains(&name) => {
+        Some(name) if options.window.is_some() && BuiltIn::refuses_window(name) => {
             Err(("window", no_window_error(name)))
         }
         None if options.y.is_empty() && !is_table => {
@@ -329,7 +329,7 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
         None if options.percentile.is_some() => {
             invalid("percentile", "requires `figure`; with `y`, the percentile is part of the metric name")
         }
-        other if built_in().any(|known| known.eq_ignore_ascii_case(&options.name) && Some(known) != other) => {
+        other if BuiltIn::names().any(|known| known.eq_ignore_ascii_case(&options.name) && Some(known) != other) => {
             invalid("name", "this name belongs to a built-in figure, whose file would be overwritten")
         }
         _ if options.rename.iter().any(|rule| !rule.contains('=')) => invalid("rename", "expected OLD=NEW"),

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::built_in::BuiltIn;
 use super::custom_figure::OptionError;
 use super::layout::{Layout, parse_length};
 use crate::encoding::is_default;
@@ -14,30 +15,6 @@ use crate::spec::show::ShowFigure;
 use crate::sweep::find_axis_by_dotted_path;
 use crate::values::containers::OneOrMany;
 use crate::values::numbers::parse_number;
-
-/// The built-in figures that can be restricted to a `window`.
-pub const WINDOWED_FIGURES: [&str; 8] =
-    ["scorecard", "trade-off", "quorums", "trade-off-get", "trade-off-put", "stale-reads", "failures", "availability"];
-/// The other built-in figures.
-pub const UNWINDOWED_FIGURES: [&str; 17] = [
-    "overview",
-    "throughput-latency",
-    "fault-trade-off",
-    "fault-quorums",
-    "fault-availability",
-    "visibility",
-    "lost-writes",
-    "latency-get",
-    "latency-put",
-    "latency-update",
-    "latency-multi-get",
-    "convergence",
-    "balance",
-    "drills",
-    "timeline",
-    "latency",
-    "load",
-];
 
 /// A figure that the scenario requests. The fields are options of `plot`.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -297,7 +274,7 @@ fn axis_syntax_error(text: &str) -> InputError {
 /// Returns the error for a built-in figure that cannot be restricted to a window.
 pub fn no_window_error(figure: &str) -> InputError {
     InputError::new(format!("`{figure}` cannot be restricted to a window"))
-        .hint(format!("only these figures support windows: {}", WINDOWED_FIGURES.join(", ")))
+        .hint(format!("only these figures support windows: {}", BuiltIn::WINDOWED.map(BuiltIn::name).join(", ")))
 }
 
 fn to_string_list(texts: &Option<OneOrMany<String>>) -> Vec<String> {

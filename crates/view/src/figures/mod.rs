@@ -39,7 +39,8 @@ use crate::campaign::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::Figure;
 use crate::results::outcomes::windows;
-use crate::results::reader::{Results, RunFiles, SweepFiles};
+use crate::results::reader::{Results, RunFiles};
+use crate::scenario::show::built_in::BuiltIn;
 use custom::overview;
 pub use custom::overview::NAME as OVERVIEW;
 use levels::Parameter::{self, R, W};
@@ -58,77 +59,63 @@ pub(super) use settings::quorums_overlap;
 pub(super) use settings::window_query;
 pub use visibility::add_predictions;
 
-type RunFigureBuilder = fn(&RunFiles) -> Option<Figure>;
-type SweepFigureBuilder = fn(&Settings<'_>) -> Vec<Drawing>;
+// The next four figures have one file per combination of the axes other than N, R and W.
+const CURVES: &str = BuiltIn::TradeOff.name();
+const GRIDS: &str = BuiltIn::Quorums.name();
+const FAULT_CURVES: &str = BuiltIn::FaultTradeOff.name();
+const FAULT_GRIDS: &str = BuiltIn::FaultQuorums.name();
+const READ_CURVES: &str = BuiltIn::TradeOffGet.name();
+const WRITE_CURVES: &str = BuiltIn::TradeOffPut.name();
+/// The read-only and write-only variants of the curves.
+pub const SINGLE_SIDE_CURVES: [&str; 2] = [READ_CURVES, WRITE_CURVES];
 
-const RUN_FIGURES: &[(&str, RunFigureBuilder)] = &[
-    ("timeline", timeline::figure),
-    ("latency", latency::run_figure),
-    ("visibility", visibility::run_figure),
-    ("load", node_load::figure),
+type RunFigureBuilder = fn(&RunFiles) -> Option<Figure>;
+
+const RUN_FIGURES: [(BuiltIn, RunFigureBuilder); 4] = [
+    (BuiltIn::Timeline, timeline::figure),
+    (BuiltIn::Latency, latency::run_figure),
+    (BuiltIn::Visibility, visibility::run_figure),
+    (BuiltIn::Load, node_load::figure),
 ];
 
 /// The figures for a sweep over cases, such as drills. The other figures are left out, because they compare rates over
 /// whole runs, and those would depend on how long each case lasts.
-const CASE_FIGURES: &[(&str, SweepFigureBuilder)] = &[
-    ("drills", |sweep| into_drawings(cases::figure(sweep.files, sweep.request), Drawing::Strips)),
-    CURVES_BY_PHASE,
-    GRIDS_BY_PHASE,
-];
+const CASE_FIGURES: [BuiltIn; 3] = [BuiltIn::Drills, BuiltIn::FaultTradeOff, BuiltIn::FaultQuorums];
+const NOT_FOR_OTHER_SWEEPS: [BuiltIn; 4] = [BuiltIn::Drills, BuiltIn::Timeline, BuiltIn::Latency, BuiltIn::Load];
 
-const CURVES_BY_PHASE: (&str, SweepFigureBuilder) =
-    (FAULT_CURVES, |sweep| into_drawings(trade_off::fault_figures(sweep, FAULT_CURVES), Drawing::Facets));
-const GRIDS_BY_PHASE: (&str, SweepFigureBuilder) =
-    (FAULT_GRIDS, |sweep| into_drawings(quorums::fault_figures(sweep, FAULT_GRIDS), Drawing::Grids));
-
-// The next four figures have one file per combination of the axes other than N, R and W.
-const CURVES: &str = "trade-off";
-const GRIDS: &str = "quorums";
-const FAULT_CURVES: &str = "fault-trade-off";
-const FAULT_GRIDS: &str = "fault-quorums";
-const READ_CURVES: &str = "trade-off-get";
-const WRITE_CURVES: &str = "trade-off-put";
-/// The read-only and write-only variants of the curves.
-pub const SINGLE_SIDE_CURVES: [&str; 2] = [READ_CURVES, WRITE_CURVES];
-
-const SWEEP_FIGURES: &[(&str, SweepFigureBuilder)] = &[
-    (OVERVIEW, |sweep| into_drawings(overview::figure(sweep), Drawing::Facets)),
-    (throughput_latency::NAME, |sweep| into_drawings(throughput_latency::figure(sweep), Drawing::Chart)),
-    CURVES_BY_PHASE,
-    GRIDS_BY_PHASE,
-    ("scorecard", |sweep| into_drawings(scorecard::figure(sweep), Drawing::Scorecard)),
-    (fault_availability::NAME, |sweep| into_drawings(fault_availability::figures(sweep), Drawing::Chart)),
-    (CURVES, |sweep| into_drawings(trade_off::figures(sweep), Drawing::Facets)),
-    (GRIDS, |sweep| into_drawings(quorums::figures(sweep), Drawing::Grids)),
-    ("visibility", |sweep| into_drawings(visibility::sweep_figure(sweep), Drawing::Facets)),
-    (READ_CURVES, |sweep| single_side_drawings(sweep, R, READ_CURVES)),
-    (WRITE_CURVES, |sweep| single_side_drawings(sweep, W, WRITE_CURVES)),
-    ("lost-writes", |sweep| {
-        into_drawings(harms::figure(sweep, HarmKind::LostWrites, "lost-writes"), Drawing::Scorecard)
-    }),
-    ("stale-reads", |sweep| {
-        into_drawings(harms::figure(sweep, HarmKind::StaleReads, "stale-reads"), Drawing::Scorecard)
-    }),
-    ("failures", |sweep| {
-        into_drawings(harms::figure(sweep, HarmKind::FailedOperations, "failures"), Drawing::Scorecard)
-    }),
-    ("availability", |sweep| into_drawings(availability::figure(sweep), Drawing::Chart)),
-    ("latency-get", |sweep| into_drawings(latency::sweep_figure(sweep, "get", R.axis(sweep)), Drawing::Chart)),
-    ("latency-put", |sweep| into_drawings(latency::sweep_figure(sweep, "put", W.axis(sweep)), Drawing::Chart)),
-    ("latency-update", |sweep| into_drawings(latency::sweep_figure(sweep, "update", W.axis(sweep)), Drawing::Chart)),
-    ("latency-multi-get", |sweep| {
-        into_drawings(latency::sweep_figure(sweep, "multi_get", R.axis(sweep)), Drawing::Chart)
-    }),
-    ("convergence", |sweep| into_drawings(metric::convergence_figure(sweep), Drawing::Chart)),
-    ("balance", |sweep| into_drawings(metric::balance_figure(sweep), Drawing::Chart)),
-];
+fn build_sweep_figure(figure: BuiltIn, sweep: &Settings) -> Vec<Drawing> {
+    let name = figure.name();
+    let harm = |kind| into_drawings(harms::figure(sweep, kind, name), Drawing::Scorecard);
+    let latency = |op, by: Parameter| into_drawings(latency::sweep_figure(sweep, op, by.axis(sweep)), Drawing::Chart);
+    match figure {
+        BuiltIn::Drills => into_drawings(cases::figure(sweep.files, sweep.request), Drawing::Strips),
+        BuiltIn::Overview => into_drawings(overview::figure(sweep), Drawing::Facets),
+        BuiltIn::ThroughputLatency => into_drawings(throughput_latency::figure(sweep), Drawing::Chart),
+        BuiltIn::FaultTradeOff => into_drawings(trade_off::fault_figures(sweep, name), Drawing::Facets),
+        BuiltIn::FaultQuorums => into_drawings(quorums::fault_figures(sweep, name), Drawing::Grids),
+        BuiltIn::Scorecard => into_drawings(scorecard::figure(sweep), Drawing::Scorecard),
+        BuiltIn::FaultAvailability => into_drawings(fault_availability::figures(sweep), Drawing::Chart),
+        BuiltIn::TradeOff => into_drawings(trade_off::figures(sweep), Drawing::Facets),
+        BuiltIn::Quorums => into_drawings(quorums::figures(sweep), Drawing::Grids),
+        BuiltIn::Visibility => into_drawings(visibility::sweep_figure(sweep), Drawing::Facets),
+        BuiltIn::TradeOffGet => into_drawings(trade_off::single_side_figure(sweep, R, name), Drawing::Facets),
+        BuiltIn::TradeOffPut => into_drawings(trade_off::single_side_figure(sweep, W, name), Drawing::Facets),
+        BuiltIn::LostWrites => harm(HarmKind::LostWrites),
+        BuiltIn::StaleReads => harm(HarmKind::StaleReads),
+        BuiltIn::Failures => harm(HarmKind::FailedOperations),
+        BuiltIn::Availability => into_drawings(availability::figure(sweep), Drawing::Chart),
+        BuiltIn::LatencyGet => latency("get", R),
+        BuiltIn::LatencyPut => latency("put", W),
+        BuiltIn::LatencyUpdate => latency("update", W),
+        BuiltIn::LatencyMultiGet => latency("multi_get", R),
+        BuiltIn::Convergence => into_drawings(metric::convergence_figure(sweep), Drawing::Chart),
+        BuiltIn::Balance => into_drawings(metric::balance_figure(sweep), Drawing::Chart),
+        BuiltIn::Timeline | BuiltIn::Latency | BuiltIn::Load => Vec::new(),
+    }
+}
 
 fn into_drawings<T>(figures: impl IntoIterator<Item = T>, wrap: fn(T) -> Drawing) -> Vec<Drawing> {
     figures.into_iter().map(wrap).collect()
-}
-
-fn single_side_drawings(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
-    into_drawings(trade_off::single_side_figure(settings, side, name), Drawing::Facets)
 }
 
 /// Returns whether `name` refers to the figure with the file stem `stem`.
@@ -167,7 +154,7 @@ pub fn prerequisite(name: &str) -> Option<&'static str> {
 #[cfg(not(target_family = "wasm"))]
 pub fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'static str> {
     let Results::Sweep(sweep) = results else { return None };
-    if !sweep.values.has_cases() || SWEEP_FIGURES.iter().all(|(other, _)| *other != name) {
+    if !sweep.values.has_cases() || sweep_figures(false).iter().all(|figure| figure.name() != name) {
         None
     } else if name == fault_availability::NAME {
         Some("this figure is not available for test cases such as drills; use `fault-quorums` to see failure rates")
@@ -183,8 +170,11 @@ pub fn case_sweep_limitation(results: &Results, name: &str) -> Option<&'static s
     }
 }
 
-fn sweep_builders(sweep: &SweepFiles) -> &'static [(&'static str, SweepFigureBuilder)] {
-    if sweep.values.has_cases() { CASE_FIGURES } else { SWEEP_FIGURES }
+fn sweep_figures(has_cases: bool) -> Vec<BuiltIn> {
+    if has_cases {
+        return CASE_FIGURES.to_vec();
+    }
+    BuiltIn::ALL.iter().copied().filter(|figure| !NOT_FOR_OTHER_SWEEPS.contains(figure)).collect()
 }
 
 /// Builds all figures that the results have data for, in reading order.
@@ -199,17 +189,18 @@ pub fn build_drawings(results: &Results, request: &Request) -> Vec<Drawing> {
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
             settings.numbers.preload_success_rates();
-            let mut builders = sweep_builders(sweep).to_vec();
+            let mut figures = sweep_figures(sweep.values.has_cases());
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let has_named_levels = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
             if has_named_levels {
                 for curves in [CURVES, FAULT_CURVES] {
-                    if let Some(index) = builders.iter().position(|(name, _)| *name == curves) {
-                        builders.swap(index, index + 1);
+                    if let Some(index) = figures.iter().position(|figure| figure.name() == curves) {
+                        figures.swap(index, index + 1);
                     }
                 }
             }
-            let mut drawings: Vec<Drawing> = builders.iter().flat_map(|(_, build)| build(&settings)).collect();
+            let mut drawings: Vec<Drawing> =
+                figures.iter().flat_map(|figure| build_sweep_figure(*figure, &settings)).collect();
             if !sweep.values.has_cases() {
                 let overview = drawings.extract_if(.., |drawing| drawing.caption().name == OVERVIEW).next();
                 drawings.extend(metric::expectation_figures(&settings, &drawings).into_iter().map(Drawing::Chart));
@@ -250,14 +241,7 @@ fn overview_position(settings: &Settings, drawings: &[Drawing]) -> usize {
 /// Returns the figure names that apply to this kind of results, excluding single-metric figures.
 pub fn names(results: &Results) -> Vec<&'static str> {
     match results {
-        Results::Run(_) => RUN_FIGURES.iter().map(|(name, _)| *name).collect(),
-        Results::Sweep(sweep) => sweep_builders(sweep).iter().map(|(name, _)| *name).collect(),
+        Results::Run(_) => RUN_FIGURES.iter().map(|(figure, _)| figure.name()).collect(),
+        Results::Sweep(sweep) => sweep_figures(sweep.values.has_cases()).into_iter().map(BuiltIn::name).collect(),
     }
-}
-
-/// Returns the figure names for any kind of results, excluding single-metric figures.
-pub fn known() -> impl Iterator<Item = &'static str> {
-    let sweep_names = SWEEP_FIGURES.iter().chain(CASE_FIGURES).map(|(name, _)| *name);
-    let mut seen = std::collections::BTreeSet::new();
-    sweep_names.chain(RUN_FIGURES.iter().map(|(name, _)| *name)).filter(move |name| seen.insert(*name))
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::settings::Settings;
-use super::{CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, known, levels, matches_name};
+use super::{CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, levels, matches_name};
 use super::{throughput_latency, visibility};
 use crate::cell::{are_close, cells_agree};
 use crate::outcome_tables::measure::class_label;
@@ -11,6 +11,7 @@ use crate::plot::Drawing;
 use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
 use crate::results::reader::SweepFiles;
 use crate::results::summary::SweepSummary;
+use crate::scenario::show::built_in::BuiltIn;
 
 /// The maximum number of figures that are drawn although nobody asked for them.
 const MAIN_FIGURES_MAX: usize = 3;
@@ -20,7 +21,7 @@ const PARTS_MAX: usize = 2;
 /// Returns the name by which `--figure` selects all parts of the figure with this file stem.
 pub fn kind_name(stem: &str) -> &str {
     let unwindowed = stem.split_once("-in-").map_or(stem, |(name, _)| name);
-    known().chain([super::tail::NAME]).find(|name| matches_name(unwindowed, name)).unwrap_or(stem)
+    BuiltIn::names().chain([super::tail::NAME]).find(|name| matches_name(unwindowed, name)).unwrap_or(stem)
 }
 
 /// Returns the indices of the few `drawings` that answer the sweep's question, the most important first.
@@ -32,12 +33,12 @@ pub fn main_figures(sweep: &SweepFiles, request: &Request, drawings: &[&Drawing]
         (0..drawings.len()).filter(is_part).take(PARTS_MAX).collect()
     };
 
-    let mut names = vec!["drills"];
+    let mut names = vec![BuiltIn::Drills.name()];
     if levels::vary_independently(&settings) {
         names.push(if parts(FAULT_CURVES).is_empty() { CURVES } else { FAULT_CURVES });
     }
     names.push(throughput_latency::NAME);
-    let mut later = vec![super::tail::NAME, OVERVIEW, "balance"];
+    let mut later = vec![super::tail::NAME, OVERVIEW, BuiltIn::Balance.name()];
     if visibility::is_exact(&settings) {
         later.push(visibility::NAME);
     }

@@ -188,13 +188,10 @@ fn assert_plotted_and_reported(releases: &[&str]) {
 #[test]
 fn released_sweep_keeps_its_figures() {
     let folder = Folder::from_release("46b460d");
-    folder.assert_exit("plot sweep --format svg", 0, &["visibility.svg", "trade-off-get.svg", "trade-off-put.svg"]);
-    let results = dynamo_sim_results::reader::Results::read(&folder.join("sweep")).expect("it opens");
-    let figures = dynamo_sim_view::figures::all(&results);
-    let visibility = figures.iter().find(|figure| figure.name == "visibility").expect("a read was stale");
+    folder.run_ok("plot sweep --figure visibility,trade-off-get,trade-off-put --format csv -o .");
     // The first row of its staleness.csv: 16 of 17 reads.
-    let first = &visibility.panels[0].series[0].points[0];
-    assert_eq!((first.x, first.y), (50.0, 0.941176));
+    let first = &folder.table("visibility.csv")[0];
+    assert_eq!([&first["x"], &first["y"]], ["50", "0.058824"]);
 }
 
 #[test]

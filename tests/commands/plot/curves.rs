@@ -2,13 +2,12 @@
 
 use dynamo_sim_plot::figure::Figure;
 use dynamo_sim_results::reader::Results;
-use dynamo_sim_view::figures;
 
 use crate::common::{Folder, SHOP, folder};
 
 fn figure(dir: &Folder, directory: &str, name: &str) -> Figure {
     let results = Results::read(&dir.join(directory)).expect("they were written");
-    figures::all(&results).into_iter().find(|figure| figure.name == name).expect("there is such a figure")
+    super::charts(&results).into_iter().find(|figure| figure.name == name).expect("there is such a figure")
 }
 
 #[test]

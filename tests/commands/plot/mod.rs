@@ -161,11 +161,17 @@ fn write_run_fixture(directory: &Path) {
     );
 }
 
+/// Returns the figures that are plain charts.
+fn charts(results: &Results) -> Vec<Figure> {
+    let chart = |drawing| if let plot::Drawing::Chart(chart) = drawing { Some(chart) } else { None };
+    figures::drawings(results).into_iter().filter_map(chart).collect()
+}
+
 fn load_figures(make: fn(&Path)) -> (Results, Vec<Figure>) {
     let directory = folder(&[]);
     make(directory.path());
     let results = Results::read(directory.path()).expect("it is whole");
-    let figures = figures::all(&results);
+    let figures = charts(&results);
     (results, figures)
 }
 
@@ -184,15 +190,12 @@ fn coordinates(series: &Series) -> Vec<(f64, f64)> {
 fn sweep_gets_only_figures_it_has_data_for() {
     let (results, figures) = load_figures(write_sweep_fixture);
     let names: Vec<&str> = figures.iter().map(|figure| figure.name.as_str()).collect();
-    assert_eq!(
-        names[..6],
-        ["trade-off-get", "trade-off-put", "availability", "latency-get", "visibility", "convergence"]
-    );
+    assert_eq!(names[..3], ["availability", "latency-get", "convergence"]);
     assert!(
-        names.len() == 10 && names[6..].iter().all(|name| name.ends_with("-against-w")),
+        names.len() == 7 && names[3..].iter().all(|name| name.ends_with("-against-w")),
         "two harms and two tails: {names:?}"
     );
-    assert!(names[..6].iter().all(|name| figures::names(&results).contains(name)));
+    assert!(names[..3].iter().all(|name| figures::names(&results).contains(name)));
 }
 
 #[test]
@@ -279,7 +282,7 @@ fn timeline_omits_idle_end_of_run() {
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } } } ], "measure": { "bucket": "1s" } }"#;
     let directory = folder(&[("s.json", scenario)]);
     directory.run_ok("run s.json --out out");
-    let figures = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
+    let figures = charts(&Results::read(&directory.join("out")).expect("it was written"));
     let figure = find_figure(&figures, "timeline");
     assert_eq!(figure.x.most, Some(4.0));
     assert_terms(&figure.notes[0], &["idle", "23 s"]);
@@ -292,14 +295,14 @@ fn timeline_p99_excludes_timeouts_and_single_fault_is_unlabelled() {
     scenario["network"] = json!({ "client": "1ms", "within_region": "1ms" });
     let directory = folder(&[("s.json", &scenario.to_string())]);
     directory.run_ok("run s.json --out out");
-    let all = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
+    let all = charts(&Results::read(&directory.join("out")).expect("it was written"));
     let gets = &find_figure(&all, "timeline").panels[1].series[0];
     let p99: Vec<f64> = gets.points.iter().map(|point| point.y).filter(|ms| !ms.is_nan()).collect();
     // A get that succeeds takes two round trips of 2 ms.
     assert!(p99.len() >= 20 && p99.iter().all(|ms| (ms - 4.0).abs() < 0.05), "{p99:?}");
 
     scenario["sweep"]["axes"] = json!([{ "name": "r", "path": "cluster.replication.r", "values": [2, 3] }]);
-    let all = figures::all(&Results::read(&trade_offs::run_sweep(&scenario).join("out")).expect("it was written"));
+    let all = charts(&Results::read(&trade_offs::run_sweep(&scenario).join("out")).expect("it was written"));
     let figure = find_figure(&all, "availability");
     assert_eq!(figure.title, "Success rate during faults");
     assert!(figure.panels[0].series.iter().flat_map(|series| &series.points).all(|point| point.label.is_none()));

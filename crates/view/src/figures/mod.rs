@@ -4,7 +4,6 @@
 
 mod availability;
 mod cases;
-mod charts;
 pub(super) mod common;
 mod criteria;
 mod custom;
@@ -46,7 +45,6 @@ pub use custom::overview::NAME as OVERVIEW;
 use levels::Parameter::{self, R, W};
 use settings::Settings;
 
-pub use charts::all;
 pub use common::sanitize_file_name;
 pub use custom::custom_figure;
 pub use metric::against;

@@ -12,7 +12,7 @@ use crate::kernel::math::ln;
 use crate::measure::share::percent;
 use crate::plot::Drawing;
 use crate::plot::facets::{self, Dot, Facet, Facets, LabelPlacement, Line, LineKind};
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::reader::{Row, RunFiles};
 
@@ -70,39 +70,16 @@ fn describe_band<'a>(mut rows: impl Iterator<Item = Row<'a>>, symbol_name: &str)
 
 pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
     let points = Some(points(run.staleness.rows())).filter(|points| points.len() > 1)?;
-    Some(chart(
-        run_subtitle(run, &describe_band(run.staleness.rows(), "Band")),
-        vec![series("", 0, SeriesStyle::Line, points)],
-    ))
-}
-
-/// Plots a sweep's fresh reads like [`run_figure`], with one line per setting that has stale reads.
-pub(super) fn sweep_chart(settings: &Settings) -> Option<Figure> {
-    let mut lines = Vec::new();
-    for setting in &settings.list {
-        let points = points(setting.staleness.iter().copied());
-        if points.len() > 1 && points.iter().any(|point| point.y < 1.0) {
-            lines.push(series(settings.label(setting), lines.len(), SeriesStyle::Line, points));
-        }
-    }
-    if lines.is_empty() {
-        return None;
-    }
-    Some(chart(settings.subtitle_with_keys(&describe_band(settings.files.staleness.rows(), "Band")), lines))
-}
-
-fn chart(subtitle: String, lines: Vec<Series>) -> Figure {
     let y = Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, NumberFormat::Percent) };
-    let panel = |chunk: &[Series]| Panel { title: String::new(), y: y.clone(), series: chunk.to_vec() };
-    Figure {
+    Some(Figure {
         name: NAME.into(),
         title: TITLE.into(),
-        about: subtitle,
+        about: run_subtitle(run, &describe_band(run.staleness.rows(), "Band")),
         x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, NumberFormat::Plain),
-        panels: lines.chunks(LINES_MAX).map(panel).collect(),
+        panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Line, points)] }],
         shades: Vec::new(),
         notes: Vec::new(),
-    }
+    })
 }
 
 /// Stale read rates over time, keyed by setting number.

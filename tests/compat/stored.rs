@@ -174,7 +174,8 @@ fn oldest_and_newest_results_are_plotted_and_reported() {
 fn assert_plotted_and_reported(releases: &[&str]) {
     for &release in releases {
         let folder = Folder::from_release(release);
-        let output = folder.assert_exit("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
+        let output =
+            folder.assert_exit("plot run sweep --all --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
         assert_eq!(output.contains("they are omitted"), release == "be0eea6", "{output}");
         folder.assert_exit("report .", 0, &[]);
         for (page, results) in [("run.html", "run"), ("report.html", "sweep")] {

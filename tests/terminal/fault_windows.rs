@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{inputs, rows};
-use crate::common::{Files, Folder, assert_line, combined_output};
+use crate::common::{Files, Folder, assert_line};
 
 /// Returns a folder with the results of `cut-region.json` in `out`, and the output of that sweep.
 #[expect(clippy::disallowed_types, reason = "several tests read the same sweep")]
@@ -60,7 +60,7 @@ fn partition_leaves_earlier_latency_intact_and_shows_failure_rate() {
     assert!((failed("R=2") - 100.0 / 3.0).abs() < 3.0 && failed("R=3") > 97.0, "{screen}");
     assert!(screen.lines().count() <= 33, "{screen}");
 
-    assert!(combined_output(&place.run("plot out --format svg")).contains("figures first: out-fault-trade-off,"));
+    assert!(place.run_ok("plot out --format svg").starts_with("./figures/out-fault-trade-off.svg"));
     let figure = svg(&place, "fault-trade-off");
     for words in ["Before the fault", "During the fault", "After the fault", "or failure rate"] {
         assert!(figure.contains(words), "{words}");

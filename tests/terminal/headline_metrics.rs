@@ -25,7 +25,7 @@ fn output_shows_description_then_measured_and_expected_values() {
     let parts = ["passed Slow disks make slow reads.", "1ms 5 6ms 10 46ms 50"];
     folder.assert_exit("run a.json -o out --details", 0, &["disk=46ms / 1ms 10 expected 9 ± 2"]);
     let output = folder.assert_exit("run a.json -o out", 0, &parts);
-    folder.run_ok("plot out");
+    folder.run_ok("plot out --all");
     for text in [output, folder.read("figures/scorecard.svg")] {
         assert!(!text.contains("No verdict") && !text.contains("with failures"), "{text}");
     }
@@ -70,7 +70,7 @@ fn large_sweep_has_all_settings_in_a_grid_or_for_requested_metrics() {
 fn numeric_axis_is_plotted_and_convergence_needs_settle() {
     let folder = data_fixture("slices/avail.json");
     folder.run_ok("run a.json --seeds 1 --set duration=20s -o out");
-    folder.assert_exit("plot out", 0, &["failed-operations-fraction-against-p.svg"]);
+    folder.assert_exit("plot out --all", 0, &["failed-operations-fraction-against-p.svg"]);
     assert!(folder.read("figures/convergence.svg").contains("cannot be measured"));
     folder.run_ok("report out");
     assert!(!folder.read("out.html").contains(r#""name":"convergence""#));

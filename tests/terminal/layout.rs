@@ -18,7 +18,7 @@ fn sweep_leads_with_fault_failures_and_omits_idle_counters() {
     assert!(screen.contains("n2, n3 are down from 10 s to 25 s"), "{screen}");
     let (tables, _) = screen.split_once("Draw:").unwrap();
     assert!(!tables.contains("divergent") && !tables.contains("clock"), "{screen}");
-    assert!(combined_output(&place.run("plot out --format svg")).contains("figures first: overview"));
+    assert!(place.run_ok("plot out --format svg").starts_with("./figures/overview.svg"));
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn flapping_node_latency_appears_in_output_and_first_figure() {
     let place = inputs();
     let screen = place.run_ok("sweep flapping.json -o out");
     assert_eq!(["(1)", "at 10s crash n2"].map(|row| cell(&screen, row, "during", "get P99").text), ["26.9", "30.2"]);
-    assert!(combined_output(&place.run("plot out --format svg --text -o figures")).contains("figures first: overview"));
+    assert!(place.run_ok("plot out --format svg --text -o figures").starts_with("figures/overview.svg"));
     place.run_ok("plot out --figure overview --format csv -o .");
     let points = place.table("overview.csv");
     let is_drawn = |ms: f64| points.iter().any(|point| point["y"].parse().is_ok_and(|y: f64| (y - ms).abs() < 0.06));

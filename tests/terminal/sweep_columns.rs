@@ -73,10 +73,8 @@ fn detector_sweep_shows_detection_time() {
     let place = inputs();
     let screen = place.run_ok("sweep detector.json --seeds 2 -o out");
     assert!(screen.contains("mean time to detect") && screen.contains("healthy nodes"), "{screen}");
-    assert!(
-        combined_output(&place.run("plot out --format svg"))
-            .contains("figures first: overview, scorecard, detection-latency-mean-ms")
-    );
+    assert!(place.run_ok("plot out --format svg").starts_with("./figures/overview.svg"));
+    assert!(place.run_ok("plot out --all --format svg").contains("detection-latency-mean-ms"));
 }
 
 #[test]

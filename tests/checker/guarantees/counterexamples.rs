@@ -110,7 +110,7 @@ fn violated_guarantee_is_withdrawn_from_every_view() {
         outputs.iter().all(|output| output.contains(crate::commands::check::exit_status::WRONG_GUARANTEE)),
         "{outputs:#?}"
     );
-    run("plot out --text --format svg -o figures");
+    run("plot out --all --text --format svg -o figures");
     let figures = folder.files("figures").into_values().map(|svg| String::from_utf8(svg).unwrap());
     for text in outputs.into_iter().chain([run("compare out out --details")]).chain(figures) {
         let claims = [" never ", ">never", "guaranteed", BY_GUARANTEE, "guaranteed by the configuration"];

@@ -89,7 +89,7 @@ fn adds_seeds_only_to_quorums_that_can_win() {
     assert!(seeds(Fit::Undecided).len() >= 5 && seeds(Fit::Undecided).iter().all(|seeds| *seeds == 5));
     assert_eq!(seeds(Fit::Fails).iter().min(), Some(&5));
     assert_eq!(results.digests().len(), answer.settings.iter().map(|setting| setting.seeds).sum::<usize>());
-    dir.run_ok("plot results/quick/choose --format svg");
+    dir.run_ok("plot results/quick/choose --all --format svg");
     dir.run_ok("report results/quick/choose");
     let by_writes = format!("{CHOOSE_FRESH_READS} --by put.latency.p50");
     let output = dir.run_expecting(&by_writes, 0);

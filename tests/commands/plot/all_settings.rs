@@ -7,7 +7,7 @@ use super::trade_offs::{fixture, number, run_sweep};
 #[test]
 fn balance_figure_finds_token_axis_by_path() {
     let folder = run_sweep(&fixture("vn", 1));
-    folder.run_ok("plot out --format csv");
+    folder.run_ok("plot out --all --format csv");
     let tokens: Vec<_> = folder.table("figures/balance.csv").iter().map(|mark| number(mark, "x")).collect();
     assert_eq!(tokens, [1.0, 4.0, 16.0, 64.0, 256.0].map(|per_node| 20.0 * per_node));
 }
@@ -17,7 +17,7 @@ fn plot_suggests_options_if_no_default_figure_applies() {
     let mut scenario = fixture("vn", 1);
     scenario["sweep"]["axes"] = json!([{ "name": "size", "path": "cluster.nodes", "values": [5, 20] }]);
     let folder = run_sweep(&scenario);
-    folder.assert_exit("plot out", 0, &["ring-max-over-mean.svg"]);
+    folder.assert_exit("plot out --all", 0, &["ring-max-over-mean.svg"]);
     // Imitate results in an earlier format, which do not mark the columns that get a default figure (`leads`).
     let summary = folder.read("out/summary.json").replace(r#""leads": true"#, r#""leads": false"#);
     let summary = summary.replace(r#""varying":"#, r#""unknown":"#);
@@ -33,7 +33,7 @@ fn plot_suggests_options_if_no_default_figure_applies() {
 #[ignore = "slow"]
 fn zero_staleness_settings_are_plotted_and_visibility_reaches_zero() {
     let folder = run_sweep(&fixture("two-centres", 1));
-    folder.run_ok("plot out --format csv");
+    folder.run_ok("plot out --all --format csv");
     assert_eq!(folder.table("figures/trade-off.csv").len(), 2 * 4, "two panels of four settings");
     // A write reaches the other region after 40 ms, and the next measured time is 50 ms.
     let last = folder.table("figures/visibility.csv").pop().expect("a point");

@@ -6,7 +6,7 @@ use dynamo_sim_plot::figure::Scale;
 use serde_json::{Value as Json, json};
 
 use super::trade_offs::{drawings, number, run_sweep};
-use crate::common::{Folder, combined_output};
+use crate::common::Folder;
 
 fn scenario(seeds: u64, axes: Json) -> Json {
     json!({ "version": 2, "duration": "4s", "cluster": { "nodes": 5, "replication": { "quorum": "strict" } },
@@ -97,9 +97,8 @@ fn load_without_reads_gets_no_figure_of_stale_reads() {
     assert!(!against.is_empty());
     assert!(against.iter().all(|drawing| matches!(drawing, Drawing::Chart(chart) if chart.x.scale == Scale::Linear)));
 
-    let output = combined_output(&folder.run("plot out --format svg"));
-    let (_, suggested) = output.lines().find_map(|line| line.split_once("first: ")).unwrap();
-    assert!(suggested.contains("against") && !suggested.contains("quorums"), "{suggested}");
+    let drawn = folder.run_ok("plot out --all --format svg");
+    assert!(drawn.contains("against") && !drawn.contains("stale"), "{drawn}");
 }
 
 #[test]
@@ -120,7 +119,7 @@ fn every_figure_names_what_was_varied() {
     scenario["cluster"]["replication"] = json!({ "r": 1, "w": 1 });
     scenario["show"] = json!({ "metrics": ["tail"] });
     let folder = run_sweep(&scenario);
-    folder.run_ok("plot out --format svg --text -o figures");
+    folder.run_ok("plot out --all --format svg --text -o figures");
     for path in crate::common::entries(folder.join("figures")) {
         assert!(crate::common::read(&path).contains("peer_timeout"), "{path:?}");
     }

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::label_overlap::{assert_legible, label_defects};
 use super::trade_offs::{drawings, number, run_sweep};
-use crate::common::{Folder, combined_output, folder};
+use crate::common::{Folder, folder};
 
 const SLIDE: &str = "--width 339mm --height 190mm";
 
@@ -84,8 +84,8 @@ fn one_sweep_gives_three_titled_slides() {
 #[test]
 fn all_default_figures_fit_a_slide_unless_the_font_is_fixed() {
     let folder = run_sweep(&outage());
-    folder.run_ok(&format!("plot out {SLIDE} --format svg --text"));
-    folder.assert_refused(&format!("plot out {SLIDE} --font-size 20pt"), 2, "--height");
+    folder.run_ok(&format!("plot out --all {SLIDE} --format svg --text"));
+    folder.assert_refused(&format!("plot out --all {SLIDE} --font-size 20pt"), 2, "--height");
 
     let slide = Sheet { width: 1280.0, height: Some(720.0), text: 11.0 / 0.75, ..Sheet::default() };
     let flaws: Vec<_> = drawings(&folder).iter().flat_map(|drawing| label_defects(drawing, &slide)).collect();
@@ -119,7 +119,7 @@ fn figures_show_the_benefit_of_repair() {
     );
 
     assert!((coordinate(&plotted_points(&folder, "--figure convergence", 0), "x", "Time") - recovery_ms).abs() < 0.01);
-    assert!(combined_output(&folder.run("plot out --format csv")).contains("scorecard, sync-time-ms"));
+    assert!(folder.run_ok("plot out --all --format csv").contains("sync-time-ms"));
     assert_legible(&drawings(&folder)[..1]);
 }
 
@@ -185,10 +185,10 @@ fn runs_without_requested_faults_are_warned_about_and_counted() {
         dir.assert_exit(&format!("{command} {short}"), 0, &["chaos.present=1"]);
     }
     // Only one of the three seeds has crashes.
-    dir.run_ok("plot out --format svg -o some");
+    dir.run_ok("plot out --figure latency-put --format svg -o some");
     assert!(dir.read("some/latency-put.svg").contains("faults in 2 of 6 runs"));
 
     let output = dir.assert_exit(&format!("sweep -o all {short} --set chaos.present=1"), 0, &[]);
-    dir.run_ok("plot all --format svg -o every");
+    dir.run_ok("plot all --figure latency-put --format svg -o every");
     assert!(!output.contains("half of the runs") && !dir.read("every/latency-put.svg").contains("faults in"));
 }

@@ -15,14 +15,14 @@ fn read_latency(place: &Folder, prefix: &str) -> f64 {
 }
 
 #[test]
-fn latest_sweep_has_the_plain_names_and_is_recommended() {
+fn latest_sweep_has_the_plain_names() {
     let place = folder(&[]);
     sweep_with_delay(&place, 1);
     sweep_with_delay(&place, 2);
     let notes = text(&place.run("plot results/s --format csv").stderr);
     assert_eq!(["", "sweep-2-", "sweep-"].map(|prefix| read_latency(&place, prefix)), [4.0, 4.0, 2.0]);
-    let advice: Vec<_> = notes.lines().filter(|line| line.contains("first: ")).collect();
-    assert!(advice.len() == 1 && advice[0].contains("sweep-2: "), "{notes}");
+    let advice: Vec<_> = notes.lines().filter(|line| line.contains("older than")).collect();
+    assert!(advice.len() == 1 && advice[0].starts_with("results/s/sweep: "), "{notes}");
 
     place.run_ok("report results/s");
     assert_eq!(place.read("results/s/report.html"), place.read("results/s/sweep-2.html"));

@@ -400,20 +400,21 @@ fn figures_are_written_beside_results_and_listed() {
     let directory = folder(&[]);
     write_run_fixture(&directory.path().join("small/run-7"));
     write_sweep_fixture(&directory.path().join("small/sweep"));
-    let output = common::run(&["plot", "small", "--format", "svg"], directory.path());
+    let output = common::run(&["plot", "small", "--all", "--format", "svg"], directory.path());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let listed = text(&output.stdout);
     let lines: Vec<&str> = listed.lines().collect();
-    assert_eq!(lines.len(), 18);
+    assert_eq!(lines.len(), 17);
     assert_eq!(lines[0], "small/figures/run-7-timeline.svg");
     assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
-    let stderr = text(&output.stderr);
-    assert_one_with_terms(stderr.lines(), &["small/sweep:", "scorecard, trade-off, harms-stale-reads"]);
-    let again = common::run(&["plot", "small/sweep", "--figure", "quorums", "-o", "out"], directory.path());
-    assert_eq!(text(&again.stdout), "out/quorums.svg\nout/quorums.png\n");
+    let main = common::run(&["plot", "small/sweep", "--format", "svg"], directory.path());
+    assert_eq!(text(&main.stdout), "small/figures/scorecard.svg\n");
+    assert_one_with_terms(text(&main.stderr).lines(), &["small/sweep:", "--all", "trade-off", "stale-reads"]);
+    let again = common::run(&["plot", "small/sweep", "--figure", "trade-off", "-o", "out"], directory.path());
+    assert_eq!(text(&again.stdout), "out/trade-off.svg\nout/trade-off.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");
-    assert_eq!(read("out/quorums.svg"), read("small/figures/quorums.svg"), "another process, the same bytes");
+    assert_eq!(read("out/trade-off.svg"), read("small/figures/trade-off.svg"), "another process, the same bytes");
     let custom =
         common::run(&["plot", "small/sweep", "--y", "stale.fraction", "--x", "r", "--format", "svg"], directory.path());
     assert_eq!(text(&custom.stdout), "small/figures/stale-fraction-against-r.svg\n", "{}", text(&custom.stderr));

@@ -21,7 +21,7 @@ fn each_plot_option_changes_figure_or_output() {
                    --kind bars|--baseline r=2|--style r=2=pink|--title T";
     let help = folder.run_ok("plot --help");
     let flags = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
-    let others = ["format", "figure", "y", "color", "max-memory", "force"];
+    let others = ["format", "figure", "all", "y", "color", "max-memory", "force"];
     assert_eq!(
         flags.filter(|flag| !options.contains(&format!("--{flag}")) && !others.contains(flag)).collect::<Vec<_>>(),
         [""; 0]

@@ -14,11 +14,10 @@ fn sweep(scenario: &str) -> Folder {
     place
 }
 
-/// Writes the data of all figures, and returns the names of the recommended ones.
+/// Writes the data of the main figures, and returns their names in order.
 fn recommended(place: &Folder) -> Vec<String> {
-    let notes = text(&place.run("plot out --format csv -o .").stderr);
-    let names = notes.lines().find_map(|line| line.split_once("first: ")).map_or("", |(_, names)| names);
-    names.split_terminator(", ").map(String::from).collect()
+    let paths = place.run_ok("plot out --format csv -o .");
+    paths.lines().map(|path| path.trim_start_matches("./").trim_end_matches(".csv").to_string()).collect()
 }
 
 /// Returns the points of the overview's line whose panel, vertical axis and name together have all `terms`.
@@ -60,18 +59,16 @@ fn overview_has_a_line_for_each_value_of_a_second_axis_and_a_row_for_each_phase(
 }
 
 #[test]
-fn overview_is_not_first_for_quorum_grids_loads_or_names() {
+fn overview_is_not_first_for_loads() {
     let disk = "--set storage.read=2ms --set storage.write=2ms";
-    for axes in ["r=1,2 --axis w=1,2", "clients.a.rate=50/s,400/s", "reads.ask=needed,all --set clients.a.rate=400/s"] {
-        let names = recommended(&sweep(&format!("s.json {disk} --axis {axes}")));
-        assert_ne!(names[0], "overview", "{axes}");
-    }
+    let names = recommended(&sweep(&format!("s.json {disk} --axis clients.a.rate=50/s,400/s")));
+    assert_eq!(names[..2], ["throughput-latency", "overview"]);
 }
 
 #[test]
 fn figures_with_equal_values_are_not_recommended() {
     let hedging = recommended(&sweep("hedging.json --seeds 1"));
-    assert_eq!(hedging, ["overview", "scorecard", "latency-get"]);
+    assert_eq!(hedging, ["overview", "scorecard"]);
     // The load axis changes neither throughput nor latency, but the number of siblings.
     assert_eq!(recommended(&sweep("siblings.json --set duration=5s"))[0], "overview");
 }
@@ -82,7 +79,8 @@ fn time_to_sync_is_not_recommended_where_failed_writes_explain_it() {
     let place = sweep("two-or-three.json --seeds 1");
     let names = recommended(&place);
     assert!(names.iter().all(|name| !name.contains("sync") && name != "convergence"), "{names:?}");
-    assert!(line(&place, &["sync"]).is_empty() && place.join("sync-time-ms.csv").exists());
+    assert!(line(&place, &["sync"]).is_empty());
+    place.run_ok("plot out --figure sync-time-ms --format csv -o .");
     let failed = line(&place, &["n1 down", "Failed", "puts"]);
     assert!(failed[0][1] > 0.3 && failed[1] == [3.0, 0.0], "{failed:?}");
 }

@@ -61,7 +61,7 @@ fn colliding_line_labels_switch_figure_set_to_legend() {
     let mean = json!({ "name": "mean", "y": "get.latency.mean", "x": "threads", "by": "r" });
     let cdf = json!({ "name": "cdf", "y": "get.latency", "by": "r", "where": { "threads": 4 }, "x_axis": "0..50" });
     let folder = run_sweep(&read_level_scenario(json!([1, 4]), json!({ "figures": [mean, cdf] })));
-    folder.run_ok("plot out --format svg --text");
+    folder.run_ok("plot out --all --format svg --text");
     assert_eq!(["mean", "cdf"].map(|name| has_line_end_labels(&folder, name)), [false, false]);
     // A figure of the set looks the same when it is drawn alone.
     folder.run_ok("plot out --figure mean --text -o figures/alone.svg");

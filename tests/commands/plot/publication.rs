@@ -120,18 +120,18 @@ fn inapplicable_option_is_rejected_before_writing() {
         ("s --where r=3 --figure trade-off", "`scorecard`"),
         ("r --where r=1", "single run"),
         ("s --percentile 95", "50, 99 and 99.9"),
-        ("s --rename nevr=0", r#"did you mean "never""#),
+        ("s --all --rename nevr=0", r#"did you mean "never""#),
         ("s --figure trade-off --rename ops.success=Up", "\"Stale reads\""),
-        ("s -o figures/all.pdf", "choose one with --figure"),
+        ("s --all -o figures/all.pdf", "choose one with --figure"),
         ("s --figure quorums --format svg -o figures/grid.pdf", "conflicts with --format"),
         ("s --figure quorums -o figures/grid.eps", "extension must be"),
-        ("s --rename never", "OLD=NEW"),
-        ("s --x-axis square", "such as log,0.01%..100%"),
-        ("s --x-axis 5..1", "greater than the lower limit"),
-        ("s --y-axis log,0..1", "limit of 0"),
+        ("s --all --rename never", "OLD=NEW"),
+        ("s --all --x-axis square", "such as log,0.01%..100%"),
+        ("s --all --x-axis 5..1", "greater than the lower limit"),
+        ("s --all --y-axis log,0..1", "limit of 0"),
         ("s --figure quorums --y-axis log", "none of the selected figures"),
-        ("s --reference word.csv", "word.csv:3: y"),
-        ("s --reference other.csv", "series,x,y"),
+        ("s --all --reference word.csv", "word.csv:3: y"),
+        ("s --all --reference other.csv", "series,x,y"),
         ("s --figure visibility --reference wars.csv", "the same settings"),
     ] {
         folder.assert_refused(&format!("plot {options}"), 2, message);
@@ -161,7 +161,7 @@ fn tiny_fractions_are_written_as_powers_of_ten() {
 #[test]
 fn pdf_output_is_deterministic() {
     let [first, second] = [small_sweep(), small_sweep()].map(|folder| {
-        folder.run_ok("plot s --format pdf");
+        folder.run_ok("plot s --all --format pdf");
         folder.files("figures")
     });
     assert!(first["trade-off.pdf"].starts_with(b"%PDF-") && first == second);

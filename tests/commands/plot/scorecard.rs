@@ -85,10 +85,10 @@ fn setting_dominates_only_under_equal_conditions() {
 }
 
 #[test]
-fn sweep_over_conditions_alone_still_has_a_trade_off_figure() {
+fn sweep_over_conditions_alone_has_no_trade_off_figure() {
     let place = folder(&[("s.json", SLOW_LINK)]);
     place.run_ok("sweep s.json --seeds 5 --axis network.client=1ms,2ms -o out");
-    place.run_ok("plot out --figure trade-off-get --format svg -o .");
+    place.assert_refused("plot out --figure trade-off-get", 2, "`scorecard`");
     assert_eq!(faded_rows(&place), 0);
 }
 

@@ -89,7 +89,6 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
         pooled.iter().map(|row| row["pooled.get.latency.p999_ms"].parse().expect("a number")).collect();
     let card = swept.scorecard("scorecard");
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
-    assert_eq!(swept.scorecard("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
     assert!(count_with_terms(&card.notes, &["6 runs", "could still be affected"]) > 0, "{:?}", card.notes);
 }
@@ -191,7 +190,7 @@ fn drawing_costs(tens: usize) -> [f64; 2] {
     scenario["sweep"]["axes"][0]["values"].as_array_mut().expect("a list").truncate(tens);
     let folder = folder(&[("s.json", &scenario.to_string())]);
     folder.run_ok("sweep s.json --out out --quiet");
-    ["plot out --format svg", "report out"].map(|command| {
+    ["plot out --all --format svg", "report out"].map(|command| {
         let counted = Command::new("valgrind")
             .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=counts"])
             .arg(tested_program())

@@ -49,7 +49,7 @@ fn each_setting_is_plotted_and_visibility_matches_the_prediction() {
     let folder = run_sweep(&scenario);
     assert_legible(&drawings(&folder));
     folder.write("wars.csv", folder.run_ok("predict s.json --no-simulation --trials 4000 --after 2ms --format csv"));
-    folder.run_ok("plot out --format csv --percentile 99 --reference wars.csv");
+    folder.run_ok("plot out --all --format csv --percentile 99 --reference wars.csv");
     let (marks, settings) = (folder.table("figures/trade-off.csv"), folder.table("out/summary.csv"));
     // The figure has one half for gets and one for puts. Each has a point for every R and W: 9 for N = 3, and 25 for N
     // = 5.
@@ -160,7 +160,7 @@ fn latency_distribution_matches_exponential_delay() {
             "storage": { "read": { "exponential": { "mean": "1ms" } }, "workers": 64 } },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } }] }));
     folder.run_ok("run s.json -o one");
-    folder.run_ok("plot out one --format csv");
+    folder.run_ok("plot out one --all --format csv");
     for file in ["latency-get", "run-1-latency"] {
         let points = folder.table(&format!("figures/{file}.csv"));
         let tail = points.iter().filter(|point| number(point, "y") < 0.1);

@@ -165,10 +165,10 @@ fn latency_variants_have_distinct_labels_and_harms_have_windows() {
 
 #[test]
 #[ignore = "slow"]
-fn plot_suggests_first_figure_and_examples_show_their_claims() {
+fn plot_draws_figures_of_show_and_examples_show_their_claims() {
     let folder = copy_fixtures(&["numbers"]);
     folder.run_ok("run join-waits-for-the-disk -o out");
-    let output = assert_output(&folder, "plot out --format svg --text", 0, &["figures first: run-1-moving"]);
+    let output = assert_output(&folder, "plot out --format svg --text", 0, &["run-1-moving.svg"]);
     assert!(!output.contains("no data for") && folder.read("figures/run-1-timeline.svg").contains("grow"), "{output}");
     assert_output(&folder, "run one-write", 0, &["hints.created at D 1"]);
     assert_output(

@@ -24,7 +24,7 @@ fn show_figures_come_first_and_show_hides_no_outcome_or_file() {
     let commands = screen.split(" Tail: ").next().expect("there is output");
     let plot_output = assert_output(&shown, commands.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
     assert_eq!(plot_output.matches(".svg").count(), 3);
-    let [before, after] = [&plain, &shown].map(|folder| folder.run_ok("plot out --format csv"));
+    let [before, after] = [&plain, &shown].map(|folder| folder.run_ok("plot out --all --format csv"));
     assert!(before.lines().filter(|line| line.ends_with(".csv")).all(|file| after.contains(file)), "{after}");
     let mut axes: Vec<_> = shown.table("figures/speed.csv").into_iter().map(|row| row["y_label"].clone()).collect();
     axes.dedup();

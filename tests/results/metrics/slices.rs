@@ -22,12 +22,12 @@ fn run_prints_separate_row_for_partitioned_region() {
 fn window_option_applies_to_both_axes_and_labels() {
     let folder = slices_fixture("geo.json");
     folder.run_ok("sweep geo.json --seeds 2 --where w=local_one -o out");
-    folder.run_ok("plot out --format csv");
+    folder.run_ok("plot out --all --format csv");
     let first = &folder.table("figures/trade-off.csv")[0];
     assert!(first["x_label"].ends_with("before any fault") && first["y_label"].contains("whole run"), "{first:?}");
     assert!(folder.table("figures/visibility.csv")[0]["y_label"].contains("with \"cut\""));
     assert!(csv_column(&folder, "figures/visibility.csv", &[], "y_high").iter().all(|share| *share <= 1.0));
-    assert_output(&folder, "plot out --format csv --window cut", 0, &["cannot be restricted", "visibility"]);
+    assert_output(&folder, "plot out --all --format csv --window cut", 0, &["cannot be restricted", "visibility"]);
     let first = &folder.table("figures/trade-off-in-cut.csv")[0];
     assert!(first["x_label"].ends_with("during \"cut\"") && first["y_label"].ends_with("during \"cut\""), "{first:?}");
     // With two seeds, the interval of the median contains both values.

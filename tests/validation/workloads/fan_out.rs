@@ -112,7 +112,7 @@ fn multi_get_latencies_are_pooled_by_choose_and_plotted() {
     let results = dynamo_sim::Results::open(folder.join("out")).unwrap();
     let pooled = results.settings().iter().map(|setting| setting.pooled("multi_get.latency.p50").unwrap());
     assert_eq!(Vec::from_iter(pooled), [4.0, 2.0, 1.0]);
-    folder.run_ok("plot out -o figures");
+    folder.run_ok("plot out --all -o figures");
     assert!(folder.read("figures/latency-multi-get.svg").contains("multi-gets"));
 }
 

@@ -65,7 +65,7 @@ pub use crate::protocol::policy::{
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use crate::results::files::OutputError;
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::files::replace as replace_file;
+pub(crate) use crate::results::files::{replace as replace_file, sorted_entries};
 #[cfg(feature = "cli")]
 pub(crate) use crate::results::folders::destination::{FolderKind, FolderRequest};
 #[cfg(feature = "cli")]

@@ -43,14 +43,13 @@ fn scenarios_in(directory: &str) -> Vec<OsString> {
         return Vec::new();
     }
     let mut paths = Vec::new();
-    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
+    for name in crate::api::sorted_entries(Path::new(directory)).unwrap_or_default() {
+        let path = Path::new(directory).join(&name);
         let is_scenario = path.extension().is_some_and(|extension| extension == "json" || extension == "jsonc");
-        if is_scenario && !path.is_dir() && !entry.file_name().to_string_lossy().starts_with('.') {
+        if is_scenario && !path.is_dir() && !name.starts_with('.') {
             paths.push(path.into_os_string());
         }
     }
-    paths.sort();
     paths
 }
 

@@ -121,8 +121,15 @@ fn scenario_without_expectations_is_not_counted_as_passed() {
 
 #[test]
 fn directory_stands_for_its_scenarios() {
-    let scenario = r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }] }"#;
-    let files = [("d/b.json", scenario), ("d/a.jsonc", scenario), ("d/.hidden.json", ""), ("d/notes.txt", ""), ("d/sub/c.json", "")];
+    let scenario =
+        r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }] }"#;
+    let files = [
+        ("d/b.json", scenario),
+        ("d/a.jsonc", scenario),
+        ("d/.hidden.json", ""),
+        ("d/notes.txt", ""),
+        ("d/sub/c.json", ""),
+    ];
     let place = crate::common::folder(&files);
     for command in ["run", "check --seeds 1"] {
         let report = |paths: &str| place.run_ok(&format!("{command} {paths} --format junit"));

@@ -127,7 +127,8 @@ fn spare_resolves_to_first_unused_spare_per_setting() {
 
 /// Returns the digests of the runs of a small scenario with these further fields.
 fn digests(fields: &str) -> serde_json::Value {
-    let scenario = format!(r#"{{ "version": 2, "cluster": {{ "nodes": 3 }}, "clients": [{{ "rate": "100/s" }}], {fields} }}"#);
+    let scenario =
+        format!(r#"{{ "version": 2, "cluster": {{ "nodes": 3 }}, "clients": [{{ "rate": "100/s" }}], {fields} }}"#);
     let place = crate::common::folder(&[("s.json", &scenario)]);
     place.run_ok("run s.json -o out");
     place.json("out/manifest.json")["digests"].clone()
@@ -144,7 +145,8 @@ fn axes_may_stand_directly_in_sweep() {
 
 #[test]
 fn durations_are_rounded_to_nanoseconds() {
-    let with_delay = |delay: &str| digests(&format!(r#""duration": "100ms", "network": {{ "within_region": "{delay}" }}"#));
+    let with_delay =
+        |delay: &str| digests(&format!(r#""duration": "100ms", "network": {{ "within_region": "{delay}" }}"#));
     assert_eq!(with_delay("0.3333333333333333ms"), with_delay("333333ns"));
     assert_eq!(with_delay("0.6666666666666666ms"), with_delay("666667ns"));
 }

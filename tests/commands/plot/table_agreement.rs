@@ -50,7 +50,7 @@ fn table_values(summary: &Json, figure: &str, row: &Row, label: &str) -> Option<
     };
     let clients = ["app", "batch"].into_iter().find(|name| row["series"] == *name || place.contains(name));
     let outcome = summary["outcomes"].as_array()?.iter().find(|outcome| {
-        outcome["setting"].to_string() == row["setting"]
+        outcome["setting"].as_u64() == row["setting"].parse().ok()
             && outcome["window"] == window
             && outcome["clients"].as_str() == clients
     })?;

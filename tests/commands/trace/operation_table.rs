@@ -82,7 +82,8 @@ fn csv_names_the_replicas_and_marks_a_stand_in() {
     let in_phase = |phase: &'static str| rows.iter().filter(move |row| row["phase"] == phase);
 
     assert!(in_phase("before").all(|row| row["stand_in"] == "0" && row["group"] == "app"));
-    let owned_by_n2: Vec<_> = in_phase("before").filter(|row| row["replicas"].contains("n2")).map(|row| &row["key"]).collect();
+    let owned_by_n2: Vec<_> =
+        in_phase("before").filter(|row| row["replicas"].contains("n2")).map(|row| &row["key"]).collect();
     let late = in_phase("during").filter(|row| row["at_ms"].parse::<f64>().unwrap() > 1_100.0);
     let affected: Vec<_> = late.filter(|row| owned_by_n2.contains(&&row["key"])).collect();
     assert!(affected.len() > 50);

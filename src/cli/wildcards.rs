@@ -43,7 +43,7 @@ fn scenarios_in(directory: &str) -> Vec<OsString> {
         return Vec::new();
     }
     let mut paths = Vec::new();
-    for name in crate::api::sorted_entries(Path::new(directory)).unwrap_or_default() {
+    for name in crate::sorted_entries(Path::new(directory)).unwrap_or_default() {
         let path = Path::new(directory).join(&name);
         let is_scenario = path.extension().is_some_and(|extension| extension == "json" || extension == "jsonc");
         if is_scenario && !path.is_dir() && !name.starts_with('.') {

@@ -9,10 +9,11 @@ use dynamo_sim_data::narration::formatting::format_duration;
 /// Escapes text for Mermaid: characters that would end the text or start other syntax become entities.
 fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for (index, c) in text.char_indices() {
+    // After these words, Mermaid takes `:#…;` for a colour. Elsewhere colons stay, so that clocks are readable.
+    let may_have_colour = text.contains("style") || text.contains("classDef");
+    for c in text.chars() {
         match c {
-            // Mermaid takes `style…:…#…;` for a colour, unless a space follows the colon.
-            ':' if text[index + 1..].starts_with(' ') => out.push(c),
+            ':' if !may_have_colour => out.push(c),
             '#' | ':' | ';' | '<' | '>' | '&' | '%' | '"' | '\\' => _ = write!(out, "#{};", u32::from(c)),
             _ if c.is_control() => out.push(' '),
             _ => out.push(c),

@@ -112,3 +112,16 @@ fn unused_hints_leave_the_visibility_curve_exact() {
     let rows = run_sweep(&pairs).table("out/staleness.csv");
     assert!(rows.iter().all(|row| (row["independent"] == "pairs") == (row["setting"] == "1")));
 }
+
+#[test]
+fn load_limit_lies_below_a_load_at_which_a_run_violates_it() {
+    let scenario = r#"{ "version": 2, "duration": "5s",
+      "cluster": { "nodes": 4, "storage": { "read": "2ms", "write": "2ms" } },
+      "clients": [{ "count": 10, "rate": "100/s", "timeout": "500ms", "mix": { "get": 1, "put": 1 } }],
+      "expect": ["get.latency.p90 < 30ms"], "sweep": { "seeds": 3, "clients.0.rate": ["400/s", "600/s", "800/s"] } }"#;
+    let dir = crate::common::folder(&[("s.json", scenario)]);
+    dir.run_expecting("sweep s.json -o r", 1);
+    let summary = dir.json("r/summary.json");
+    let first_violated = summary["expect"].as_array().unwrap().iter().find(|verdict| verdict["held"] == false);
+    assert_eq!(summary["answer"]["load_limits"][0]["beyond"], first_violated.unwrap()["setting"], "{summary}");
+}

@@ -105,8 +105,11 @@ fn find_limit(steps: &[LoadStep<'_>], index: usize, bound: &Bound) -> Option<Loa
     Some(LoadLimit { bound: index, within, beyond, text: format!("{} {verdict}{caveat}", bound.text) })
 }
 
-/// Returns the verdict that the point estimate alone suggests.
+/// Returns the verdict that the runs so far suggest. One violating run counts, as it does for an expectation.
 fn provisional_fit(measured: &BoundFit, bound: &Bound) -> Fit {
+    if measured.violated_runs > 0 {
+        return Fit::Fails;
+    }
     let value = measured.value.or(measured.failed.map(|_| f64::INFINITY));
     match value.zip(bound.limit) {
         Some((value, limit)) if value != limit && (value > limit) == bound.is_upper => Fit::Fails,

@@ -91,3 +91,24 @@ fn each_fix_of_a_drawn_failure_meets_the_rule() {
     print_progress(&format!("{failures} failures, {fixes} fixes"));
     assert!(failures == wanted && fixes as u64 >= wanted / 2, "{failures} failures, {fixes} fixes");
 }
+
+/// Every run has failed reads, because R = N. Raising W makes writes fail too.
+#[test]
+#[ignore = "slow"]
+fn fix_names_a_harm_that_grows_within_its_runs() {
+    let file = json!({
+        "version": 2, "duration": "5s", "settle": "30s", "expect": ["no_lost_acknowledged_writes"],
+        "cluster": { "nodes": 6, "racks": 3, "storage": { "flush": "3s" },
+            "replication": { "n": 2, "r": 2, "w": 1, "quorum": "strict" } },
+        "clients": [{ "count": 3, "rate": "30/s", "keys": 200, "mix": { "get": 1, "put": 1 } }],
+        "script": [{ "at": "1s", "for": "1s", "crash": "rack:r2" },
+            { "at": "1800ms", "for": "1s", "crash": { "nodes": "rack:r1", "disk": "tail_lost" } }],
+    });
+    let dir = folder(&[("a.json", &file.to_string())]);
+    let fix = json_output(&dir, "check a.json --seeds 10")["explanation"]["fix"].take();
+    assert_eq!(fix["set"], json!({ "cluster.replication.w": "quorum" }));
+    let failed = ["before", "after"].map(|side| fix["effect"]["grown"]["failed_operations"][side].as_f64());
+    // Half of the operations are puts, which now need both replicas, as gets do.
+    let ratio = failed[1].expect("it has grown") / failed[0].unwrap();
+    assert!((1.6..2.4).contains(&ratio), "{fix}");
+}

@@ -22,6 +22,9 @@ const JUDGED_SEEDS: u64 = 20;
 /// The number of seeds that run in parallel, before a change that can no longer help is given up.
 const BATCH_SIZE: usize = 5;
 
+/// A harm has grown if its total rises by a quarter, and by at least this many events.
+const MIN_GROWTH: u64 = 16;
+
 /// Something that a run can show, and that a fix should make rarer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Problem {
@@ -44,6 +47,8 @@ pub struct Effect {
     pub affected: AffectedRuns,
     /// The problems that more runs show with the fix.
     pub worsened: Vec<(Problem, AffectedRuns)>,
+    /// The other harms that grow within their runs, with their totals without and with the fix.
+    pub grown: Vec<(CheckHarmKind, [u64; 2])>,
     /// The client-visible properties that are no longer guaranteed, or that can no longer hold.
     pub lost_guarantees: Vec<Property>,
 }
@@ -96,12 +101,26 @@ impl<'a> Judge<'a> {
         let violations = properties.iter().copied().map(Problem::Violation);
         let problems = violations.chain(CheckHarmKind::ALL.map(Problem::Harm));
         let worsened = problems.map(|other| (other, compare(other))).filter(|(_, runs)| runs.after > runs.before);
+        let worsened: Vec<_> = worsened.collect();
+        // A count of runs cannot rise if every run already has the harm.
+        let mut grown = Vec::new();
+        for kind in CheckHarmKind::ALL {
+            let runs = self.seeds.survey.iter().flat_map(|survey| survey.harmed_runs(setting.number));
+            let before: u64 =
+                runs.filter(|run| seeds.contains(&run.seed)).map(|run| run.amounts.get(kind).events).sum();
+            let after: u64 = results.iter().map(|result| result.amounts.get(kind).events).sum();
+            let is_named = worsened.iter().any(|(problem, _)| *problem == Problem::Harm(kind));
+            if !is_named && after >= before + (before / 4).max(MIN_GROWTH) {
+                grown.push((kind, [before, after]));
+            }
+        }
         let original = self.check.spec(*seeds.start(), setting.number, &[])?;
         let changed = self.check.spec(*seeds.start(), setting.number, overrides)?;
         Some(Effect {
             seeds: seeds.clone(),
             affected: compare(problem),
-            worsened: worsened.collect(),
+            worsened,
+            grown,
             lost_guarantees: lost_guarantees(&original, &changed),
         })
     }

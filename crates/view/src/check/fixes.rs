@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::measure::humanize::pluralize;
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::results::command::assignments;
 use crate::search::check::{AffectedRuns, Effect, Overrides, Problem};
 use crate::trace::explain::join_with_and;
@@ -26,6 +26,12 @@ pub(super) fn fix_line(overrides: &Overrides, effect: &Effect) -> String {
         });
         prices.push(format!("adds {}", join_with_and(problems.collect())));
     }
+    if !effect.grown.is_empty() {
+        let harms = effect.grown.iter().map(|(kind, [before, after])| {
+            format!("{} ({} → {} in all)", kind.words(), with_commas(*before), with_commas(*after))
+        });
+        prices.push(format!("raises {}", join_with_and(harms.collect())));
+    }
     if prices.is_empty() { line } else { format!("{line}, but it {}", prices.join(", and ")) }
 }
 
@@ -37,11 +43,14 @@ pub(super) fn effect_to_json(effect: &Effect) -> Json {
         };
         (name, json!({ "before": runs.before, "after": runs.after }))
     });
+    let grown =
+        effect.grown.iter().map(|(kind, [before, after])| (kind.key(), json!({ "before": before, "after": after })));
     json!({
         "seeds": { "first": effect.seeds.start(), "last": effect.seeds.end() },
         "before": effect.affected.before,
         "after": effect.affected.after,
         "worsened": Json::from_iter(worsened),
+        "grown": Json::from_iter(grown),
         "lost_guarantees": Json::from_iter(effect.lost_guarantees.iter().map(|property| property.name())),
     })
 }

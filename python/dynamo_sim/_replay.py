@@ -58,8 +58,8 @@ def operations(
 ) -> Table:
     """A row for each operation of a run, or of one run of a sweep, with the columns of `dynamo-sim trace --format csv`.
 
-    The run is simulated again. The arguments and errors are those of `replay`; a digest that differs from the stored one
-    raises `ScenarioError`.
+    The run is simulated again. The arguments and errors are those of `replay`; a digest that differs from the stored
+    one raises `ScenarioError`.
     """
     texts = ["key", "name", "coordinator", "read", "written", "group", "region", "phase", "replicas"]
     integers = ["size_bytes", "missed", "measured", "attempts", "stand_in", "stale", "siblings"]

@@ -214,7 +214,7 @@ export default {
       [["Node C", "Node Slow", "Alice Get"], /A and B responded in 30 ms\.$/],
       [["Node C", "Node Slow", "Alice Get", "R 3"], /in 90 ms\. That includes the wait for slow C/],
     ]) {
-      await click("Start over", ...clicks);
+      await click("Start over", "Settings 3", "R 2", "W 2", "Settings sloppy", ...clicks);
       assert.match(await text(".steps"), reason);
     }
     await close();

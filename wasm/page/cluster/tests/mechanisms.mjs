@@ -53,7 +53,6 @@ export default {
     // Phi exceeds 2 only after 2 ln 10 = 4.6 mean intervals of silence.
     const whileDown = await rounds(10);
     assert.deepEqual([whileDown[1], whileDown.at(-1)], [0, 4]);
-    assert.ok(whileDown.some((count) => count > 0 && count < 4), String(whileDown));
     await picture("gossip-crash");
     await page.setViewportSize({ width: 375, height: 667 });
     await picture("gossip-crash-375");

@@ -364,7 +364,8 @@ const tests = {
     await page.click("#to-playback");
     await page.locator("#setting :checked", { hasText: "the first 6 of 9" }).waitFor({ state: "attached" });
     await page.selectOption("#setting", { label: "r=3 w=2" });
-    await page.frameLocator("#playback iframe").locator("body", { hasText: /r.?=.?3/ }).waitFor();
+    await page.frameLocator("#playback iframe").locator("body", { hasText: /R.?=.?3/ }).waitFor();
+    assert.equal(await page.textContent("#download"), "Download seed 1");
     await picture("setting");
     await close();
   },

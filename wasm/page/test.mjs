@@ -364,8 +364,9 @@ const tests = {
     await page.click("#to-playback");
     await page.locator("#setting :checked", { hasText: "the first 6 of 9" }).waitFor({ state: "attached" });
     await page.selectOption("#setting", { label: "r=3 w=2" });
-    await page.frameLocator("#playback iframe").locator("body", { hasText: /R.?=.?3/ }).waitFor();
-    assert.equal(await page.textContent("#download"), "Download seed 1");
+    await page.frameLocator("#playback iframe").locator("body", { hasText: "grid-seed-1" }).waitFor();
+    const { r, w = 2 } = JSON.parse(read(await downloaded(page, "#download"))).cluster.replication;
+    assert.deepEqual([r, w], [3, 2]);
     await picture("setting");
     await close();
   },
@@ -451,7 +452,7 @@ const tests = {
     const { page, state, picture, close } = await open();
     await page.selectOption("#example", "clock-divergence");
     await page.frameLocator("#playback iframe").locator("canvas, svg").first().waitFor();
-    await state(/^passed · .*digest .* s$/);
+    await state(/^passed · .*3 runs .* s$/);
     await picture("clock-divergence");
     await page.selectOption("#example", "smallest");
     await state(QUICKSTART);
@@ -487,7 +488,7 @@ const tests = {
     await page.keyboard.press("ArrowUp");
     await page.keyboard.press("ArrowUp");
     assert.match(await page.textContent(".cm-content"), /"n": 1, "r": 1, "w": 1/, "R and W follow N, and the focus stays");
-    await state(/digest .* s$/);
+    await state(/(digest|runs) .* s$/);
     await close();
   },
 

@@ -364,6 +364,7 @@ const tests = {
     await page.click("#to-playback");
     await page.locator("#setting :checked", { hasText: "the first 6 of 9" }).waitFor({ state: "attached" });
     await page.selectOption("#setting", { label: "r=3 w=2" });
+    await state(/seed 1 · digest [^·]*· [^·]* s$/);
     await page.frameLocator("#playback iframe").locator("body", { hasText: "grid-seed-1" }).waitFor();
     const { r, w = 2 } = JSON.parse(read(await downloaded(page, "#download"))).cluster.replication;
     assert.deepEqual([r, w], [3, 2]);

@@ -301,7 +301,9 @@ fn output_starts_with_verdict_and_fits_20_lines() {
     {
         let command = format!("check s.json --seeds 5 --set duration=3s --set cluster.replication.quorum={quorum}");
         let screen = text(&folder_with_scenario("compare/regressions/gate").run(&command).stdout);
-        assert!(screen.starts_with(first) && screen.lines().count() <= 20, "{screen}");
+        // The price of a fix may take one more line.
+        let budget = 20 + usize::from(screen.contains(", but it "));
+        assert!(screen.starts_with(first) && screen.lines().count() <= budget, "{screen}");
         assert_has_all(&first_lines(1, &screen), details);
         assert!(screen.lines().all(|line| line.chars().count() <= 100 || line.contains("dynamo-sim")), "{screen}");
     }

@@ -14,7 +14,8 @@ tools=$PWD/target/mdbook-$version
 if [ -x "$tools/bin/mdbook" ]; then
   :
 elif command -v micromamba >/dev/null; then
-  micromamba create --quiet --yes --prefix "$tools" --channel conda-forge "mdbook=$version"
+  # conda-forge may lack the newest patch release, but saves minutes of compiling.
+  micromamba create --quiet --yes --prefix "$tools" --channel conda-forge "mdbook=${version%.*}"
 else
   cargo install --quiet --locked --root "$tools" "mdbook@$version"
 fi

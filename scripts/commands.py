@@ -204,7 +204,7 @@ def commands(size: int) -> Iterator[tuple[str, str]]:
     yield "report of a sweep", "report many-settings -o out/report.html"
     yield "report, text", "report many-settings --text"
     yield "plot of a run", "plot one-run -o out"
-    yield "plot of settings, csv", "plot many-settings --all --format csv -o out"
+    yield "plot of settings, csv", "plot many-settings --figure overview,latency-get --format csv -o out"
     yield from formats("plot of seeds", "plot many-seeds -o out", "svg png pdf csv markdown latex")
     yield "replay", "replay one-run"
     yield from formats("trace", "trace traced.json", "text json perfetto edn csv")

@@ -1,7 +1,6 @@
 //! Text about harms that is shared by the terminal, pages and figures: causes of lost writes, and per-run counts.
 
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::harms::total::Harm;
 use crate::measure::Metric;
 use crate::measure::humanize::{compact_number, pluralize, precise_percent, round_significant, with_commas};
 use crate::measure::metrics::LossCause;
@@ -33,12 +32,6 @@ pub(super) fn loss_cause_phrase(cause: LossCause) -> &'static str {
         LossCause::NeverStored => " because consistency level `any` acknowledges before storing",
         LossCause::Unexplained => " for an unknown reason",
     }
-}
-
-/// Returns the harms with the highest rate, in their original order. Rates that print identically count as tied.
-pub(super) fn worst_harms<'a>(harms: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
-    let max_rate = precise_percent(harms.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
-    harms.filter(|harm| harm.total > 0 && precise_percent(harm.fraction) == max_rate).collect()
 }
 
 /// Formats `total` as a mean per run, since the total grows with the number of seeds.

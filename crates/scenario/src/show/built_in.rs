@@ -1,5 +1,7 @@
 //! The names of the built-in figures.
 
+use crate::measure::metrics::{MetricOp, OpClass};
+
 macro_rules! built_in_figures {
     ($($variant:ident = $name:literal,)+) => {
         /// A figure that `plot --figure` and `show` select by name.
@@ -63,8 +65,24 @@ impl BuiltIn {
         BuiltIn::ALL.iter().map(|figure| figure.name())
     }
 
+    /// Returns the figure with this name.
+    pub fn from_name(name: &str) -> Option<BuiltIn> {
+        BuiltIn::ALL.iter().copied().find(|figure| figure.name() == name)
+    }
+
+    /// Returns the operations of a figure such as `latency-get`.
+    pub fn latency_class(self) -> Option<OpClass> {
+        match self {
+            BuiltIn::LatencyGet => Some(MetricOp::Get.into()),
+            BuiltIn::LatencyPut => Some(MetricOp::Put.into()),
+            BuiltIn::LatencyUpdate => Some(MetricOp::Update.into()),
+            BuiltIn::LatencyMultiGet => Some(OpClass::MultiGet),
+            _ => None,
+        }
+    }
+
     /// Returns whether `name` is a built-in figure that cannot be restricted to a window.
     pub fn refuses_window(name: &str) -> bool {
-        BuiltIn::ALL.iter().any(|figure| figure.name() == name && !BuiltIn::WINDOWED.contains(figure))
+        BuiltIn::from_name(name).is_some_and(|figure| !BuiltIn::WINDOWED.contains(&figure))
     }
 }

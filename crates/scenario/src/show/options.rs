@@ -8,6 +8,7 @@ use super::custom_figure::OptionError;
 use super::layout::{Layout, parse_length};
 use crate::encoding::is_default;
 use crate::input_error::InputError;
+use crate::measure::metrics::OpClass;
 use crate::plot::figure::{Axis, Scale};
 use crate::plot::{STYLE_NAMES, Style};
 use crate::spec::Where;
@@ -71,21 +72,22 @@ pub struct FigureOptions {
 }
 
 impl FigureOptions {
+    /// Returns the options that plot the tail of an operation's latency, with failures ranked last.
+    #[doc(hidden)]
+    pub fn latency_tail(class: OpClass) -> FigureOptions {
+        FigureOptions { y: vec![format!("{}.latency", class.as_str())], tail: true, ..FigureOptions::default() }
+    }
+
     /// Converts a built-in latency figure with `by` or `window` to the equivalent custom figure. Returns `None`
     /// otherwise.
     pub fn to_custom_latency_figure(&self, figure: &str) -> Option<FigureOptions> {
-        let y: &[&str] = match figure {
-            "latency" => &["get.latency_ok", "put.latency_ok"],
-            "latency-get" => &["get.latency_ok"],
-            "latency-put" => &["put.latency_ok"],
-            "latency-update" => &["update.latency_ok"],
-            "latency-multi-get" => &["multi_get.latency"],
-            _ => return None,
-        };
-        let y = y.iter().map(ToString::to_string).collect();
         if self.by.is_none() && self.window.is_none() {
             return None;
         }
+        let y = match BuiltIn::from_name(figure)? {
+            BuiltIn::Latency => vec!["get.latency_ok".into(), "put.latency_ok".into()],
+            other => FigureOptions::latency_tail(other.latency_class()?).y,
+        };
         Some(FigureOptions { figure: None, y, tail: true, ..self.clone() })
     }
 

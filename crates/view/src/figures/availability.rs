@@ -1,10 +1,8 @@
-//! Plots the success rate of each setting during its worst fault.
+//! Finds the failure rate of each setting during its worst fault.
 
-use super::common::{OPERATIONS, axis, describe_window, distinct, pluralize_op, series};
-use super::settings::{Setting, Settings};
-use crate::campaign::harms::HarmKind;
+use super::common::{describe_window, distinct};
+use super::settings::Setting;
 use crate::measure::metrics::{Metric, MetricOp};
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::lookup::{Cell, Statistic};
 
 /// Returns the fault window with the lowest success rate, and that rate.
@@ -57,100 +55,4 @@ pub(super) fn failure_window_label(settings: &[&Setting]) -> String {
         [only] => describe_window(only),
         _ => worst_window_label(settings.iter().copied()).into(),
     }
-}
-
-/// Plots each setting's success rate in its worst window.
-pub(super) fn figure(settings: &Settings) -> Option<Figure> {
-    let y = settings.name_axis()?;
-    let windows = distinct(settings.list.iter().flat_map(|setting| settings.numbers.fault_windows(setting.number)));
-    let is_recovery = |window: &str| settings.list[0].numbers.is_recovery(window);
-    let faults: Vec<&String> = windows.iter().filter(|window| !is_recovery(window)).collect();
-    let only_fault = if let [only] = faults[..] { Some(only.as_str()) } else { None };
-
-    let mut has_recovery = false;
-    let mut rates = Vec::new();
-    let mut all_series: Vec<Series> = Vec::new();
-    for (color, op) in OPERATIONS.iter().enumerate() {
-        let column = format!("{op}.success");
-        let mut points = Vec::new();
-        for (row, setting) in settings.list.iter().enumerate() {
-            let Some((window, rate)) = worst_window(setting, &column) else { continue };
-            let Some((x, x_interval)) = rate.estimate() else { continue };
-            rates.push(rate);
-            let position = (x, row as f64);
-            has_recovery |= is_recovery(window) && x < 1.0;
-            // Label a dot with its window only if a noticeable fraction of operations failed.
-            let needs_label = only_fault != Some(window)
-                && window != "during"
-                && x < 0.999
-                && !has_label_nearby(&all_series, position, window);
-            let label = needs_label.then(|| window.to_string());
-            points.push(Point { x, y: row as f64, x_interval, label, ..setting.point() });
-        }
-        if points.is_empty() {
-            continue;
-        }
-        // An update is a get followed by a put, so its points may duplicate a series that is already drawn.
-        let is_duplicate = all_series.iter().any(|series| coordinates(&series.points) == coordinates(&points));
-        if !is_duplicate {
-            all_series.push(series(pluralize_op(op), color, SeriesStyle::Dots, points));
-        }
-    }
-    if all_series.is_empty() {
-        return None;
-    }
-
-    let title = match only_fault {
-        Some(fault) if has_recovery => {
-            format!("Success rate {}, or during recovery if lower", describe_window(fault))
-        }
-        Some(fault) => format!("Success rate {}", describe_window(fault)),
-        None => format!("Success rate {}", worst_window_label(&settings.list)),
-    };
-    const RARE: &str = "Some settings have failures in at most half of their runs, which the median hides; see the \
-        `failures` figure.";
-    let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
-    let has_rare_failures = rates.iter().any(|rate| rate.statistic == Statistic::Median)
-        && failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
-    let mut notes = Vec::new();
-    if only_fault.is_none()
-        && let Some(window) = take_shared_label(&mut all_series)
-    {
-        notes.push(format!("All points below 99.9% were measured {}.", describe_window(&window)));
-    }
-    if has_rare_failures {
-        notes.push(RARE.into());
-    }
-
-    let x = axis("Success rate", Scale::Linear, NumberFormat::Percent);
-    Some(Figure {
-        name: "availability".into(),
-        title,
-        about: settings.subtitle_with_keys(&settings.describe_statistic(&rates)),
-        x: Axis { most: Some(1.0), ..x },
-        panels: vec![Panel { title: String::new(), y, series: all_series }],
-        shades: Vec::new(),
-        notes,
-    })
-}
-
-/// If all dot labels are equal, removes them and returns the shared label.
-fn take_shared_label(all_series: &mut [Series]) -> Option<String> {
-    let labels = all_series.iter().flat_map(|series| &series.points).filter_map(|point| point.label.as_deref());
-    let [shared] = <[String; 1]>::try_from(distinct(labels)).ok()?;
-    for point in all_series.iter_mut().flat_map(|series| &mut series.points) {
-        point.label = None;
-    }
-    Some(shared)
-}
-
-/// Returns whether a nearby dot already has `label`, since gets and puts often fail together.
-fn has_label_nearby(all_series: &[Series], position: (f64, f64), label: &str) -> bool {
-    let is_near = |point: &&Point| point.y == position.1 && (point.x - position.0).abs() < 0.02;
-    let points = all_series.iter().flat_map(|series| &series.points);
-    points.filter(is_near).any(|point| point.label.as_deref() == Some(label))
-}
-
-fn coordinates(points: &[Point]) -> Vec<(f64, f64)> {
-    points.iter().map(|point| (point.x, point.y)).collect()
 }

@@ -21,6 +21,7 @@ pub mod nines;
 mod node_load;
 mod numeric_axis;
 mod phases;
+mod presets;
 mod quorums;
 mod recommendations;
 mod request;
@@ -42,7 +43,7 @@ use crate::results::reader::{Results, RunFiles};
 use crate::scenario::show::built_in::BuiltIn;
 use custom::overview;
 pub use custom::overview::NAME as OVERVIEW;
-use levels::Parameter::{self, R, W};
+use levels::Parameter::{R, W};
 use settings::Settings;
 
 pub use common::sanitize_file_name;
@@ -83,8 +84,7 @@ const NOT_FOR_OTHER_SWEEPS: [BuiltIn; 4] = [BuiltIn::Drills, BuiltIn::Timeline, 
 
 fn build_sweep_figure(figure: BuiltIn, sweep: &Settings) -> Vec<Drawing> {
     let name = figure.name();
-    let harm = |kind| into_drawings(harms::figure(sweep, kind, name), Drawing::Scorecard);
-    let latency = |op, by: Parameter| into_drawings(latency::sweep_figure(sweep, op, by.axis(sweep)), Drawing::Chart);
+    let harm = |kind| Vec::from_iter(presets::harm(sweep, figure, kind));
     match figure {
         BuiltIn::Drills => into_drawings(cases::figure(sweep.files, sweep.request), Drawing::Strips),
         BuiltIn::Overview => into_drawings(overview::figure(sweep), Drawing::Facets),
@@ -101,13 +101,12 @@ fn build_sweep_figure(figure: BuiltIn, sweep: &Settings) -> Vec<Drawing> {
         BuiltIn::LostWrites => harm(HarmKind::LostWrites),
         BuiltIn::StaleReads => harm(HarmKind::StaleReads),
         BuiltIn::Failures => harm(HarmKind::FailedOperations),
-        BuiltIn::Availability => into_drawings(availability::figure(sweep), Drawing::Chart),
-        BuiltIn::LatencyGet => latency("get", R),
-        BuiltIn::LatencyPut => latency("put", W),
-        BuiltIn::LatencyUpdate => latency("update", W),
-        BuiltIn::LatencyMultiGet => latency("multi_get", R),
-        BuiltIn::Convergence => into_drawings(metric::convergence_figure(sweep), Drawing::Chart),
-        BuiltIn::Balance => into_drawings(metric::balance_figure(sweep), Drawing::Chart),
+        BuiltIn::Availability => Vec::from_iter(presets::availability(sweep)),
+        BuiltIn::LatencyGet | BuiltIn::LatencyPut | BuiltIn::LatencyUpdate | BuiltIn::LatencyMultiGet => {
+            Vec::from_iter(presets::latency(sweep, figure))
+        }
+        BuiltIn::Convergence => Vec::from_iter(presets::convergence(sweep)),
+        BuiltIn::Balance => into_drawings(presets::balance(sweep), Drawing::Chart),
         BuiltIn::Timeline | BuiltIn::Latency | BuiltIn::Load => Vec::new(),
     }
 }

@@ -6,7 +6,7 @@ use super::settings::Settings;
 use super::{CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, levels, matches_name};
 use super::{throughput_latency, visibility};
 use crate::cell::{are_close, cells_agree};
-use crate::outcome_tables::measure::class_label;
+use crate::measure::metrics::OpClass;
 use crate::plot::Drawing;
 use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
 use crate::results::reader::SweepFiles;
@@ -89,8 +89,8 @@ fn is_diagonal_grid(drawing: &Drawing) -> bool {
 /// Returns whether the values in a figure differ between the settings by more than 5 %.
 fn shows_difference(sweep: &SweepSummary, drawing: &Drawing) -> bool {
     let name = drawing.caption().name;
-    if let Some(op) = name.strip_prefix("latency-") {
-        return do_percentiles_differ(sweep, op);
+    if let Some(class) = BuiltIn::from_name(name).and_then(BuiltIn::latency_class) {
+        return do_percentiles_differ(sweep, class);
     }
 
     // Success rates of 99 % and 100 % are far apart, so compare the failure rates.
@@ -120,11 +120,13 @@ fn do_lists_agree(lists: &[&Vec<f64>]) -> bool {
 }
 
 /// Compares the distributions of an operation's latency, whose points do not correspond, by their percentiles.
-fn do_percentiles_differ(sweep: &SweepSummary, op: &str) -> bool {
+fn do_percentiles_differ(sweep: &SweepSummary, class: OpClass) -> bool {
     let is_whole_run = |outcome: &&Outcome| outcome.window == Window::Whole && outcome.covers_all_clients();
     let outcomes: Vec<_> = sweep.outcomes.iter().filter(is_whole_run).collect();
     // An update is a get and a put, whose own figures show any difference.
-    let Some(class) = CLASSES.into_iter().find(|class| class_label(*class) == op) else { return false };
+    if !CLASSES.contains(&class) {
+        return false;
+    }
     let differs =
         |stat| !cells_agree(&Vec::from_iter(outcomes.iter().map(|outcome| outcome.tail_latency(class, stat))));
     // Early formats have distributions, but no percentiles in their table.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
-use super::common::{NAMES_MAX, axis, distinct, truncate_label, uppercase_first, value_label};
+use super::common::{distinct, truncate_label, uppercase_first, value_label};
 use super::levels::Parameter;
 use super::styles::{QUORUM_DIMENSION, Styles};
 use crate::campaign::advice::answer::{Answer, SettingFit};
@@ -15,7 +15,7 @@ use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::campaign::statistics::level;
 use crate::measure::Metric;
 use crate::measure::share::percent;
-use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
+use crate::plot::figure::Point;
 use crate::plot::group_digits;
 use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
 use crate::results::outcomes::{self, Outcome};
@@ -298,17 +298,6 @@ impl<'a> Settings<'a> {
     /// Returns the values on `axis` in order of first occurrence.
     pub(crate) fn values(&self, axis: &str) -> Vec<String> {
         distinct(self.list.iter().map(|setting| setting.value(axis)))
-    }
-
-    /// Returns an axis of setting names, or `None` for one setting or too many.
-    pub(crate) fn name_axis(&self) -> Option<Axis> {
-        if !(2..=NAMES_MAX).contains(&self.list.len()) {
-            return None;
-        }
-        // The names hold only values, since the axis title names the parameters.
-        let separator = if self.only_quorums_vary { "/" } else { ", " };
-        let names = self.list.iter().map(|setting| self.label_parts(setting).join(separator));
-        Some(axis(self.axis_title(), Scale::Names(names.collect()), NumberFormat::Plain))
     }
 
     /// Returns the name of an axis, with its client group if there are several.

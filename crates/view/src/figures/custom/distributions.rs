@@ -1,15 +1,18 @@
 //! Plots a distribution pooled over all runs, as a CDF or as its tail on a logarithmic axis.
 
+use std::collections::BTreeMap;
+
 use super::{Content, Subject, Trace};
 use crate::figures::common::format_list;
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::metric_labels::shared_label;
 use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::{Distribution, Unit};
+use crate::measure::metrics::{Distribution, OpClass, Unit};
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
 use crate::results::lookup::MIN_SLOWER_OPERATIONS;
 use crate::results::lookup::{LookupError, MetricReader, Samples};
-use crate::scenario::show::custom_figure::{CustomFigure, DataSource};
+use crate::scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The number of evenly spaced quantiles on a line. The tail also gets `POINTS_PER_DECADE` points for each factor of
 /// 10, as between P90 and P99.
@@ -25,18 +28,21 @@ pub(super) fn build_content<'a>(
     subjects: &'a [Subject<'a>],
     is_tail: bool,
 ) -> Result<Content<'a>, LookupError> {
-    let samples_by_query = numbers.samples(&figure.queries())?;
+    let cdfs = match numbers.samples(&figure.queries()) {
+        Ok(samples) => pooled_cdfs(&samples, figure, subjects, is_tail),
+        Err(error) if is_tail => vec![stored_cdfs(numbers, figure, subjects).ok_or(error)?],
+        Err(error) => return Err(error),
+    };
     let mut traces = Vec::new();
     let mut line_notes = LineNotes::default();
-    for (y, metric) in figure.y.iter().enumerate() {
-        let DataSource::Samples(distribution) = metric.source else {
-            unreachable!("a distribution shares its figure with no number")
-        };
-        for subject in subjects {
-            let samples =
-                &samples_by_query[&metric.query_for(subject.split).expect("it is no column")][subject.setting];
-            let name = [metric.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
-            let points = cdf_points(samples, distribution, is_tail).into_iter().map(|(x, q)| Point {
+    for (y, (metric, cdfs)) in figure.y.iter().zip(cdfs).enumerate() {
+        let distribution = distribution(metric);
+        for (subject, cdf) in subjects.iter().zip(cdfs) {
+            let mut name = subject.label(|_| true);
+            if figure.y.len() > 1 || name.is_empty() {
+                name = format!("{metric}, {name}").trim_end_matches(", ").into();
+            }
+            let points = cdf.points.iter().map(|&(x, q)| Point {
                 x,
                 y: if is_tail { 1.0 - q } else { q },
                 setting: Some(subject.setting as u64),
@@ -44,8 +50,8 @@ pub(super) fn build_content<'a>(
             });
             let points = Vec::from_iter(points);
 
-            if let Samples::Histogram(ok, failed @ 1..) = samples {
-                let failed = precise_percent(*failed as f64 / (ok.count + failed) as f64);
+            if cdf.failure_rate > 0.0 {
+                let failed = precise_percent(cdf.failure_rate);
                 if distribution.op_class().is_none() {
                     line_notes.lower_bounds.push(format!("{name} ({failed})"));
                 } else if distribution.includes_failures() {
@@ -54,8 +60,7 @@ pub(super) fn build_content<'a>(
                     line_notes.failures_left_out.push(format!("{name} ({failed} fail)"));
                 }
             }
-            let have_all_failed = matches!(samples, Samples::Histogram(ok, 1..) if ok.count == 0);
-            if points.is_empty() && !have_all_failed {
+            if points.is_empty() && cdf.failure_rate < 1.0 {
                 line_notes.too_few.push(name);
             }
             traces.push(Trace { y, subject, points, shades: Vec::new() });
@@ -66,7 +71,9 @@ pub(super) fn build_content<'a>(
     if numbers.files.has_seeds() {
         statistic.push("Pooled across seeds.");
     }
-    if is_tail {
+    if is_tail && numbers.has_coarse_ccdfs() {
+        statistic.push("Lines may interpolate between a few quantiles.");
+    } else if is_tail {
         statistic.push("Each line ends where only ten samples remain.");
     }
     Ok(Content {
@@ -80,6 +87,54 @@ pub(super) fn build_content<'a>(
         unfinished_notes: Vec::new(),
         warnings: Vec::new(),
     })
+}
+
+/// The curve of one subject.
+struct Cdf {
+    /// Values paired with the fraction of samples at or below them.
+    points: Vec<(f64, f64)>,
+    /// The fraction of samples that failed or were unfinished.
+    failure_rate: f64,
+}
+
+fn distribution(quantity: &PlottedQuantity) -> Distribution {
+    let DataSource::Samples(distribution) = quantity.source else {
+        unreachable!("a distribution shares its figure with no number")
+    };
+    distribution
+}
+
+/// Returns the curves, indexed by metric and then by subject.
+fn pooled_cdfs(
+    samples: &BTreeMap<Query, Vec<Samples>>,
+    figure: &CustomFigure,
+    subjects: &[Subject],
+    is_tail: bool,
+) -> Vec<Vec<Cdf>> {
+    let cdf = |metric: &PlottedQuantity, subject: &Subject| {
+        let samples = &samples[&metric.query_for(subject.split).expect("it is no column")][subject.setting];
+        let failure_rate = match samples {
+            Samples::Histogram(ok, failed @ 1..) => *failed as f64 / (ok.count + failed) as f64,
+            _ => 0.0,
+        };
+        Cdf { points: cdf_points(samples, distribution(metric), is_tail), failure_rate }
+    };
+    figure.y.iter().map(|metric| subjects.iter().map(|subject| cdf(metric, subject)).collect()).collect()
+}
+
+/// Reads the curves of a sweep without per-run histograms from its tables, which cover only whole runs.
+fn stored_cdfs(numbers: &MetricReader, figure: &CustomFigure, subjects: &[Subject]) -> Option<Vec<Cdf>> {
+    let [query] = &figure.queries()[..] else { return None };
+    let (class, _) = OpClass::from_latency_metric(&query.metric).filter(|_| query.narrow == QueryFilter::default())?;
+    let success = Query { metric: class.success_metric(), narrow: QueryFilter::default() };
+    let tails = numbers.latency_ccdfs(class.as_str());
+    let mut cdfs = Vec::new();
+    for subject in subjects {
+        let succeeded = numbers.cell(&success, subject.setting).value.unwrap_or(1.0);
+        let points = tails.get(subject.setting)?.iter().map(|[ms, slower]| (*ms, succeeded * (1.0 - slower)));
+        cdfs.push(Cdf { points: points.collect(), failure_rate: 1.0 - succeeded });
+    }
+    Some(cdfs)
 }
 
 /// The names of the lines that need a note, grouped by reason.

@@ -3,7 +3,7 @@
 mod baseline;
 mod cells;
 mod distributions;
-pub(super) mod notes;
+mod notes;
 mod outages;
 mod over_time;
 pub(super) mod overview;
@@ -98,6 +98,11 @@ pub fn custom_figure(
     };
     let settings = Settings::new(sweep, request);
     build_drawing(&settings.numbers, Some(&settings), options, true)
+}
+
+/// Builds a custom figure of a sweep, whose warnings are among its notes.
+pub(super) fn sweep_drawing(settings: &Settings, options: &FigureOptions) -> Result<Drawing, LookupError> {
+    Ok(build_drawing(&settings.numbers, Some(settings), options, true)?.0)
 }
 
 /// Plots one metric of a sweep as a plain chart.

@@ -9,7 +9,7 @@ use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Sta
 use crate::scenario::show::custom_figure::PlottedQuantity;
 
 /// Returns the notes on a metric, given its cell for each labelled point.
-pub(in crate::figures) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)]) -> Vec<String> {
+pub(super) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)]) -> Vec<String> {
     let name = quantity.metric().map_or(quantity.column.clone(), ToString::to_string);
     let has_failures =
         quantity.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::includes_failures);

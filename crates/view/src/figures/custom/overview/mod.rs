@@ -24,7 +24,7 @@ use grid::PanelGrid;
 pub const NAME: &str = "overview";
 
 /// Returns the axis to plot against: the ordered one with the most values, or else the one with the most values.
-fn swept_axis<'a>(settings: &'a Settings) -> Option<&'a String> {
+pub(in crate::figures) fn swept_axis<'a>(settings: &'a Settings) -> Option<&'a String> {
     let rank = |axis: &&String| (is_ordered(settings, axis), settings.values(axis).len());
     settings.axes.iter().rev().max_by_key(rank)
 }

@@ -29,7 +29,7 @@ const X_TICKS_HEIGHT: f64 = 20.0;
 /// Panels that belong together, each with its heading.
 struct Row<'a> {
     title: &'a str,
-    panels: Vec<(&'a str, &'a Facet)>,
+    panels: Vec<(String, &'a Facet)>,
 }
 
 struct Layout<'a> {
@@ -70,7 +70,7 @@ pub(super) fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64,
 fn given_rows(figure: &Facets) -> Vec<Row<'_>> {
     let mut rows = Vec::new();
     for row in &figure.rows {
-        let panels = row.panels.iter().map(|panel| (&figure.y[panel.y_axis_index].label[..], panel));
+        let panels = row.panels.iter().map(|panel| (figure.y[panel.y_axis_index].label.clone(), panel));
         rows.push(Row { title: &row.title, panels: panels.collect() });
     }
     rows
@@ -87,11 +87,24 @@ fn transposed_rows(figure: &Facets) -> Option<Vec<Row<'_>>> {
 
     let others = given.split_off(count);
     let mut rows = Vec::new();
-    for (index, (label, _)) in given[0].panels.iter().enumerate() {
-        rows.push(Row { title: label, panels: given.iter().map(|row| (row.title, row.panels[index].1)).collect() });
+    for (index, (_, first)) in given[0].panels.iter().enumerate() {
+        let panels = given.iter().map(|row| (row.title.into(), row.panels[index].1));
+        rows.push(Row { title: &figure.y[first.y_axis_index].label, panels: panels.collect() });
     }
     rows.extend(others);
     Some(rows)
+}
+
+/// Puts all panels in one row, and moves the title of each given row into the headings.
+fn merged_row(figure: &Facets) -> Row<'_> {
+    let mut panels = Vec::new();
+    for row in given_rows(figure) {
+        for (label, panel) in row.panels {
+            let heading = if row.title.is_empty() { label } else { format!("{}: {label}", row.title) };
+            panels.push((heading, panel));
+        }
+    }
+    Row { title: "", panels }
 }
 
 /// Returns the fewest panels side by side with which no row wraps more often than it must.
@@ -121,6 +134,12 @@ impl<'a> Layout<'a> {
             && band_count(&transposed, max_columns) <= band_count(&rows, max_columns)
         {
             rows = transposed;
+        }
+        // Rows of unequal length leave gaps.
+        let merged = vec![merged_row(figure)];
+        let is_ragged = rows.iter().any(|row| row.panels.len() != rows[0].panels.len());
+        if is_ragged && band_count(&merged, max_columns) < band_count(&rows, max_columns) {
+            rows = merged;
         }
 
         let columns = column_count(&rows, max_columns);
@@ -170,7 +189,7 @@ impl<'a> Layout<'a> {
     }
 
     /// Draws panels side by side below their headings, and returns the bottom edge of their ticks.
-    fn draw_panels(&self, panels: &[(&str, &Facet)], top: f64, canvas: &mut dyn Canvas) -> f64 {
+    fn draw_panels(&self, panels: &[(String, &Facet)], top: f64, canvas: &mut dyn Canvas) -> f64 {
         let column_width = self.pitch - PANEL_GAP;
         let headings: Vec<_> = panels.iter().map(|(heading, _)| wrapped(heading, SMALL, column_width)).collect();
         let heading_lines = headings.iter().map(Vec::len).max().unwrap_or(0);

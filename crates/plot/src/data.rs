@@ -16,6 +16,8 @@ pub struct DataRecord {
     pub setting: Option<u64>,
     pub x: Coordinate,
     pub y: Coordinate,
+    /// The failure rate that must accompany a latency.
+    pub marked_failure_rate: Option<f64>,
 }
 
 /// The value of a point, bar or cell on one axis.
@@ -69,14 +71,15 @@ impl Drawing {
     /// Returns the drawing's points, bars and cells, panel by panel.
     pub fn data(&self) -> Vec<DataRecord> {
         let mut records = Vec::new();
-        let mut add = |panel: &str, series: &str, setting, (x, y)| {
-            records.push(DataRecord { panel: panel.into(), series: series.into(), setting, x, y });
+        let mut add = |panel: &str, series: &str, setting, (x, y), marked_failure_rate| {
+            records.push(DataRecord { panel: panel.into(), series: series.into(), setting, x, y, marked_failure_rate });
         };
         match self {
             Drawing::Chart(figure) => {
                 for (panel, series) in pairs(&figure.panels, |panel| &panel.series).filter(|pair| !is_guide(pair.1)) {
                     for point in series.points.iter().filter(|point| !point.y.is_nan()) {
-                        add(&panel.title, &series.name, point.setting, coordinates(point, &figure.x, &panel.y));
+                        let position = coordinates(point, &figure.x, &panel.y);
+                        add(&panel.title, &series.name, point.setting, position, point.marked_failure_rate);
                     }
                 }
             }
@@ -88,7 +91,8 @@ impl Drawing {
                         let (x, mut y) =
                             coordinates(&dot.point, &figure.x[panel.x_axis_index], &figure.y[panel.y_axis_index]);
                         y.is_out_of_range &= dot.zero_band.is_none();
-                        add(&join_labels(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
+                        let title = join_labels(&row.title, &panel.title);
+                        add(&title, &line.name, dot.point.setting, (x, y), dot.point.marked_failure_rate);
                     }
                 }
             }
@@ -100,7 +104,8 @@ impl Drawing {
                             let x = Coordinate::named(&grid.columns.key, Some(column));
                             // Cells display percentages, but hold fractions.
                             let y = Coordinate::of_cell(section.title.trim_end_matches(" (%)"), cell);
-                            add(&grid.title, &format!("{}={row}", grid.rows.key), Some(cell.setting), (x, y));
+                            let series = format!("{}={row}", grid.rows.key);
+                            add(&grid.title, &series, Some(cell.setting), (x, y), cell.marked_failure_rate);
                         }
                     }
                 }
@@ -112,7 +117,7 @@ impl Drawing {
                         let y = Coordinate::named(&card.label_headings.join("/"), Some(&row.labels.join("/")));
                         let mut x = Coordinate::number(&label, cell.value, cell.interval);
                         x.is_approximate = cell.is_approximate;
-                        add(&column.title, "", row.setting, (x, y));
+                        add(&column.title, "", row.setting, (x, y), cell.marked_failure_rate);
                     }
                 }
             }
@@ -121,7 +126,7 @@ impl Drawing {
                     for (column, cell) in table.columns.iter().zip(&row.cells) {
                         let x = Coordinate::named(&table.label_headings.join(", "), Some(&row.labels.join(", ")));
                         let y = Coordinate::of_cell(&column.heading, cell);
-                        add("", &column.heading, Some(cell.setting), (x, y));
+                        add("", &column.heading, Some(cell.setting), (x, y), cell.marked_failure_rate);
                     }
                 }
             }
@@ -130,7 +135,8 @@ impl Drawing {
                     for (row, bar) in figure.rows.iter().zip(&panel.bars) {
                         for (layer, value) in figure.layers.iter().zip(&bar.values) {
                             let x = Coordinate::number(&figure.x_label, Some(*value), None);
-                            add(&panel.title, &layer.name, row.setting, (x, Coordinate::named("", Some(&row.label))));
+                            let y = Coordinate::named("", Some(&row.label));
+                            add(&panel.title, &layer.name, row.setting, (x, y), None);
                         }
                     }
                 }
@@ -141,7 +147,8 @@ impl Drawing {
                         let values = [Some(slice.fractions[0]), Some(slice.fractions[1]), slice.latency];
                         for (name, value) in figure.legend[2..].iter().zip(values) {
                             let x = Coordinate::number(&group.x_label, Some(slice.from), Some((slice.from, slice.to)));
-                            add(&strip.label, name, Some(strip.setting), (x, Coordinate::number(name, value, None)));
+                            let y = Coordinate::number(name, value, None);
+                            add(&strip.label, name, Some(strip.setting), (x, y), None);
                         }
                     }
                 }

@@ -110,6 +110,8 @@ pub struct Point {
     pub is_x_approximate: bool,
     /// Whether `y_interval` is approximate.
     pub is_y_approximate: bool,
+    /// The failure rate that must accompany a latency. Exported with the data; the figure shows it in its own way.
+    pub marked_failure_rate: Option<f64>,
     pub label: Option<String>,
     /// The setting of a sweep that the point shows. On a page, a click selects that setting.
     pub setting: Option<u64>,

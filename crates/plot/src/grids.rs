@@ -74,6 +74,8 @@ pub struct Cell {
     pub value: Option<f64>,
     pub interval: Option<(f64, f64)>,
     pub is_approximate: bool,
+    /// The failure rate that must accompany a latency, for the exported data.
+    pub marked_failure_rate: Option<f64>,
     pub text: String,
     /// The formatted interval, shown on a second line. If it is empty, a grid shows the interval as an error bar.
     pub detail: String,

@@ -57,6 +57,8 @@ pub struct Cell {
     pub value: Option<f64>,
     pub interval: Option<(f64, f64)>,
     pub is_approximate: bool,
+    /// The failure rate that must accompany a latency, for the exported data.
+    pub marked_failure_rate: Option<f64>,
     pub text: String,
     /// A second, paler line.
     pub note: String,

@@ -39,6 +39,12 @@ pub(super) fn cells_agree(cells: &[Cell]) -> bool {
     cells.iter().all(|cell| reason(cell) == reason(&cells[0]))
 }
 
+/// Gives a cell of the outcome table the interval of the `stored` samples, if it has none and the two agree.
+pub(super) fn with_stored_interval(cell: Cell, stored: &Cell) -> Cell {
+    let is_same = stored.statistic == cell.statistic && cells_agree(&[cell, *stored]);
+    if is_same && cell.interval.is_none() { cell.with_interval_of(stored) } else { cell }
+}
+
 /// Returns the index of `zero` in [`ZERO_LABELS`].
 pub(super) fn zero_label_index(zero: ZeroMeaning) -> usize {
     if zero == ZeroMeaning::Guaranteed { GUARANTEED } else { UNSEEN }

@@ -2,7 +2,7 @@
 
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, pluralize, precise_percent, round_significant, with_commas};
+use crate::measure::humanize::{compact_number, pluralize, round_significant, with_commas};
 use crate::measure::metrics::LossCause;
 use crate::results::summary::SettingSummary;
 

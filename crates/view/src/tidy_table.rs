@@ -1,7 +1,7 @@
 //! The terminal's table as data: one row per setting, phase, clients and measure.
 
 use crate::campaign::harms::HarmKind;
-use crate::cell::cells_agree;
+use crate::cell::with_stored_interval;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::number::plain;
@@ -157,8 +157,7 @@ impl Row<'_> {
         if self.cell.value == Err(MissingReason::NoData) && stored.statistic == self.cell.statistic {
             return stored;
         }
-        let is_same = stored.statistic == self.cell.statistic && cells_agree(&[self.cell, stored]);
-        if is_same && self.cell.interval.is_none() { self.cell.with_interval_of(&stored) } else { self.cell }
+        with_stored_interval(self.cell, &stored)
     }
 
     fn cells(&self, numbers: &MetricReader) -> [String; 9] {

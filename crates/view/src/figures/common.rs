@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use super::settings::{Setting, Settings};
 use crate::measure::Metric;
-use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
-use crate::percentile::{Percentile, WITH_FAILURES};
+use crate::percentile::Percentile;
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::lookup::ValueWithInterval;
 use crate::results::lookup::{Cell, MissingReason};
@@ -96,33 +95,6 @@ pub(super) fn tail_percentile<'a>(
             .filter(|(count, _)| *count > 0)
             .map(|(_, percentile)| percentile)
     })
-}
-
-/// Returns the column name of the [`tail_percentile`] that counts failed operations too. Under overload, the successful
-/// operations alone would look fast.
-pub(crate) fn tail_latency_column(settings: &Settings, op: &str, window: &str) -> Option<String> {
-    tail_percentile(settings, op, window, true).map(Percentile::column_name)
-}
-
-/// Returns a note listing the settings in which so many operations failed that the percentile in `column` has no value
-/// to plot. For example, P99 has none if more than 1 % fail.
-pub(crate) fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
-    let failing = settings.list.iter().filter_map(|setting| {
-        Some(format!(
-            "{} ({})",
-            settings.label(setting),
-            precise_percent(setting.column_cell(column, window).dominant_failure_rate()?)
-        ))
-    });
-    let failing: Vec<String> = failing.collect();
-    if failing.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "Not drawn, because too many operations failed for the {} to be defined: {}.",
-        metric_phrase(column).replace(&format!(" {WITH_FAILURES}"), ""),
-        format_list(&failing)
-    ))
 }
 
 /// Creates an axis without fixed limits, which spans the plotted values.

@@ -1,38 +1,32 @@
-//! Builds the columns of a scorecard: read latency, write latency, staleness, failures, and any other metric that has a
-//! bound or appears in the terminal output.
+//! Builds the columns of a scorecard from those of the sweep's tables, and from its bounds.
 
-use super::availability::success_during_single_fault;
 use super::common::{describe_window, metric_phrase, unfinished_estimate, uppercase_first};
 use super::harms::{bar, format_rate};
-use super::latency_criteria::LatencyColumns;
-use super::settings::{Setting, Settings, window_query};
+use super::settings::{Setting, Settings};
+use super::table_cells::{Latency, failure_mark, table_rows};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::harms::HarmKind;
-use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, zero_label_index};
-use crate::results::lookup::{Cell, MissingReason, Statistic, ZeroMeaning};
-
+use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
 use crate::measure::Metric;
 use crate::measure::humanize::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
-use crate::measure::metrics::{MetricOp, OpClass, Unit};
-use crate::metric_columns::has_custom_table;
+use crate::measure::metrics::{OpClass, Stat, Unit};
+use crate::metric_columns::second_table;
+use crate::outcome_tables::by_setting::row_outcomes;
+use crate::outcome_tables::measure::{Measure, all_measures};
 use crate::percentile::Percentile;
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
-use crate::results::outcomes::{self, ALL_CLIENTS, GETS, Outcome, PUTS, Window};
+use crate::results::lookup::{Cell, ZeroMeaning};
+use crate::results::outcomes::sample_size::{PercentileBasis, common_percentile, needs_maximum};
+use crate::results::outcomes::{ALL_CLIENTS, GETS, PERCENTILES, PUTS, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn, ColumnScope};
 use crate::results::tables::POOLED_PREFIX;
 use crate::scope_labels::{describe_filters, describe_scope};
 
-/// The maximum number of columns that stay legible in one column of a paper.
-const NARROW_COLUMNS_MAX: usize = 4;
-
-/// A latency or throughput during faults gets a column if it is at least this multiple of the same one before them, or
-/// the reverse.
-pub(super) const FAULT_RATIO: f64 = 1.25;
-
-/// Failures after a fault get a column from this rate. Fewer are usual while the clients find the recovered nodes.
-const LASTING_FAILURE_RATE: f64 = 0.01;
-
-const THROUGHPUT: Metric = Metric::Throughput(MetricOp::Ops);
+/// A fault changes a latency or throughput if it multiplies or divides it by more than this.
+const FAULT_RATIO: f64 = 1.25;
+/// A phase gets a column for a harm from this rate. Lower ones are usual while clients find the failed or recovered
+/// nodes.
+const PHASE_HARM_RATE: f64 = 0.01;
 
 /// A quantity by which settings are compared, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -82,25 +76,14 @@ impl Category {
     }
 }
 
-/// The origin of a column's values.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
-    Medians,
-    Pooled,
-    Harm(HarmKind),
-    /// A mechanism's metric, or one that the user requested.
-    Extra,
-    /// The index of a bound in the sweep's recommendation.
-    Bound(usize),
-}
-
 /// A scorecard column with its cells.
+#[derive(Default)]
 pub(super) struct Criterion {
     pub column: Column,
     /// One cell per displayed setting.
     pub cells: Vec<Bar>,
-    pub source: Source,
-    pub is_latency: bool,
+    /// The index of the column's bound in the sweep's recommendation.
+    pub bound: Option<usize>,
     /// Whether a higher value is better, as for throughput.
     pub is_more_better: bool,
     pub is_about_recovery: bool,
@@ -109,16 +92,17 @@ pub(super) struct Criterion {
 }
 
 impl Criterion {
-    pub(super) fn new(column: Column, cells: Vec<Bar>, source: Source) -> Criterion {
-        Criterion {
-            column,
-            cells,
-            source,
-            is_latency: false,
-            is_more_better: false,
-            is_about_recovery: false,
-            violation_label: String::new(),
-        }
+    fn new(title: String, details: Vec<String>, cells: Vec<Bar>) -> Criterion {
+        let bar_max = bar_scale_max(&cells, None);
+        Criterion { column: Column { title, details, bounds: Vec::new(), bar_max }, cells, ..Criterion::default() }
+    }
+
+    /// Returns whether `other` has the same values, within 5 %.
+    fn repeats(&self, other: &Criterion) -> bool {
+        self.cells.iter().zip(&other.cells).all(|(own, theirs)| match (own.value, theirs.value) {
+            (Some(own), Some(theirs)) => are_close(&[own, theirs]),
+            (own, theirs) => own == theirs,
+        })
     }
 
     /// Returns whether the cell in `row` is over 5 % better than that in `other`. A guaranteed zero is better than one
@@ -137,236 +121,261 @@ impl Criterion {
 /// Builds the columns for the `visible` settings. An upper bound on lost writes or on an uncategorized metric is
 /// omitted as uninformative if its value is zero in all of them.
 pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
-    let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
-    if bounds.is_empty() {
-        return criteria_without_bounds(settings, visible);
-    }
-
-    // The user's bounds say which metrics matter. So apart from the standard categories and the bounds, only the
-    // metrics of recovery from faults get columns.
+    let builder = Builder { settings, visible, bounds: settings.answer.map_or(&[], |answer| &answer.bounds) };
     let mut criteria = Vec::new();
     for category in CATEGORIES {
-        let mut columns = bound_criteria(visible, bounds, Some(category));
-        match category {
-            Category::Latency(class) => {
-                LatencyColumns { settings, visible, class, title: category.title() }.add_to_bounds(&mut columns, bounds)
-            }
-            Category::Harm(kind) if columns.is_empty() => columns = harm_criteria(settings, visible, kind),
-            Category::Harm(_) => {}
-        }
-        criteria.extend(columns);
-    }
-    criteria.extend(bound_criteria(visible, bounds, None));
-    if bounds.iter().all(|bound| bound.metric != Some(THROUGHPUT.column())) {
-        criteria.extend(throughput_criteria(settings, visible));
-    }
-    if !settings.only_quorums_vary {
-        let bounded: Vec<_> = bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?)).collect();
-        for column in settings.files.values.mechanisms.iter().filter(|column| column.is_about_recovery()) {
-            if bounded.iter().all(|metric| metric.to_string() != column.of) {
-                criteria.extend(extra_criterion(settings, visible, column));
-            }
-        }
-    }
-    criteria
-}
-
-fn criteria_without_bounds(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
-    let mut criteria = Vec::new();
-    for category in CATEGORIES {
-        match category {
-            Category::Latency(class) => {
-                criteria.extend(LatencyColumns { settings, visible, class, title: category.title() }.without_bounds())
-            }
-            Category::Harm(kind) => {
-                criteria.extend(harm_criteria(settings, visible, kind));
-                criteria.extend(largest_difference_criterion(settings, visible, kind));
-            }
-        }
-    }
-
-    let mut extra_stored = extra_columns(settings);
-    let throughput = throughput_criteria(settings, visible);
-    if !throughput.is_empty() {
-        criteria.extend(throughput);
-        extra_stored.retain(|column| column.query() != Some(window_query(THROUGHPUT, "all")));
-    }
-    // R, W and N do not configure repair. If only they vary, drop the recovery columns that the user did not request,
-    // so that the figure fits in one column of a paper.
-    if settings.only_quorums_vary && criteria.len() >= NARROW_COLUMNS_MAX {
-        extra_stored.retain(|column| column.asked || !column.is_about_recovery());
-    }
-    criteria.extend(extra_stored.into_iter().filter_map(|column| extra_criterion(settings, visible, column)));
-    criteria
-}
-
-fn harm_criteria(settings: &Settings, visible: &[&Setting], kind: HarmKind) -> Vec<Criterion> {
-    if kind == HarmKind::FailedOperations {
-        return failure_criteria(settings, visible);
-    }
-    Vec::from_iter(harm_criterion(visible, kind, settings.harm_window()))
-}
-
-/// Returns the outcome for all clients during a setting's fault, or `None` if the sweep has several faults.
-fn single_fault_outcome<'a>(settings: &Settings<'a>, setting: &Setting) -> Option<&'a Outcome> {
-    if !settings.numbers.has_single_fault() {
-        return None;
-    }
-    outcomes::find(&settings.files.values.outcomes, setting.number, Window::During, ALL_CLIENTS)
-}
-
-/// Builds up to three columns of failure rates: for whole runs, for the sweep's only fault, and for the time after it. A
-/// column is omitted if it would add nothing.
-fn failure_criteria(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
-    const KIND: HarmKind = HarmKind::FailedOperations;
-    let mut cells = Vec::new();
-    let mut needs_whole_runs = false;
-    for setting in visible {
-        if let Some(during) = single_fault_outcome(settings, setting) {
-            needs_whole_runs |= setting.harm(KIND).is_some_and(|whole_run| whole_run.total > during.failed);
-            let interval = success_during_single_fault(setting).and_then(|success| success.complement().interval);
-            let cell = setting.stored.annotate_harm_zero(KIND, Cell { interval, ..during.harm(KIND) });
-            cells.push(bar(&cell, &format_rate));
-        } else {
-            needs_whole_runs = true;
-            cells.push(empty_cell());
-        }
-    }
-
-    let fails_during_fault = cells.iter().any(|cell| cell.value > Some(0.0));
-    let mut criteria = Vec::new();
-    if needs_whole_runs || !fails_during_fault {
-        criteria.extend(harm_criterion(visible, KIND, settings.harm_window()));
-    }
-    if fails_during_fault {
-        let column = Column {
-            title: Category::Harm(KIND).title(),
-            details: vec![describe_window("during")],
-            bounds: Vec::new(),
-            bar_max: bar_scale_max(&cells, None, Unit::Fraction),
+        let bounded = builder.bound_criteria(Some(category));
+        let mut from_table = match category {
+            Category::Latency(class) => builder.latency_criteria(class, !bounded.is_empty()),
+            Category::Harm(kind) if bounded.is_empty() => builder.harm_criteria(kind),
+            Category::Harm(_) => Vec::new(),
         };
-        criteria.push(Criterion::new(column, cells, Source::Pooled));
+        from_table.retain(|criterion| !bounded.iter().any(|other| criterion.repeats(other)));
+        criteria.extend(bounded);
+        criteria.extend(from_table);
     }
-    criteria.extend(lasting_failures_criterion(settings, visible));
+    criteria.extend(builder.bound_criteria(None));
+    if !builder.has_bound_on(&Measure::Throughput.metric()) {
+        criteria.extend(builder.throughput_criteria());
+    }
+    criteria.extend(builder.second_table_criteria());
     criteria
 }
 
-/// Builds the column for failures after the sweep's only fault, if some setting still has many more than before it.
-fn lasting_failures_criterion(settings: &Settings, visible: &[&Setting]) -> Option<Criterion> {
-    const KIND: HarmKind = HarmKind::FailedOperations;
-    let mut cells = Vec::new();
-    let mut is_lasting = false;
-    for setting in visible {
-        let [before, after] = [Window::Before, Window::After]
-            .map(|window| outcome_cell(settings, setting, window, &|outcome| outcome.harm(KIND)));
-        let threshold = LASTING_FAILURE_RATE.max(2.0 * before.value.unwrap_or(0.0));
-        is_lasting |= after.value.is_ok_and(|rate| rate >= threshold);
-        cells.push(bar(&setting.stored.annotate_harm_zero(KIND, after), &format_rate));
-    }
-    if !is_lasting || !settings.numbers.has_single_fault() || settings.files.window.is_some() {
-        return None;
-    }
-
-    let column = Column {
-        title: Category::Harm(KIND).title(),
-        details: vec![describe_window("after")],
-        bounds: Vec::new(),
-        bar_max: bar_scale_max(&cells, None, Unit::Fraction),
-    };
-    Some(Criterion::new(column, cells, Source::Pooled))
+struct Builder<'a> {
+    settings: &'a Settings<'a>,
+    visible: &'a [&'a Setting<'a>],
+    bounds: &'a [Bound],
 }
 
-/// Builds a harm's column for the window or clients in which the settings differ most.
-fn largest_difference_criterion(settings: &Settings, visible: &[&Setting], kind: HarmKind) -> Option<Criterion> {
-    let sweep = &settings.files.values;
-    let stored = sweep.columns.iter().find(|column| column.apart.is_some() && column.of == kind.key())?;
-    let scope = stored.apart.as_ref()?;
-    // The default columns already cover a single fault's failures, including requests in flight when it began.
-    let is_outage = kind == HarmKind::FailedOperations && scope.clients.is_none();
-    if is_outage && visible.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
-        return None;
-    }
-    let cells: Vec<_> = visible.iter().map(|setting| bar(&sweep.cell(stored, setting.number), &format_rate)).collect();
-    let column = Column {
-        title: Category::Harm(kind).title(),
-        details: vec![scope_label(settings, scope)],
-        bounds: Vec::new(),
-        bar_max: bar_scale_max(&cells, None, Unit::Fraction),
-    };
-    Some(Criterion::new(column, cells, Source::Pooled))
-}
-
-/// Names the window and clients of a column.
-pub(super) fn scope_label(settings: &Settings, scope: &ColumnScope) -> String {
-    let label = describe_scope(scope, "\"").join(" ");
-    // Beside columns for a fault, one without a window would seem to cover that fault too.
-    if scope.step.is_none() && scope.window == "all" && outcomes::windows(&settings.files.values.outcomes).len() > 1 {
-        return format!("{label} {}", describe_window("all")).trim().into();
-    }
-    label
-}
-
-fn outcome_cell(settings: &Settings, setting: &Setting, window: Window, read: &dyn Fn(&Outcome) -> Cell) -> Cell {
-    let outcome = outcomes::find(&settings.files.values.outcomes, setting.number, window, ALL_CLIENTS);
-    outcome.map_or(Cell::missing(MissingReason::NoData, Statistic::Pooled), read)
-}
-
-/// Builds the columns for the throughput of closed-loop clients: in whole runs, and during faults if they change it.
-fn throughput_criteria(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
-    let throughput = |setting, window| outcome_cell(settings, setting, window, &Outcome::throughput);
-    let mut windows = vec![Window::Whole];
-    for setting in visible {
-        if let [Ok(before), Ok(during)] =
-            [Window::Before, Window::During].map(|window| throughput(setting, window).value)
-            && before.max(during) > FAULT_RATIO * before.min(during)
-        {
-            windows.push(Window::During);
-            break;
-        }
+impl Builder<'_> {
+    fn has_bound_on(&self, metric: &Metric) -> bool {
+        self.bounds.iter().any(|bound| bound.metric == Some(metric.column()))
     }
 
-    let mut criteria = Vec::new();
-    for window in windows {
-        let cells: Vec<_> =
-            visible.iter().map(|setting| metric_bar(&throughput(setting, window), Unit::PerSecond)).collect();
-        let bar_max = bar_scale_max(&cells, None, Unit::PerSecond);
-        if bar_max.is_some() && settings.files.window.is_none() {
-            let details = vec![describe_window(window.key())];
-            let column = Column { title: "Throughput".into(), details, bounds: Vec::new(), bar_max };
-            criteria.push(Criterion { is_more_better: true, ..Criterion::new(column, cells, Source::Extra) });
-        }
-    }
-    criteria
-}
-
-/// Builds the columns for the bounds in `category`, or for uncategorized bounds if it is `None`.
-fn bound_criteria(visible: &[&Setting], bounds: &[Bound], category: Option<Category>) -> Vec<Criterion> {
-    let mut criteria = Vec::new();
-    for (index, bound) in bounds.iter().enumerate() {
-        if bound.metric.as_deref().and_then(Category::from_column) == category {
-            criteria.extend(bound_criterion(visible, index, bound, category));
-        }
-    }
-    criteria
-}
-
-/// Returns the terminal output's columns other than client outcomes: requested metrics and mechanism metrics.
-fn extra_columns<'a>(settings: &Settings<'a>) -> Vec<&'a StoredColumn> {
-    let sweep = &settings.files.values;
-    let mut columns: Vec<_> = sweep.columns.iter().filter(|column| column.asked && !column.is_hidden).collect();
-    if !has_custom_table(sweep) {
-        // Without mechanisms, the other metrics may be all that differs.
-        let has_varying = sweep.mechanisms.is_empty() && !settings.only_quorums_vary;
-        for column in if has_varying { &sweep.varying } else { &sweep.mechanisms } {
-            if columns.iter().all(|known| known.query() != column.query()) {
-                columns.push(column);
+    /// Builds the columns for the bounds in `category`, or for uncategorized bounds if it is `None`.
+    fn bound_criteria(&self, category: Option<Category>) -> Vec<Criterion> {
+        let mut criteria = Vec::new();
+        for (index, bound) in self.bounds.iter().enumerate() {
+            if bound.metric.as_deref().and_then(Category::from_column) == category {
+                criteria.extend(bound_criterion(self.visible, index, bound, category));
             }
         }
+        criteria
     }
-    columns.retain(|column| {
-        Category::from_column(&column.of).is_none() && Percentile::from_table_column(column).is_none()
-    });
-    columns
+
+    /// Returns whether the faults change a measure in this phase, in any setting.
+    fn is_changed(&self, measure: Measure, phase: Window) -> bool {
+        self.settings.files.window.is_none()
+            && self.visible.iter().any(|setting| differs_from_before(setting, measure, phase))
+    }
+
+    /// Returns the stored column for the window and clients in which the settings differ most. Bounds replace it, since
+    /// they say what matters.
+    fn largest_difference(&self, category: Category) -> Option<&StoredColumn> {
+        let has_category = |column: &&StoredColumn| match category {
+            Category::Latency(_) => Category::from_column(&column.of.replace("_ok", "")) == Some(category),
+            Category::Harm(kind) => column.of == kind.key(),
+        };
+        let mut columns = self.settings.files.values.columns.iter().filter(|column| column.apart.is_some());
+        columns.find(has_category).filter(|_| self.bounds.is_empty())
+    }
+
+    /// Selects one percentile for all columns of these operations. It is the first that the faults change, and otherwise
+    /// that of a bound or of the largest difference.
+    fn select_latency(&self, class: OpClass) -> Option<Latency> {
+        let window = self.settings.latency_window();
+        let rows = table_rows(self.visible, window);
+        let mut latency = Latency::select(self.settings, class, PercentileBasis::Successes, &rows, window)?;
+        if latency.stored.is_some() || self.settings.request.percentile.is_some() {
+            return Some(latency);
+        }
+
+        let bounded = self.bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?));
+        let largest = self.largest_difference(Category::Latency(class)).and_then(StoredColumn::query);
+        let preferred = bounded.chain(largest.map(|query| query.metric)).find_map(|metric| {
+            let mut stats = PERCENTILES.into_iter().chain([Stat::P90]);
+            stats.find(|&stat| [class.latency_metric(stat), Measure::Latency(class, stat).metric()].contains(&metric))
+        });
+
+        let during = table_rows(self.visible, Window::During.key());
+        let samples = common_percentile(&during, class).map_or(0, |stat| class.latency_metric(stat).samples_needed());
+        let mut stats = Vec::from_iter(preferred.into_iter().chain([Stat::P99, Stat::P999, Stat::P50]));
+        stats.retain(|stat| class.latency_metric(*stat).samples_needed() <= samples);
+        if during.iter().any(|row| needs_maximum(&self.settings.files.values.outcomes, row, class)) {
+            stats.push(Stat::Max);
+        }
+        let changed = stats.into_iter().find(|stat| self.is_changed(Measure::Latency(class, *stat), Window::During));
+        latency.stat = changed.or(preferred).unwrap_or(latency.stat);
+        Some(latency)
+    }
+
+    /// Builds the columns for the usual latency, the latency during faults if they change it, and the latency where the
+    /// settings differ most. A bound replaces the first if it would be alone.
+    fn latency_criteria(&self, class: OpClass, has_bound: bool) -> Vec<Criterion> {
+        let Some(latency) = self.select_latency(class) else { return Vec::new() };
+        let category = Category::Latency(class);
+        let mut scopes = vec![window_scope(self.settings.latency_window())];
+        if self.is_changed(Measure::Latency(class, latency.stat), Window::During) {
+            scopes.push(window_scope(Window::During.key()));
+        } else if has_bound {
+            return Vec::new();
+        }
+        if let Some(largest) = self.largest_difference(category).and_then(|column| column.apart.clone())
+            && latency.stored.is_none()
+            && (largest.clients.is_some() || scopes.iter().all(|scope| scope.window != largest.window))
+        {
+            scopes.push(largest);
+        }
+
+        let mut criteria = Vec::new();
+        for scope in &scopes {
+            let clients = scope.clients.as_deref().unwrap_or(ALL_CLIENTS);
+            let cells = self.visible.iter().map(|setting| latency.cell(setting, &scope.window, clients));
+            let bars = cells.map(|cell| with_mark(bar(&cell, &|ms| with_unit(ms, Unit::Ms)), failure_mark(&cell)));
+            let detail = format!("{} {}", latency.name(), scope_label(scope));
+            criteria.push(Criterion::new(category.title(), vec![detail], bars.collect()));
+        }
+
+        // On scales of their own, a slower phase could have the shorter bars.
+        let longest = criteria.iter().filter_map(|criterion| criterion.column.bar_max).reduce(f64::max);
+        for criterion in &mut criteria {
+            criterion.column.bar_max = longest;
+        }
+        criteria
+    }
+
+    /// Builds a harm's columns: for whole runs, for the phases in which it rises, and where the settings differ most.
+    /// Lost writes get a column only if there are any.
+    fn harm_criteria(&self, kind: HarmKind) -> Vec<Criterion> {
+        let totals: Vec<_> = self.visible.iter().filter_map(|setting| Some(setting.harm(kind)?.total)).collect();
+        let total: u64 = totals.iter().sum();
+        if totals.is_empty() || total == 0 && kind == HarmKind::LostWrites {
+            return Vec::new();
+        }
+
+        let is_stale = kind == HarmKind::StaleReads;
+        let measure = if is_stale { Measure::Stale } else { Measure::FailedOperations };
+        let mut scopes = Vec::new();
+        let mut total_in_phases = 0;
+        for phase in [Window::During, Window::After] {
+            if kind != HarmKind::LostWrites && self.is_changed(measure, phase) {
+                scopes.push(window_scope(phase.key()));
+                for row in table_rows(self.visible, phase.key()) {
+                    total_in_phases += if is_stale { row.stale } else { row.failed };
+                }
+            }
+        }
+        if let Some(largest) = self.largest_difference(Category::Harm(kind)).and_then(|column| column.apart.clone())
+            && (largest.clients.is_some() || scopes.is_empty())
+        {
+            scopes.push(largest);
+        }
+
+        let title = Category::Harm(kind).title();
+        let mut criteria = Vec::new();
+        // If those phases have every occurrence, the whole run would only dilute their rates.
+        if total == 0 || total > total_in_phases {
+            let bars = self.visible.iter().map(|setting| harm_bar(kind, setting).unwrap_or_else(empty_cell));
+            let detail = describe_window(self.settings.harm_window());
+            criteria.push(Criterion::new(title.clone(), vec![detail], bars.collect()));
+        }
+        for scope in &scopes {
+            let clients = scope.clients.as_deref().unwrap_or(ALL_CLIENTS);
+            let cells = self.visible.iter().map(|setting| setting.harm_rate(kind, &scope.window, clients));
+            let bars = cells.map(|cell| cell.map_or_else(empty_cell, |cell| bar(&cell, &format_rate)));
+            criteria.push(Criterion::new(title.clone(), vec![scope_label(scope)], bars.collect()));
+        }
+        criteria
+    }
+
+    /// Builds the columns for the throughput of closed-loop clients: in whole runs, and during faults if they change it.
+    fn throughput_criteria(&self) -> Vec<Criterion> {
+        let is_closed_loop = table_rows(self.visible, "all").iter().any(|row| row.throughput_per_s.is_some());
+        if !is_closed_loop || self.settings.files.window.is_some() {
+            return Vec::new();
+        }
+        let mut windows = vec![Window::Whole.key()];
+        if self.is_changed(Measure::Throughput, Window::During) {
+            windows.push(Window::During.key());
+        }
+
+        let mut criteria = Vec::new();
+        for window in windows {
+            let cells = self.visible.iter().map(|setting| setting.table_cell(Measure::Throughput, window, ALL_CLIENTS));
+            let bars = cells.map(|cell| metric_bar(&cell, Unit::PerSecond)).collect();
+            let criterion = Criterion::new("Throughput".into(), vec![describe_window(window)], bars);
+            criteria.push(Criterion { is_more_better: true, ..criterion });
+        }
+        criteria
+    }
+
+    /// Builds the columns of the terminal's second table that no category or bound covers.
+    fn second_table_criteria(&self) -> Vec<Criterion> {
+        let sweep = &self.settings.files.values;
+        let rows = row_outcomes(sweep);
+        let measures = all_measures(&sweep.outcomes, &rows);
+        let displayed: Vec<_> = measures.iter().flat_map(|measure| measure.queries(&rows)).collect();
+
+        let mut criteria = Vec::new();
+        for column in second_table(sweep, &displayed) {
+            let Some(query) = column.query() else { continue };
+            let is_covered = displayed.contains(&query)
+                || self.has_bound_on(&query.metric)
+                || Category::from_column(&column.of).is_some()
+                || Percentile::from_table_column(column).is_some();
+            // R, W and N configure no mechanism, and bounds say what matters apart from the recovery.
+            let is_relevant =
+                !self.settings.only_quorums_vary && (self.bounds.is_empty() || column.is_about_recovery());
+            if !is_covered && (column.asked || is_relevant) && self.settings.files.window.is_none() {
+                criteria.extend(extra_criterion(self.settings, self.visible, column));
+            }
+        }
+        criteria
+    }
+}
+
+fn differs_from_before(setting: &Setting, measure: Measure, phase: Window) -> bool {
+    let value = |measure, window: Window| setting.table_value(measure, window.key(), ALL_CLIENTS)?.value.ok();
+    let Some(later) = value(measure, phase) else { return false };
+    match (measure, value(measure, Window::Before)) {
+        (Measure::Stale | Measure::FailedOperations | Measure::Failed(_), before) => {
+            later >= PHASE_HARM_RATE.max(2.0 * before.unwrap_or(0.0))
+        }
+        // Chance moves a maximum much further, and a shorter phase tends to have a lower one.
+        (Measure::Latency(_, Stat::Max), Some(before)) => later > 2.0 * before,
+        (_, Some(before)) => before.max(later) > FAULT_RATIO * before.min(later),
+        // The time before the fault may be too short for this percentile, which cannot exceed the maximum.
+        (Measure::Latency(class, _), None) => {
+            value(Measure::Latency(class, Stat::Max), Window::Before).is_some_and(|max| later > FAULT_RATIO * max)
+        }
+        (Measure::Count | Measure::Throughput, None) => false,
+    }
+}
+
+fn window_scope(window: &str) -> ColumnScope {
+    ColumnScope { window: window.into(), clients: None, step: None }
+}
+
+/// Names the window and clients of a column. Beside columns for a fault, one without a window would seem to cover that
+/// fault too.
+fn scope_label(scope: &ColumnScope) -> String {
+    let mut parts = describe_scope(scope, "\"");
+    if scope.step.is_none() && scope.window == "all" {
+        parts.push(describe_window("all"));
+    }
+    parts.join(" ")
+}
+
+/// Writes the failure rate below a latency that needs it.
+fn with_mark(mut bar: Bar, marked_failure_rate: Option<f64>) -> Bar {
+    if let Some(failed) = marked_failure_rate
+        && bar.value.is_some_and(f64::is_finite)
+    {
+        let separator = if bar.note.is_empty() { "" } else { "; " };
+        bar.note = format!("{}{separator}{}", bar.note, cell_text(&Cell::from_failure_rate(failed), &format_rate));
+    }
+    Bar { marked_failure_rate, ..bar }
 }
 
 fn extra_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredColumn) -> Option<Criterion> {
@@ -393,7 +402,7 @@ fn extra_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredCol
         cells.push(bar);
     }
     // The bar of an unfinished duration reaches its lower bound, so the scale must include that.
-    let bar_max = lower_bounds.into_iter().chain(bar_scale_max(&cells, None, unit)).reduce(f64::max);
+    let bar_max = lower_bounds.into_iter().chain(bar_scale_max(&cells, None)).reduce(f64::max);
 
     let label = query.metric.label();
     let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));
@@ -407,9 +416,11 @@ fn extra_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredCol
     details.retain(|line| !line.is_empty());
     let column = Column { title: uppercase_first(title), details, bounds: Vec::new(), bar_max };
     Some(Criterion {
+        column,
+        cells,
         is_more_better: query.metric.is_more_better(),
         is_about_recovery: stored.is_about_recovery(),
-        ..Criterion::new(column, cells, Source::Extra)
+        ..Criterion::default()
     })
 }
 
@@ -427,13 +438,16 @@ fn statistic_label(column: &str, suffix: &str) -> String {
 }
 
 /// Returns the value of a full-length bar. The scale extends to cover the confidence intervals, but only to about twice
-/// the largest value, so that the bars do not become too short. Bars far beyond a bound are clipped to keep the bound
-/// visible.
-pub(super) fn bar_scale_max(cells: &[Bar], bound: Option<f64>, unit: Unit) -> Option<f64> {
+/// the largest value, so that the bars do not become too short. Bars far beyond the `limit` of a time are clipped to keep
+/// it visible.
+pub(super) fn bar_scale_max(cells: &[Bar], limit: Option<(f64, Unit)>) -> Option<f64> {
     let values: Vec<f64> = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite()).collect();
-    let max = values.iter().copied().chain(bound).reduce(f64::max)?;
-    if let Some(bound) = bound.filter(|bound| unit == Unit::Ms && *bound > 0.0 && max > 8.0 * bound) {
-        return Some(3.0 * bound);
+    let max = values.iter().copied().chain(limit.map(|(limit, _)| limit)).reduce(f64::max)?;
+    if let Some((limit, Unit::Ms)) = limit
+        && limit > 0.0
+        && max > 8.0 * limit
+    {
+        return Some(3.0 * limit);
     }
     let highest_end = cells.iter().filter_map(|cell| cell.interval).map(|(_, high)| high).fold(max, f64::max);
     Some(1.05 * highest_end.min(2.0 * max))
@@ -441,19 +455,6 @@ pub(super) fn bar_scale_max(cells: &[Bar], bound: Option<f64>, unit: Unit) -> Op
 
 fn empty_cell() -> Bar {
     Bar { text: NO_DATA.into(), ..Bar::default() }
-}
-
-/// Builds the criterion for a harm. Lost writes get a column only if there are any.
-fn harm_criterion(visible: &[&Setting], kind: HarmKind, window: &str) -> Option<Criterion> {
-    visible
-        .iter()
-        .filter_map(|setting| setting.harm(kind))
-        .find(|harm| harm.total > 0 || kind != HarmKind::LostWrites)?;
-    let cells: Vec<Bar> = visible.iter().map(|setting| harm_bar(kind, setting).unwrap_or_else(empty_cell)).collect();
-    let title = Category::Harm(kind).title();
-    let details = vec![describe_window(window)];
-    let column = Column { title, details, bounds: Vec::new(), bar_max: bar_scale_max(&cells, None, Unit::Fraction) };
-    Some(Criterion::new(column, cells, Source::Harm(kind)))
 }
 
 fn harm_bar(kind: HarmKind, setting: &Setting) -> Option<Bar> {
@@ -520,10 +521,10 @@ impl BoundFormat {
         Bar {
             value: Some(value),
             interval: if self.limit.is_some() { interval.map(|(a, b)| (a.min(b), a.max(b))) } else { None },
-            is_approximate: false,
             text,
             note: if passes_on_average { format!("violated {runs}") } else { String::new() },
             verdict,
+            ..Bar::default()
         }
     }
 }
@@ -559,7 +560,7 @@ fn bound_criterion(
                 .unwrap_or(ZeroMeaning::NotObserved { runs: 0 });
             cell.text = ZERO_LABELS[zero_label_index(zero)].into();
         }
-        cells.push(cell);
+        cells.push(with_mark(cell, setting.bound_mark(bound)));
     }
 
     let name = parsed_metric.as_ref().map_or_else(|| bound.text.clone(), Metric::to_string);
@@ -589,13 +590,9 @@ fn bound_criterion(
         title: if category.is_none() && title.contains('.') { title } else { uppercase_first(&title) },
         details: std::iter::once(detail).chain(limit_label).collect(),
         bounds: display.limit.into_iter().collect(),
-        bar_max: if bound.limit.is_some() { bar_scale_max(&cells, display.limit, unit) } else { Some(1.0) },
+        bar_max: display.limit.map_or(Some(1.0), |limit| bar_scale_max(&cells, Some((limit, unit)))),
     };
     let violation_label =
         category.map_or_else(|| format!("violates {name}"), |category| category.violation_label().into());
-    Some(Criterion {
-        is_latency: unit == Unit::Ms,
-        violation_label,
-        ..Criterion::new(column, cells, Source::Bound(bound_index))
-    })
+    Some(Criterion { column, cells, bound: Some(bound_index), violation_label, ..Criterion::default() })
 }

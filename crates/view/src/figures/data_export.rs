@@ -8,7 +8,7 @@ use crate::plot::data::{Coordinate, DataRecord};
 use crate::results::summary::SettingSummary;
 
 pub const LEADING_COLUMNS: [&str; 3] = ["panel", "series", "setting"];
-const TRAILING_COLUMNS: [&str; 12] = [
+const TRAILING_COLUMNS: [&str; 13] = [
     "x",
     "x_low",
     "x_high",
@@ -21,6 +21,7 @@ const TRAILING_COLUMNS: [&str; 12] = [
     "y_label",
     "x_approximate",
     "y_approximate",
+    "marked_failure_rate",
 ];
 
 /// Returns the header and the rows. `settings` is empty unless the figure shows a sweep.
@@ -51,6 +52,7 @@ pub fn rows(drawing: &Drawing, settings: &[SettingSummary]) -> Vec<Vec<String>> 
         let approximate = [&datum.x, &datum.y].map(approximate_cell);
         row.extend([datum.x.label, datum.y.label]);
         row.extend(approximate);
+        row.push(format_value(datum.marked_failure_rate));
         row
     };
     std::iter::once(header).chain(drawing.data().into_iter().map(row)).collect()
@@ -60,10 +62,12 @@ fn approximate_cell(coordinate: &Coordinate) -> String {
     coordinate.interval.map_or(String::new(), |_| u8::from(coordinate.is_approximate).to_string())
 }
 
-fn coordinate_cells(coordinate: &Coordinate) -> [String; 3] {
+fn format_value(value: Option<f64>) -> String {
     // Rounding removes the floating-point error of rates that were subtracted from 1.
-    let format_value =
-        |value: Option<f64>| value.map_or(String::new(), |value| round_significant(value, 10).to_string());
+    value.map_or(String::new(), |value| round_significant(value, 10).to_string())
+}
+
+fn coordinate_cells(coordinate: &Coordinate) -> [String; 3] {
     let (low, high) = coordinate.interval.unzip();
     [coordinate.name.clone().unwrap_or_else(|| format_value(coordinate.value)), format_value(low), format_value(high)]
 }

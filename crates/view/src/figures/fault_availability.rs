@@ -26,7 +26,9 @@ pub(super) fn figures(settings: &Settings) -> Vec<Figure> {
 
 fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
     let (faults, others): (Vec<_>, Vec<_>) = file.rows.into_iter().partition(|phase| phase.window == Window::During);
-    let healthy = others.into_iter().find(|phase| phase.window == Window::Before)?.with_own_percentiles(settings);
+    let mut healthy = others.into_iter().find(|phase| phase.window == Window::Before)?;
+    // A short fault must not lower the percentiles of the fault-free phase.
+    healthy.metrics = TradeOffMetrics::in_window(settings, &healthy.outcomes(), healthy.window.key());
 
     let mut notes = Vec::new();
     if let Some(setup) = &settings.files.values.setup
@@ -44,10 +46,8 @@ fn figure(settings: &Settings, file: PhaseFigure) -> Option<Figure> {
     let mut failure_rates = Vec::new();
     let mut max_operations = 10;
     for fault in &faults {
-        for setting in &fault.settings {
-            failure_rates.extend(fault.harm(setting, FailedOperations));
-            max_operations = max_operations.max(fault.outcome(setting).map_or(0, |outcome| outcome.count));
-        }
+        failure_rates.extend(fault.settings.iter().filter_map(|setting| fault.metrics.harm(setting, FailedOperations)));
+        max_operations = fault.outcomes().iter().map(|outcome| outcome.count).fold(max_operations, u64::max);
     }
     if failure_rates.iter().any(|rate| rate.zero_meaning().is_some()) {
         notes.push("An arrow means that no operation failed.".into());
@@ -110,7 +110,8 @@ fn panel(healthy: &PhaseRow, faults: &[PhaseRow], side: Parameter, notes: &mut V
         return None;
     }
 
-    let latency = format!("{} latency without the fault, {}", operation_name(side), healthy.percentile_name(side));
+    let latency =
+        format!("{} latency without the fault, {}", operation_name(side), healthy.metrics.percentile_name(side));
     if !missing.is_empty() {
         let missing = format_list(&distinct(missing.iter().map(String::as_str)));
         notes.push(format!("{latency}: too few samples or too many failures to draw {missing}."));
@@ -125,9 +126,9 @@ fn panel(healthy: &PhaseRow, faults: &[PhaseRow], side: Parameter, notes: &mut V
 fn point(healthy: &PhaseRow, fault: &PhaseRow, setting: &Setting, side: Parameter) -> Option<Point> {
     // If an axis enables the fault, the fault-free latency comes from another setting.
     let healthy_setting = healthy.settings.iter().find(|other| other.levels == setting.levels)?;
-    let tail = healthy.tail(healthy_setting, side)?;
+    let tail = healthy.metrics.tail(healthy_setting, side)?;
     let (y, y_interval) = tail.estimate()?;
-    let (failed, interval) = fault.harm(setting, FailedOperations)?.estimate()?;
+    let (failed, interval) = fault.metrics.harm(setting, FailedOperations)?.estimate()?;
     let x_interval = interval.map(|(low, high)| (to_nines(high), to_nines(low)));
     Some(Point {
         x: to_nines(failed),

@@ -2,19 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::common::{
-    describe_window, distinct, format_list, metric_phrase, not_drawn_note, parse_metric, sanitize_file_name,
-};
+use super::common::{describe_window, distinct, format_list, not_drawn_note, sanitize_file_name};
 use super::settings::{Setting, Settings};
+use super::table_cells::{Latency, table_rows};
 use crate::campaign::advice::axes::CANDIDATES_AXIS;
 use crate::campaign::harms::HarmKind;
-use crate::percentile::Percentile;
 use crate::results::lookup::Cell;
+use crate::results::outcomes::sample_size::PercentileBasis;
+use crate::results::outcomes::{ALL_CLIENTS, Outcome, QUORUM_OPS};
 use crate::results::summary::Levels;
 use crate::scenario::sweep::original_axis_name;
 
-/// The stored percentiles, highest first.
-pub(super) const PERCENTILES: [&str; 3] = ["p999", "p99", "p50"];
 /// The maximum number of files per figure. Each combination of the other axes gets one.
 const FILES_MAX: usize = 12;
 
@@ -28,6 +26,11 @@ pub(super) enum Parameter {
 impl Parameter {
     pub(super) fn letter(self) -> &'static str {
         ["N", "R", "W"][self as usize]
+    }
+
+    /// Returns the index in [`QUORUM_OPS`] of the operations that R or W governs.
+    pub(super) fn side(self) -> usize {
+        usize::from(self == Parameter::W)
     }
 
     /// Returns this parameter's effective value in `setting`: a number or a consistency level name.
@@ -151,131 +154,70 @@ pub(super) fn mixed_levels_note(settings: &Settings) -> Option<String> {
     ))
 }
 
-/// Supplies the values that curves and grids plot.
-pub(super) trait TradeOffMetrics {
+/// The cells of the sweep's table that curves and grids plot. As in the terminal's grids, failures are ranked last.
+#[derive(Clone, Copy)]
+pub(super) struct TradeOffMetrics<'a> {
+    /// The percentiles of reads and of writes.
+    pub latencies: [Option<Latency>; 2],
+    pub latency_window: &'a str,
+    pub harm_window: &'a str,
+}
+
+impl<'a> TradeOffMetrics<'a> {
+    /// Selects the fault-free latencies and the harms of whole runs, unless the results are restricted to a window.
+    pub(super) fn from_settings(settings: &Settings<'a>) -> TradeOffMetrics<'a> {
+        let window = settings.latency_window();
+        let rows = table_rows(&Vec::from_iter(&settings.list), window);
+        TradeOffMetrics { harm_window: settings.harm_window(), ..TradeOffMetrics::in_window(settings, &rows, window) }
+    }
+
+    /// Selects the values of one window, with the percentiles that suit `rows`.
+    pub(super) fn in_window(settings: &Settings, rows: &[&Outcome], window: &'a str) -> TradeOffMetrics<'a> {
+        let latencies = QUORUM_OPS.map(|class| Latency::select(settings, class, PercentileBasis::All, rows, window));
+        TradeOffMetrics { latencies, latency_window: window, harm_window: window }
+    }
+
     /// Returns the read latency if `side` is R, or the write latency if it is W.
-    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell>;
-    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell>;
-    /// Returns the window of the latencies, and that of the harms.
-    fn windows(&self) -> [&str; 2];
-    fn quantile(&self, side: Parameter) -> Option<f64>;
-}
-
-impl TradeOffMetrics for Latencies {
-    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
-        let with_failures = setting.column_cell(
-            &Percentile { includes_failures: true, ..self.percentile_for(side) }.column_name(),
-            &self.window,
-        );
-        Some(if with_failures.dominant_failure_rate().is_some() { with_failures } else { self.cell(setting, side) })
+    pub(super) fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
+        Some(self.latencies[side.side()]?.cell(setting, self.latency_window, ALL_CLIENTS))
     }
 
-    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
-        setting.harm_cell(kind)
+    pub(super) fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
+        setting.harm_rate(kind, self.harm_window, ALL_CLIENTS)
     }
 
-    fn windows(&self) -> [&str; 2] {
-        [&self.window, &self.harm_window]
+    /// Returns the name of the read or write percentile, such as `P99.9`.
+    pub(super) fn percentile_name(&self, side: Parameter) -> String {
+        let [reads, writes] = self.latencies;
+        self.latencies[side.side()].or(reads).or(writes).map_or("P50".into(), Latency::name)
     }
 
-    fn quantile(&self, side: Parameter) -> Option<f64> {
-        parse_metric(&self.percentile_for(side).column_name())?.quantile()
-    }
-}
-
-/// One percentile of read and write latency.
-pub(super) struct Latencies {
-    percentile: &'static str,
-    window: String,
-    harm_window: String,
-    kind: Percentile<'static>,
-}
-
-impl Latencies {
-    /// Chooses the requested percentile. Without a request, chooses the highest percentile that is known precisely: in
-    /// every setting, the upper end of its confidence interval is less than twice the lower end.
-    pub(super) fn from_settings(settings: &Settings) -> Latencies {
-        let kinds = Percentile::with_fallbacks("", "50");
-        let kind = kinds.into_iter().find(|kind| is_stored(settings, *kind)).unwrap_or(kinds[3]);
-        let (window, harm_window) = (settings.latency_window(), settings.harm_window());
-        let at = |percentile| Latencies { percentile, window: window.into(), harm_window: harm_window.into(), kind };
-        if let Some(percentile) = settings.request.percentile {
-            return at(percentile);
-        }
-
-        // Of the percentiles that most settings have, take the highest whose intervals are narrow, or else the lowest.
-        let estimates = PERCENTILES.map(|percentile| at(percentile).estimates(settings));
-        let max_count = estimates.iter().map(Vec::len).max().unwrap_or(0);
-        let mut percentile = PERCENTILES[0];
-        for (candidate, estimates) in PERCENTILES.into_iter().zip(estimates) {
-            if estimates.len() == max_count {
-                percentile = candidate;
-                if estimates.iter().all(has_narrow_interval) {
-                    break;
-                }
-            }
-        }
-        at(percentile)
+    /// Names both percentiles, as in `P99 latency`.
+    pub(super) fn percentile_names(&self) -> String {
+        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| self.percentile_name(side));
+        if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") }
     }
 
-    fn estimates(&self, settings: &Settings) -> Vec<Cell> {
-        let cells =
-            settings.list.iter().flat_map(|setting| [Parameter::R, Parameter::W].map(|side| self.cell(setting, side)));
-        cells.filter(|cell| cell.value.is_ok()).collect()
-    }
-
-    fn percentile_for(&self, side: Parameter) -> Percentile<'static> {
-        Percentile { op: if side == Parameter::R { "get" } else { "put" }, digits: &self.percentile[1..], ..self.kind }
-    }
-
-    fn cell(&self, setting: &Setting, side: Parameter) -> Cell {
-        setting.column_cell(&self.percentile_for(side).column_name(), &self.window)
-    }
-
-    /// Returns the percentile's name, such as `P99.9`.
-    pub(super) fn name(&self) -> String {
-        Percentile { digits: &self.percentile[1..], ..self.kind }.label("")
-    }
-
-    /// Returns notes that define the latencies and list the settings that lack them.
+    /// Returns notes that define the values and list the settings that lack a latency.
     pub(super) fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
-        let pooled_suffix = if self.kind.is_median_of_runs { "" } else { " and pooled across runs" };
-        let failures = if self.kind.includes_failures { " (failed operations are included)" } else { "" };
-        let name = self.name();
-        let window = describe_window(&self.window);
+        let window = describe_window(self.latency_window);
         let harm_scope = if self.harm_window == "all" { "the whole run" } else { "the same window" };
-        let mut notes = vec![format!(
-            "Latency is the {name}{failures}, measured {window}{pooled_suffix}. Stale reads cover {harm_scope} and \
-             are pooled."
-        )];
+        let mut notes = vec![format!("Latency is measured {window}, and stale reads cover {harm_scope}.")];
+        if table_rows(visible, self.latency_window).iter().any(|row| row.failed > 0) {
+            notes.push("A failed request counts as slower than any successful one.".into());
+        }
         for &side in sides {
-            let column = self.percentile_for(side).column_name();
             let lacks_latency =
                 |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.magnitude().is_none());
             let labels: Vec<_> = visible.iter().filter(lacks_latency).map(|setting| settings.label(setting)).collect();
-            let subjects = if labels.len() == visible.len() { "all settings".into() } else { format_list(&labels) };
-            notes.extend(labels.first().map(|_| {
-                format!(
-                    "Latency is not shown, because there are too few samples for the {}: {subjects}.",
-                    metric_phrase(&column)
-                )
-            }));
+            if !labels.is_empty() {
+                let subjects = if labels.len() == visible.len() { "all settings".into() } else { format_list(&labels) };
+                let latency = format!("{} of {}s", self.percentile_name(side), QUORUM_OPS[side.side()].as_str());
+                notes.push(format!(
+                    "Latency is not shown, because there are too few samples for the {latency}: {subjects}."
+                ));
+            }
         }
         notes
     }
-}
-
-/// Returns whether any setting has this kind of percentile for reads or writes.
-fn is_stored(settings: &Settings, kind: Percentile<'static>) -> bool {
-    ["get", "put"].into_iter().any(|op| {
-        let column = Percentile { op, ..kind }.column_name();
-        settings
-            .list
-            .iter()
-            .any(|setting| setting.column_cell(&column, settings.latency_window()).magnitude().is_some())
-    })
-}
-
-fn has_narrow_interval(cell: &Cell) -> bool {
-    !cell.is_approximate && cell.interval.is_none_or(|(low, high)| high < 2.0 * low || high == low)
 }

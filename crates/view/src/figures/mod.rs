@@ -2,7 +2,6 @@
 //!
 //! Figures for which the results have no data are skipped.
 
-mod availability;
 mod cases;
 pub(super) mod common;
 mod criteria;
@@ -13,7 +12,6 @@ pub mod edits;
 mod fault_availability;
 mod harms;
 mod latency;
-mod latency_criteria;
 mod levels;
 mod metric;
 mod metric_labels;

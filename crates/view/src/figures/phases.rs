@@ -3,23 +3,20 @@
 use std::collections::BTreeMap;
 
 use super::common::{uppercase_first, value_label};
-use super::levels::{self, Group, Parameter, TradeOffMetrics};
+use super::levels::{self, Group, TradeOffMetrics};
 use super::settings::{Setting, Settings};
-use crate::campaign::harms::HarmKind;
+use super::table_cells::table_rows;
 use crate::measure::metrics::Stat;
-use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint, stat_label};
-use crate::results::lookup::Cell;
+use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, sample_size};
+use crate::results::outcomes::{Outcome, QUORUM_OPS, Window};
 
 /// A figure row: a set of settings in one phase.
 pub(super) struct PhaseRow<'a> {
     pub title: String,
     pub settings: Vec<&'a Setting<'a>>,
-    table: &'a [Outcome],
-    pub(super) window: Window,
-    /// The read and write percentiles, in that order.
-    stats: [Option<Stat>; 2],
+    pub window: Window,
+    pub metrics: TradeOffMetrics<'a>,
 }
 
 /// The contents of one figure file.
@@ -58,11 +55,10 @@ fn phase_figure<'a>(
     name: String,
 ) -> PhaseFigure<'a> {
     let sweep = &settings.files.values;
-    let mut rows = phase_rows(&sweep.outcomes, group, fault_axis);
+    let mut rows = phase_rows(group, fault_axis);
     let row_outcomes: Vec<_> = rows.iter().flat_map(PhaseRow::outcomes).collect();
-    let stats = select_percentiles(settings, &row_outcomes);
     for row in &mut rows {
-        row.stats = stats;
+        row.metrics = TradeOffMetrics::in_window(settings, &row_outcomes, row.window.key());
     }
 
     let mut notes =
@@ -80,12 +76,6 @@ fn phase_figure<'a>(
     PhaseFigure { name, title_suffix, settings: group.settings.clone(), rows, notes }
 }
 
-/// Selects the read and write percentiles: the requested one, or else the highest that `outcomes` have samples for.
-fn select_percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Stat>; 2] {
-    let requested = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
-    QUORUM_OPS.map(|class| requested.or(sample_size::common_percentile(outcomes, class)))
-}
-
 /// Returns whether the outcome has updates, and so many reads and writes failed that neither has a P99.9. An update's
 /// write fails if its read does, so the write consistency level may not be the cause.
 fn updates_may_fail_on_read(outcome: &Outcome) -> bool {
@@ -98,7 +88,7 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     let determines_fault = |axis: &&String| {
         let mut by_value = BTreeMap::new();
         let is_consistent = settings.list.iter().all(|setting| {
-            let healthy = is_fault_free(&settings.files.values.outcomes, setting);
+            let healthy = is_fault_free(setting);
             *by_value.entry(setting.value(axis)).or_insert(healthy) == healthy
         });
         is_consistent && [true, false].iter().all(|kind| by_value.values().any(|healthy| healthy == kind))
@@ -106,28 +96,23 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     settings.axes.iter().find(determines_fault).map(String::as_str)
 }
 
-fn is_fault_free(table: &[Outcome], setting: &Setting) -> bool {
-    let outcomes = outcomes::for_setting(table, setting.number);
-    !outcomes.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After))
+fn is_fault_free(setting: &Setting) -> bool {
+    !setting.outcomes.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After))
 }
 
-fn phase_rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -> Vec<PhaseRow<'a>> {
+/// Returns the rows without their percentiles, which depend on all rows.
+fn phase_rows<'a>(group: &Group<'a>, fault_axis: Option<&str>) -> Vec<PhaseRow<'a>> {
     let mut rows = Vec::new();
-    let mut add = |title: String, settings: &[&'a Setting<'a>], window| {
-        rows.push(PhaseRow {
-            title: uppercase_first(&title),
-            settings: settings.to_vec(),
-            table,
-            window,
-            stats: [None; 2],
-        });
+    let mut add = |title: String, settings: &[&'a Setting<'a>], window: Window| {
+        let metrics = TradeOffMetrics { latencies: [None; 2], latency_window: window.key(), harm_window: window.key() };
+        rows.push(PhaseRow { title: uppercase_first(&title), settings: settings.to_vec(), window, metrics });
     };
     if let Some(axis) = fault_axis {
         for value in super::common::distinct(group.settings.iter().map(|setting| setting.value(axis))) {
             let settings: Vec<_> =
                 group.settings.iter().copied().filter(|setting| setting.value(axis) == value).collect();
             let label = value_label(axis, &value);
-            if is_fault_free(table, settings[0]) {
+            if is_fault_free(settings[0]) {
                 add(label, &settings, Window::Before);
                 continue;
             }
@@ -145,41 +130,7 @@ fn phase_rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&s
 }
 
 impl<'a> PhaseRow<'a> {
-    pub(super) fn outcome(&self, setting: &Setting) -> Option<&'a Outcome> {
-        outcomes::find(self.table, setting.number, self.window, ALL_CLIENTS)
-    }
-
-    fn outcomes(&self) -> Vec<&'a Outcome> {
-        self.settings.iter().filter_map(|setting| self.outcome(setting)).collect()
-    }
-
-    /// Selects percentiles for this row alone, so that a short fault does not lower those of the fault-free phase.
-    pub(super) fn with_own_percentiles(self, settings: &Settings) -> PhaseRow<'a> {
-        PhaseRow { stats: select_percentiles(settings, &self.outcomes()), ..self }
-    }
-
-    /// Returns the name of the read or write percentile, such as `P99.9`.
-    pub(super) fn percentile_name(&self, side: Parameter) -> String {
-        stat_label(self.stats[usize::from(side == Parameter::W)].unwrap_or(Stat::P50))
-    }
-}
-
-impl TradeOffMetrics for PhaseRow<'_> {
-    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
-        let side = usize::from(side == Parameter::W);
-        Some(self.outcome(setting)?.tail_latency(QUORUM_OPS[side], self.stats[side]?))
-    }
-
-    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
-        Some(setting.stored.annotate_harm_zero(kind, self.outcome(setting)?.harm(kind)))
-    }
-
-    fn windows(&self) -> [&str; 2] {
-        [self.window.key(); 2]
-    }
-
-    fn quantile(&self, side: Parameter) -> Option<f64> {
-        let side = usize::from(side == Parameter::W);
-        QUORUM_OPS[side].latency_metric(self.stats[side]?).quantile()
+    pub(super) fn outcomes(&self) -> Vec<&'a Outcome> {
+        table_rows(&self.settings, self.window.key())
     }
 }

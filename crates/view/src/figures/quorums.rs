@@ -1,11 +1,11 @@
 //! Plots one R×W grid per N, with harms in the cells and latencies in the margins.
 
-use super::availability::{failure_window_label, worst_failures};
-use super::common::{ValueWithInterval, distinct, uppercase_first};
+use super::common::{describe_window, distinct, uppercase_first};
 use super::harms::unseen_zero_note;
-use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_named_levels};
+use super::levels::{self, Group, Parameter, TradeOffMetrics, has_named_levels};
 use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
+use super::table_cells::table_rows;
 use crate::campaign::harms::HarmKind;
 use crate::measure::humanize::round_significant;
 use crate::numbers::format_failure_range;
@@ -13,13 +13,13 @@ use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::group_digits;
 use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::lookup::{Cell, ZeroMeaning};
+use crate::results::outcomes::{ALL_CLIENTS, Window};
 use dynamo_sim_core::check::evaluate::median;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.
 const MARGIN_RANGE_FACTOR: f64 = 1.5;
 const GUARANTEED: &str = "✓";
 const NONE_SEEN: &str = "0";
-const MEDIAN_ZERO: &str = "0*";
 
 /// A figure, with the harm that each of its sections shows.
 type HarmGrids = (Grids, Vec<HarmKind>);
@@ -30,7 +30,7 @@ pub(super) fn figures(settings: &Settings) -> Vec<Grids> {
     if groups.is_empty() {
         return Vec::new();
     }
-    let latencies = Latencies::from_settings(settings);
+    let latencies = TradeOffMetrics::from_settings(settings);
     let mut figures = Vec::new();
     for (group, name, note) in levels::assign_file_names("quorums", &groups) {
         let Some((mut grids, kinds)) = figure(settings, &latencies, group) else { continue };
@@ -53,13 +53,12 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> HarmGrids {
     let mut sections = Vec::new();
     let mut kinds = Vec::new();
     for phase in &file.rows {
-        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| phase.percentile_name(side));
-        let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
-        let first = phase_section(phase, kind, Some(phase));
-        sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..first });
+        let first = phase_section(phase, kind, Some(&phase.metrics));
+        sections.push(Section { margin_note: format!("Margins: {} (ms)", phase.metrics.percentile_names()), ..first });
         kinds.push(kind);
 
-        let mut failures = phase.settings.iter().filter_map(|setting| phase.harm(setting, HarmKind::FailedOperations));
+        let mut failures =
+            phase.settings.iter().filter_map(|setting| phase.metrics.harm(setting, HarmKind::FailedOperations));
         if has_reads && failures.any(|harm| harm.zero_meaning().is_none()) {
             sections.push(phase_section(phase, HarmKind::FailedOperations, None));
             kinds.push(HarmKind::FailedOperations);
@@ -90,17 +89,17 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> HarmGrids {
     (figure, kinds)
 }
 
-fn phase_section(phase: &PhaseRow, kind: HarmKind, margins: Option<&dyn TradeOffMetrics>) -> Section {
+fn phase_section(phase: &PhaseRow, kind: HarmKind, margins: Option<&TradeOffMetrics>) -> Section {
     Section {
         title: format!("{}: {} (%)", phase.title, kind.words()),
-        grids: grids_by_n(&phase.settings, margins, &|setting| harm_cell(setting, phase.harm(setting, kind))),
+        grids: grids_by_n(&phase.settings, margins, &|setting| harm_cell(setting, phase.metrics.harm(setting, kind))),
         ..Section::default()
     }
 }
 
 fn grids_by_n(
     settings: &[&Setting],
-    margins: Option<&dyn TradeOffMetrics>,
+    margins: Option<&TradeOffMetrics>,
     cell: &dyn Fn(&Setting) -> GridCell,
 ) -> Vec<Grid> {
     Parameter::N.group_settings(settings).iter().map(|(_, members)| grid(members, margins, cell)).collect()
@@ -127,7 +126,7 @@ fn with_scale_per_harm(mut figures: Vec<HarmGrids>) -> Vec<Grids> {
     figures.into_iter().map(|(figure, _)| figure).collect()
 }
 
-fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<HarmGrids> {
+fn figure(settings: &Settings, latencies: &TradeOffMetrics, group: &Group) -> Option<HarmGrids> {
     let members = &group.settings[..];
     let mut kinds = HarmKind::grid_order();
     kinds.retain(|&kind| {
@@ -136,28 +135,25 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<H
             .filter_map(|setting| setting.harm(kind))
             .any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
     });
-    let failures: Vec<_> = members.iter().filter_map(|setting| worst_failures(setting)).collect();
+    let during = Window::During.key();
+    let fails_in_faults =
+        settings.files.window.is_none() && table_rows(members, during).iter().any(|row| row.failed > 0);
     let mut notes = latencies.notes(settings, members, &[Parameter::R, Parameter::W]);
     notes.push(margin_note());
     let mut sections: Vec<Section> = Vec::new();
     for &kind in &kinds {
         // Only the first section has the latencies in its margins.
-        let margins = sections.is_empty().then_some(latencies as &dyn TradeOffMetrics);
-        let margin_label = margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name()));
-        let harm = uppercase_first(kind.words());
-        if kind == HarmKind::FailedOperations && failures.iter().any(|worst| worst.rate > 0.0) {
-            let run = if failures.iter().all(|worst| worst.is_pooled) { "" } else { ", median run" };
-            let title = format!("{harm} {}{run} (%)", failure_window_label(members));
-            sections.push(Section {
-                title,
-                margin_note: margin_label,
-                scale_max: 0.0,
-                grids: grids_by_n(members, margins, &failures_cell),
-            });
-        } else {
-            let grids = grids_by_n(members, margins, &|setting| harm_cell(setting, setting.harm_cell(kind)));
-            sections.push(Section { title: format!("{harm} (%)"), margin_note: margin_label, scale_max: 0.0, grids });
+        let margins = sections.is_empty().then_some(latencies);
+        let margin_note = margins.map_or(String::new(), |_| format!("Margins: {} (ms)", latencies.percentile_names()));
+        let mut title = uppercase_first(kind.words());
+        let mut window = "all";
+        if kind == HarmKind::FailedOperations && fails_in_faults {
+            window = during;
+            title = format!("{title} {}", describe_window(window));
         }
+        let grids =
+            grids_by_n(members, margins, &|setting| harm_cell(setting, setting.harm_rate(kind, window, ALL_CLIENTS)));
+        sections.push(Section { title: format!("{title} (%)"), margin_note, scale_max: 0.0, grids });
     }
 
     notes.extend(unseen_zero_note(members, &kinds));
@@ -175,7 +171,7 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<H
     Some((figure, kinds))
 }
 
-fn grid(settings: &[&Setting], margins: Option<&dyn TradeOffMetrics>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
+fn grid(settings: &[&Setting], margins: Option<&TradeOffMetrics>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
     let rows = grid_axis(settings, Parameter::R, "read", margins);
     let columns = grid_axis(settings, Parameter::W, "write", margins);
     let mut cells = Vec::new();
@@ -190,7 +186,7 @@ fn grid_axis(
     settings: &[&Setting],
     parameter: Parameter,
     operation: &str,
-    margins: Option<&dyn TradeOffMetrics>,
+    margins: Option<&TradeOffMetrics>,
 ) -> GridAxis {
     let mut axis = GridAxis {
         key: parameter.letter().into(),
@@ -234,40 +230,23 @@ fn format_two_digits(value: f64) -> String {
     group_digits(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
 }
 
-fn cell(setting: &Setting, estimate: Option<ValueWithInterval>, zero: &str) -> GridCell {
-    let (value, interval) = estimate.unzip();
+fn harm_cell(setting: &Setting, harm: Option<Cell>) -> GridCell {
+    let (value, interval) = harm.and_then(|harm| harm.estimate()).unzip();
     let text = match value {
         None => "–".into(),
-        Some(0.0) => zero.into(),
+        Some(0.0) if harm.and_then(|harm| harm.zero_meaning()) == Some(ZeroMeaning::Guaranteed) => GUARANTEED.into(),
+        Some(0.0) => NONE_SEEN.into(),
         Some(0.995..1.0) => ">99".into(),
         Some(rate) => format_two_digits(100.0 * rate),
     };
     GridCell {
         value,
         interval: interval.flatten(),
-        is_approximate: false,
         text,
-        detail: String::new(),
         is_past_boundary: setting.quorums_overlap(),
         setting: setting.number as u64,
+        ..GridCell::default()
     }
-}
-
-fn harm_cell(setting: &Setting, harm: Option<Cell>) -> GridCell {
-    let zero =
-        if harm.and_then(|harm| harm.zero_meaning()) == Some(ZeroMeaning::Guaranteed) { GUARANTEED } else { NONE_SEEN };
-    cell(setting, harm.and_then(|harm| harm.estimate()), zero)
-}
-
-fn failures_cell(setting: &Setting) -> GridCell {
-    let worst = worst_failures(setting);
-    let covers_all_runs = worst.as_ref().is_some_and(|worst| worst.is_pooled)
-        || setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0);
-    cell(
-        setting,
-        worst.map(|worst| (worst.rate, worst.interval)),
-        if covers_all_runs { NONE_SEEN } else { MEDIAN_ZERO },
-    )
 }
 
 /// Returns whether a line is drawn, which takes adjacent cells on both sides of the boundary.
@@ -296,11 +275,7 @@ fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
     };
 
     let mut entries = Vec::from_iter(overlap);
-    for (text, meaning) in [
-        (GUARANTEED, "never (guaranteed)"),
-        (NONE_SEEN, "none seen"),
-        (MEDIAN_ZERO, "some failures, but in other windows or in few runs"),
-    ] {
+    for (text, meaning) in [(GUARANTEED, "never (guaranteed)"), (NONE_SEEN, "none seen")] {
         if cells.iter().any(|cell| cell.text == text) {
             entries.push(LegendSymbol::None.with_label(format!("{text}: {meaning}")));
         }

@@ -1,7 +1,7 @@
 //! Builds the scorecard, which shows which setting to choose and why: one row per setting, one column per criterion.
 
 use super::common::{distinct, format_list, uppercase_first};
-use super::criteria::{self, Criterion, Source};
+use super::criteria::{self, Criterion};
 use super::harms::{guaranteed_zero_note, unseen_zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
@@ -122,8 +122,7 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion], rows
     notes.extend(zeros.or_else(|| unseen_zero_note(visible, &HarmKind::ALL)));
 
     let bounds = settings.answer.iter().flat_map(|recommended| recommended.bounds.iter().enumerate());
-    let omitted_bounds =
-        bounds.filter(|(index, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*index)));
+    let omitted_bounds = bounds.filter(|(index, _)| criteria.iter().all(|criterion| criterion.bound != Some(*index)));
     let omitted_bounds: Vec<String> = omitted_bounds.map(|(_, bound)| bound.text.clone()).collect();
     if !omitted_bounds.is_empty() {
         notes.push(format!("Bounds that were never violated are not drawn: {}.", format_list(&omitted_bounds)));
@@ -139,19 +138,11 @@ fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion], rows
 
 /// Describes how the seeds are aggregated and what the markers mean.
 fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
-    let has_medians = criteria.iter().any(|criterion| criterion.is_latency && criterion.source == Source::Medians);
-    let has_pooled = criteria.iter().any(|criterion| criterion.is_latency && criterion.source != Source::Medians);
+    const PERCENTILES: &str = "cover only successful requests unless marked.";
     if settings.seed_count_range.1 <= 1 {
-        let percentiles = if has_pooled { " Percentiles cover only successful requests unless marked." } else { "" };
-        return format!("One run per setting, so no intervals.{percentiles}");
+        return format!("One run per setting, so no intervals. Percentiles {PERCENTILES}");
     }
 
-    let times = match (has_medians, has_pooled) {
-        (true, true) => "Times are medians across seeds, but pooled if they have a bound (a required limit). ",
-        (true, false) => "Times are medians across seeds. ",
-        (false, true) => "Percentiles are pooled, and cover only successful requests unless marked. ",
-        (false, false) => "",
-    };
     let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
     let lines = if has_bounds { "Vertical lines are required limits, and thin lines are" } else { "Thin lines are" };
     let has_undecided =
@@ -161,5 +152,5 @@ fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
     } else {
         ""
     };
-    format!("{times}Rates are pooled. {lines} confidence intervals.{undecided_note}")
+    format!("Percentiles are pooled, and {PERCENTILES} Rates are pooled. {lines} confidence intervals.{undecided_note}")
 }

@@ -1,48 +1,194 @@
-//! Reads latencies and their failure marks from the sweep's table, so that a figure and the terminal agree.
+//! Reads cells from the sweep's table, so that all figures and the terminal agree on percentiles, intervals and marks.
+//!
+//! The table has only the whole run and the phases. The cells of other windows come from the stored samples.
 
-use super::settings::Setting;
-use crate::cell::cells_agree;
+use super::common::tail_percentile;
+use super::settings::{Setting, Settings, window_query};
+use crate::campaign::advice::answer::Bound;
+use crate::campaign::harms::HarmKind;
+use crate::cell::with_stored_interval;
+use crate::measure::Metric;
 use crate::measure::metrics::{OpClass, Stat};
-use crate::percentile::Percentile;
-use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE};
-use crate::results::outcomes::{self, Outcome, Window};
+use crate::outcome_tables::measure::Measure;
+use crate::percentile::{Percentile, stat_label};
+use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MetricReader, ResultFiles};
+use crate::results::outcomes::sample_size::{PercentileBasis, common_percentile};
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, PERCENTILES};
+use crate::results::tables::POOLED_PREFIX;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
-/// The legend's words for a latency that [`Setting::marked_failure_rate`] marks.
+/// The legend's words for a latency that has a [`failure_mark`].
 pub(super) const MARK_MEANING: &str = "over 1% fail";
+
+/// Returns the failure rate that must accompany a latency. The cell must have passed through this module.
+pub(super) fn failure_mark(cell: &Cell) -> Option<f64> {
+    (cell.failure_rate > MIN_REPORTED_FAILURE_RATE).then_some(cell.failure_rate)
+}
+
+/// Returns the table's row and operations for a latency query.
+fn latency_row<'a>(numbers: &MetricReader<'a>, query: &Query, setting: usize) -> Option<(&'a Outcome, OpClass)> {
+    let class = query.metric.distribution()?.op_class()?;
+    let table = match numbers.files {
+        ResultFiles::Run(run) => &run.values.outcomes,
+        ResultFiles::Sweep(sweep) => outcomes::for_setting(&sweep.values.outcomes, setting),
+    };
+    let outcome = table.iter().find(|outcome| outcome.window.to_filter(&outcome.clients) == query.narrow)?;
+    outcome.operation(class).map(|_| (outcome, class))
+}
+
+/// Lets the table decide the [`failure_mark`] of the cell for `query`, if it is a latency that the table has.
+pub(super) fn with_table_mark(numbers: &MetricReader, query: &Query, setting: usize, cell: Cell) -> Cell {
+    match latency_row(numbers, query, setting) {
+        Some((outcome, class)) if cell.dominant_failure_rate().is_none() => {
+            Cell { failure_rate: outcome.marked_failure_rate(class).unwrap_or(0.0), ..cell }
+        }
+        Some(_) | None => cell,
+    }
+}
+
+fn scoped_query(metric: Metric, window: &str, clients: &str) -> Query {
+    let mut query = window_query(metric, window);
+    if clients != ALL_CLIENTS {
+        query.narrow.client = Some(clients.into());
+    }
+    query
+}
+
+/// Returns the table's rows for all clients of these settings.
+pub(super) fn table_rows<'a>(settings: &[&Setting<'a>], window: &str) -> Vec<&'a Outcome> {
+    settings.iter().filter_map(|setting| setting.outcome(window, ALL_CLIENTS)).collect()
+}
 
 impl<'a> Setting<'a> {
     /// Returns the table's row for these clients, or `None` if it has none, as for a window that is no phase.
     pub(super) fn outcome(&self, window: &str, clients: &str) -> Option<&'a Outcome> {
-        let window = Window::PHASES.into_iter().chain([Window::Whole]).find(|known| known.key() == window)?;
-        outcomes::find(self.outcomes, self.number, window, clients)
+        self.outcomes.iter().find(|outcome| outcome.window.key() == window && outcome.clients == clients)
     }
 
-    /// Returns the table's latency for all clients, or `None` if the table has no latencies for this window.
-    pub(super) fn table_latency(&self, class: OpClass, stat: Stat, window: &str) -> Option<Cell> {
-        let outcome = self.outcome(window, outcomes::ALL_CLIENTS)?;
-        if !outcome.operation(class)?.has_latencies() {
-            return None;
-        }
-        let cell = outcome.latency(class, stat);
-        let Some(digits) = stat.word().strip_prefix('p') else { return Some(cell) };
-
-        // The table has no intervals for the latencies of successes, but the stored columns do.
-        let includes_failures = class == OpClass::MultiGet;
-        let percentile = Percentile { op: class.as_str(), digits, includes_failures, is_median_of_runs: false };
-        let stored = self.column_cell(&percentile.column_name(), window);
-        Some(if cells_agree(&[cell, stored]) { cell.with_interval_of(&stored) } else { cell })
+    /// Returns the table's cell with its mark. It may lack its interval, which can take a pass over the runs.
+    pub(super) fn table_value(&self, measure: Measure, window: &str, clients: &str) -> Option<Cell> {
+        let cell = measure.setting_cell(self.outcome(window, clients)?, self.stored);
+        Some(with_table_mark(&self.numbers, &scoped_query(measure.metric(), window, clients), self.number, cell))
     }
 
-    /// Returns the failure rate that must accompany a latency of these operations, if it is high enough.
-    pub(super) fn marked_failure_rate(&self, class: OpClass, window: &str, clients: &str) -> Option<f64> {
-        if let Some(outcome) = self.outcome(window, clients) {
-            return outcome.marked_failure_rate(class);
+    /// Returns the table's cell with its mark and its interval.
+    pub(super) fn table_cell(&self, measure: Measure, window: &str, clients: &str) -> Cell {
+        let query = scoped_query(measure.metric(), window, clients);
+        let cell = self.table_value(measure, window, clients);
+        if measure != Measure::FailedOperations {
+            return self.complete(cell, &query);
         }
-        let mut query = super::window_query(class.success_metric(), window);
-        if clients != outcomes::ALL_CLIENTS {
-            query.narrow.client = Some(clients.into());
+        let failures = self.complete(cell.map(Cell::complement), &query).complement();
+        // Complementing twice would round the table's value.
+        let value = cell.map_or(failures.value, |cell| cell.value);
+        self.stored.annotate_harm_zero(HarmKind::FailedOperations, Cell { value, ..failures })
+    }
+
+    /// Adds the interval of the stored samples to a cell of the table, or returns their cell if the table has none.
+    fn complete(&self, cell: Option<Cell>, query: &Query) -> Cell {
+        let Some(cell) = cell else { return self.numbers.cell(query, self.number) };
+        if cell.value.is_err() || cell.interval.is_some() {
+            return cell;
         }
-        let failed = self.numbers.cell(&query, self.number).complement().value.ok()?;
-        (failed > MIN_REPORTED_FAILURE_RATE).then_some(failed)
+        let column = format!("{POOLED_PREFIX}{}", query.metric.column());
+        let mut stored = self.column_cell(&column, query.narrow.window.as_deref().unwrap_or("all"));
+        if stored.value.is_err() || query.narrow.client.is_some() {
+            stored = self.numbers.cell(query, self.number);
+        }
+        with_stored_interval(cell, &stored)
+    }
+
+    /// Returns the rate of a harm, if it was measured. Lost writes are known only for whole runs.
+    pub(super) fn harm_rate(&self, kind: HarmKind, window: &str, clients: &str) -> Option<Cell> {
+        let measure = match kind {
+            _ if window == "all" && clients == ALL_CLIENTS => return self.harm_cell(kind),
+            HarmKind::StaleReads => Measure::Stale,
+            HarmKind::FailedOperations => Measure::FailedOperations,
+            _ => return None,
+        };
+        let cell = self.table_cell(measure, window, clients);
+        // A note gives the upper limit of a zero.
+        Some(if cell.value == Ok(0.0) { Cell { interval: None, ..cell } } else { cell })
+    }
+
+    /// Returns the failure rate that must accompany the value of a bound, if that limits a latency.
+    pub(super) fn bound_mark(&self, bound: &Bound) -> Option<f64> {
+        let name = bound.metric.as_deref()?;
+        let metric = Metric::from_column(name)?;
+        metric.distribution()?.op_class()?;
+        let text = format!("{name} {}", bound.scope.as_deref().unwrap_or_default());
+        let (_, narrow) = QueryFilter::split(&text).ok()?;
+        let query = Query { metric, narrow: QueryFilter { window: bound.window.clone(), ..narrow } };
+        match latency_row(&self.numbers, &query, self.number) {
+            Some((outcome, class)) => outcome.marked_failure_rate(class),
+            None => failure_mark(&self.numbers.cell(&query, self.number)),
+        }
+    }
+}
+
+/// The percentile of one class of operations that a figure shows in all its phases.
+#[derive(Clone, Copy)]
+pub(super) struct Latency {
+    pub class: OpClass,
+    pub stat: Stat,
+    basis: PercentileBasis,
+    /// The column to read if the table has no latencies for the figure's window.
+    pub stored: Option<Percentile<'static>>,
+}
+
+impl Latency {
+    /// Selects the requested percentile, or else the table's for these `rows`. If they have no latencies, selects a
+    /// stored column of `window`.
+    pub(super) fn select(
+        settings: &Settings,
+        class: OpClass,
+        basis: PercentileBasis,
+        rows: &[&Outcome],
+        window: &str,
+    ) -> Option<Latency> {
+        let find = |word: &str| PERCENTILES.into_iter().find(|stat| stat.word() == word);
+        if let Some(common) = common_percentile(rows, class) {
+            let stat = settings.request.percentile.and_then(find).unwrap_or(common);
+            return Some(Latency { class, stat, basis, stored: None });
+        }
+        let stored = tail_percentile(settings, class.as_str(), window, basis == PercentileBasis::All)?;
+        Some(Latency { class, stat: find(&format!("p{}", stored.digits))?, basis, stored: Some(stored) })
+    }
+
+    /// Returns a name such as `P99.9`.
+    pub(super) fn name(self) -> String {
+        self.stored.map_or_else(|| stat_label(self.stat), |stored| stored.label(""))
+    }
+
+    /// Returns the name of the column in `summary.csv`.
+    pub(super) fn column(self) -> String {
+        self.stored.map_or_else(|| format!("{POOLED_PREFIX}{}", self.metric().column()), Percentile::column_name)
+    }
+
+    pub(super) fn metric(self) -> Metric {
+        match self.basis {
+            PercentileBasis::Successes => Measure::Latency(self.class, self.stat).metric(),
+            PercentileBasis::All => self.class.latency_metric(self.stat),
+        }
+    }
+
+    /// Returns a setting's cell. If failures are ranked last, their rate replaces a latency that would be marked.
+    pub(super) fn cell(self, setting: &Setting, window: &str, clients: &str) -> Cell {
+        let query = scoped_query(self.metric(), window, clients);
+        let cell = match (self.stored, self.basis) {
+            (Some(stored), _) => setting.column_cell(&stored.column_name(), window),
+            (None, PercentileBasis::Successes) => {
+                setting.table_cell(Measure::Latency(self.class, self.stat), window, clients)
+            }
+            (None, PercentileBasis::All) => {
+                let outcome = setting.outcome(window, clients);
+                setting.complete(outcome.map(|outcome| outcome.tail_latency(self.class, self.stat)), &query)
+            }
+        };
+        let cell = with_table_mark(&setting.numbers, &query, setting.number, cell);
+        match (self.basis, failure_mark(&cell)) {
+            (PercentileBasis::All, Some(failed)) => Cell::from_failure_rate(failed),
+            (PercentileBasis::All, None) | (PercentileBasis::Successes, _) => cell,
+        }
     }
 }

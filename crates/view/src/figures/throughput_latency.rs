@@ -3,20 +3,23 @@
 use std::collections::BTreeMap;
 
 use super::common::{
-    LINES_MAX, axis, describe_window, distinct, failing_settings_note, format_list, metric_axis, metric_label,
-    not_drawn_note, series, tail_latency_column,
+    LINES_MAX, axis, describe_window, distinct, format_list, metric_axis, metric_label, metric_phrase, not_drawn_note,
+    series,
 };
 use super::metric::{choose_scale, choose_sweep_axis_scale};
 use super::numeric_axis::NumericAxis;
 use super::settings::{Setting, Settings};
+use super::table_cells::{Latency, MARK_MEANING, failure_mark, table_rows};
 use crate::campaign::advice::answer::Bound;
 use crate::cell::are_close;
 use crate::kernel::math::sqrt;
 use crate::measure::humanize::{exact_with_unit, precise_percent};
-use crate::measure::metrics::{Metric, MetricOp, Unit};
+use crate::measure::metrics::{Metric, MetricOp, OpClass, Unit};
+use crate::percentile::WITH_FAILURES;
 use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::results::lookup::{Cell, Statistic};
-use crate::results::outcomes::ALL_CLIENTS;
+use crate::results::outcomes::sample_size::PercentileBasis;
+use crate::results::outcomes::{ALL_CLIENTS, GETS, PUTS};
 use crate::results::tables::POOLED_PREFIX;
 use crate::scenario::values::quantity::AxisUnit;
 
@@ -41,7 +44,8 @@ impl LoadCurves<'_> {
                 let Some(cell) = cell_of(setting) else { continue };
                 let Some((y, y_interval)) = cell.estimate() else { continue };
                 let Some(x) = self.load.position(setting) else { continue };
-                points.push(Point { x, y, y_interval, is_y_approximate: cell.is_approximate, ..setting.point() });
+                let point = Point { x, y, y_interval, is_y_approximate: cell.is_approximate, ..setting.point() };
+                points.push(Point { marked_failure_rate: failure_mark(&cell), ..point });
             }
             points.sort_by(|a, b| a.x.total_cmp(&b.x));
             if !points.is_empty() {
@@ -184,44 +188,44 @@ struct LatencyPanels {
 /// Builds a panel for each latency that the sweep has a bound on. Without such bounds, builds panels for the tail
 /// latencies of reads and writes.
 fn latency_panels(settings: &Settings, lines: &LoadCurves<'_>) -> LatencyPanels {
-    let bounds = || settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
-    let mut panels: Vec<Panel> = bounds()
-        .filter_map(|(bound_index, bound)| bound_panel(lines, bound_index, bound))
-        .take(LATENCY_PANELS_MAX)
-        .collect();
-    let mut failures: Vec<String> =
-        bounds().filter_map(|(bound_index, bound)| failing_bound_note(settings, bound_index, bound)).collect();
-    let mut are_pooled = !panels.is_empty();
-    if panels.is_empty() {
-        for metric in ["multi_get", "get", "put"].iter().filter_map(|op| tail_latency_column(settings, op, "all")) {
-            are_pooled = metric.starts_with(POOLED_PREFIX);
-            failures.extend(failing_settings_note(settings, "all", &metric));
-            panels
-                .push(panel(metric_label(&metric), lines.series(|setting| Some(setting.column_cell(&metric, "all")))));
+    let mut panels = Vec::new();
+    let mut failures = Vec::new();
+    for (index, bound) in settings.answer.iter().flat_map(|answer| &answer.bounds).enumerate() {
+        let failed = |setting: &Setting| setting.fit.as_ref()?.bounds.get(index)?.failed;
+        let note = format!("Not drawn, because so many operations failed that `{}` is violated", bound.text);
+        failures.extend(failure_note(settings, &note, failed));
+        if panels.len() < LATENCY_PANELS_MAX
+            && let Some(panel) = bound_panel(lines, index, bound)
+        {
+            panels.push(panel);
+            let mark = |setting: &Setting| setting.bound_mark(bound).filter(|_| failed(setting).is_none());
+            failures.extend(failure_note(settings, &format!("For `{}`, {MARK_MEANING}", bound.text), mark));
         }
+    }
+    if !panels.is_empty() {
+        return LatencyPanels { panels, failures, are_pooled: true };
+    }
+
+    let mut are_pooled = false;
+    let rows = table_rows(&Vec::from_iter(&settings.list), "all");
+    for class in [OpClass::MultiGet, GETS, PUTS] {
+        let Some(latency) = Latency::select(settings, class, PercentileBasis::All, &rows, "all") else { continue };
+        let cell = |setting: &Setting| latency.cell(setting, "all", ALL_CLIENTS);
+        let column = latency.column();
+        are_pooled = column.starts_with(POOLED_PREFIX);
+        let name = metric_phrase(&column).replace(&format!(" {WITH_FAILURES}"), "");
+        let note = format!("Not drawn, because too many operations failed for the {name}");
+        failures.extend(failure_note(settings, &note, |setting| cell(setting).dominant_failure_rate()));
+        panels.push(panel(metric_label(&column), lines.series(|setting| Some(cell(setting)))));
     }
     LatencyPanels { panels, failures, are_pooled }
 }
 
-/// Returns a note listing the settings in which so many operations failed that the percentile limited by `bound` has no
-/// value to plot. For example, P99 has none if more than 1 % fail.
-fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) -> Option<String> {
-    let failing = |setting: &Setting| {
-        Some(format!(
-            "{} ({})",
-            settings.label(setting),
-            precise_percent(setting.fit.as_ref()?.bounds.get(bound_index)?.failed?)
-        ))
-    };
-    let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
-    if failing.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "Not drawn, because so many operations failed that `{}` is violated: {}.",
-        bound.text,
-        format_list(&failing)
-    ))
+/// Completes `note` with the settings that have a `failure_rate`. Returns `None` if there are none.
+fn failure_note(settings: &Settings, note: &str, failure_rate: impl Fn(&Setting) -> Option<f64>) -> Option<String> {
+    let entry = |setting| Some(format!("{} ({})", settings.label(setting), precise_percent(failure_rate(setting)?)));
+    let entries: Vec<String> = settings.list.iter().filter_map(entry).collect();
+    (!entries.is_empty()).then(|| format!("{note}: {}.", format_list(&entries)))
 }
 
 /// Builds the panel for the latency that `bound` limits, from the same values that the verdicts use.
@@ -230,7 +234,8 @@ fn bound_panel(lines: &LoadCurves, bound_index: usize, bound: &Bound) -> Option<
     let mut all_series = lines.series(|setting| {
         let fit = setting.fit.as_ref()?.bounds.get(bound_index)?;
         let interval = fit.low.map(|low| (low, fit.high.unwrap_or(f64::INFINITY)));
-        Some(Cell::new((fit.value?, interval), Statistic::Pooled))
+        let failure_rate = setting.bound_mark(bound).unwrap_or(0.0);
+        Some(Cell { failure_rate, ..Cell::new((fit.value?, interval), Statistic::Pooled) })
     });
     let x_values = || all_series.iter().flat_map(|series| &series.points).map(|point| point.x);
     let ends = [x_values().reduce(f64::min)?, x_values().reduce(f64::max)?];

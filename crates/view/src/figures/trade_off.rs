@@ -1,12 +1,11 @@
 //! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
-use super::availability::failure_window_label;
-use super::common::{axis, parse_metric};
+use super::common::{axis, describe_window, parse_metric};
 use super::harms::zero_notes;
-use super::levels::{self, Group, Latencies, Parameter, TradeOffMetrics, has_named_levels};
+use super::levels::{self, Group, Parameter, TradeOffMetrics, has_named_levels};
 use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
-use super::table_cells::MARK_MEANING;
+use super::table_cells::{MARK_MEANING, failure_mark};
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::cell::{ZERO_LABELS, zero_label_index};
 use crate::measure::Metric;
@@ -15,7 +14,7 @@ use crate::numbers::format_failure_range;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{NumberFormat, Point, Scale};
 use crate::plot::legend::LegendSymbol;
-use crate::results::outcomes::{ALL_CLIENTS, QUORUM_OPS};
+use crate::results::outcomes::{ALL_CLIENTS, QUORUM_OPS, Window};
 use crate::results::summary::expectation_kind::ExpectationSubject;
 use dynamo_sim_core::check::evaluate::median;
 
@@ -39,7 +38,7 @@ pub(super) fn figures(settings: &Settings) -> Vec<Facets> {
     if groups.is_empty() {
         return Vec::new();
     }
-    let latencies = Latencies::from_settings(settings);
+    let latencies = TradeOffMetrics::from_settings(settings);
     let fresh_groups = if !fresh_groups.is_empty() {
         Some(format!("No read was stale with {}.", super::common::format_list(&fresh_groups)))
     } else {
@@ -63,7 +62,7 @@ pub(super) fn single_side_figure(settings: &Settings, side: Parameter, name: &st
     }
     let visible = &groups[..groups.len().min(GROUPS_MAX)];
     visible.iter().find(|group| has_stale_reads(group))?;
-    let mut figure = figure(settings, &Latencies::from_settings(settings), visible, &[side], name.into())?;
+    let mut figure = figure(settings, &TradeOffMetrics::from_settings(settings), visible, &[side], name.into())?;
     figure.notes.extend(levels::omitted_groups_note(&groups, GROUPS_MAX));
     Some(figure)
 }
@@ -74,7 +73,7 @@ fn design_figure(settings: &Settings, sides: &[Parameter], name: &str) -> Option
     if designs.len() > DESIGNS_MAX || designs.iter().all(|design| design.levels == designs[0].levels) {
         return None;
     }
-    let latencies = Latencies::from_settings(settings);
+    let latencies = TradeOffMetrics::from_settings(settings);
     let builder = PanelBuilder { sweep: settings, metrics: &latencies, all_settings: &designs, flags_failures: false };
     let panels = sides.iter().enumerate().map(|(x_axis_index, side)| Facet { x_axis_index, ..builder.designs(*side) });
     let row = PanelRow { title: String::new(), panels: panels.filter(|panel| panel.dots().any(is_setting)).collect() };
@@ -106,8 +105,12 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
     let mut rows = Vec::new();
     for phase in &file.rows {
         let by_n = Parameter::N.group_settings(&phase.settings);
-        let builder =
-            PanelBuilder { sweep: settings, metrics: phase, all_settings: &file.settings, flags_failures: false };
+        let builder = PanelBuilder {
+            sweep: settings,
+            metrics: &phase.metrics,
+            all_settings: &file.settings,
+            flags_failures: false,
+        };
         let panels: Vec<_> = by_n
             .iter()
             .flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label()))
@@ -117,7 +120,7 @@ fn phase_figure(settings: &Settings, file: PhaseFigure) -> Option<Facets> {
 
     let x_labels = sides
         .iter()
-        .map(|&side| format!("{} latency, {} (ms)", operation_name(side), file.rows[0].percentile_name(side)));
+        .map(|&side| format!("{} latency, {} (ms)", operation_name(side), file.rows[0].metrics.percentile_name(side)));
     let figure = assemble_figure(settings, &file.settings, rows, x_labels.collect(), "Stale reads".into())?;
     Some(Facets {
         name: file.name,
@@ -141,14 +144,14 @@ pub(super) fn operation_name(side: Parameter) -> &'static str {
 
 fn figure(
     settings: &Settings,
-    latencies: &Latencies,
+    latencies: &TradeOffMetrics,
     groups: &[Group],
     sides: &[Parameter],
     name: String,
 ) -> Option<Facets> {
     let all_settings: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
-    let builder =
-        PanelBuilder { sweep: settings, metrics: latencies, all_settings: &all_settings, flags_failures: true };
+    let flags_failures = settings.files.window.is_none();
+    let builder = PanelBuilder { sweep: settings, metrics: latencies, all_settings: &all_settings, flags_failures };
     let mut rows = Vec::new();
     for group in groups {
         for (_, members) in Parameter::N.group_settings(&group.settings) {
@@ -159,7 +162,7 @@ fn figure(
     }
     let mut figure = assemble_labelled(settings, latencies, &all_settings, rows, sides)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
-        let window = failure_window_label(&all_settings);
+        let window = describe_window(Window::During.key());
         figure.legend.push(LegendSymbol::None.with_label(format!("† {MARK_MEANING} {window}")));
     }
     let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
@@ -175,13 +178,13 @@ fn figure(
 /// Assembles panels that all show `latencies`.
 fn assemble_labelled(
     settings: &Settings,
-    latencies: &Latencies,
+    latencies: &TradeOffMetrics,
     all_settings: &[&Setting],
     rows: Vec<PanelRow>,
     sides: &[Parameter],
 ) -> Option<Facets> {
     let x = |side: &Parameter| {
-        let label = format!("{} latency, {} (ms)", operation_name(*side), latencies.name());
+        let label = format!("{} latency, {} (ms)", operation_name(*side), latencies.percentile_name(*side));
         Settings::label_with_window_for(all_settings, &label, settings.latency_window())
     };
     let y = Settings::label_with_window_for(all_settings, "Stale reads", settings.harm_window());
@@ -254,7 +257,7 @@ fn assemble_figure(
 
 /// Builds the panels in which R or W increases along the horizontal axis, with a line for each value of the other.
 struct PanelBuilder<'a> {
-    metrics: &'a dyn TradeOffMetrics,
+    metrics: &'a TradeOffMetrics<'a>,
     sweep: &'a Settings<'a>,
     /// The settings of all panels, so that lines have the same order in each.
     all_settings: &'a [&'a Setting<'a>],
@@ -322,7 +325,8 @@ impl PanelBuilder<'_> {
     /// Returns a line for each of the scenario's upper limits that a panel's points must stay below. That includes a
     /// limit on a higher percentile.
     fn limits(&self, side: Parameter) -> Vec<Line> {
-        let [latency_window, harm_window] = self.metrics.windows();
+        let TradeOffMetrics { latencies, latency_window, harm_window } = *self.metrics;
+        let plotted_quantile = latencies[side.side()].and_then(|latency| latency.metric().quantile());
         let line = |bound: &ExpectationSubject| {
             let (metric, limit) =
                 (parse_metric(bound.metric.as_ref()?)?, bound.upper_limit.filter(|limit| *limit > 0.0)?);
@@ -331,8 +335,8 @@ impl PanelBuilder<'_> {
             let (name, x, y) = if metric == Metric::StaleFraction && window == harm_window {
                 (label, f64::NAN, limit)
             } else {
-                let is_plotted = metric.distribution()?.op_class()? == QUORUM_OPS[usize::from(side == Parameter::W)];
-                let quantile = metric.quantile().filter(|quantile| Some(*quantile) >= self.metrics.quantile(side))?;
+                let is_plotted = metric.distribution()?.op_class()? == QUORUM_OPS[side.side()];
+                let quantile = metric.quantile().filter(|quantile| Some(*quantile) >= plotted_quantile)?;
                 let name = format!("P{} {label}", round_significant(100.0 * quantile, 6));
                 (is_plotted && window == latency_window).then_some((name, limit, f64::NAN))?
             };
@@ -396,6 +400,7 @@ impl PanelBuilder<'_> {
                 x_interval,
                 y_interval,
                 is_x_approximate: tail.is_approximate,
+                marked_failure_rate: failure_mark(&tail),
                 label,
                 ..setting.point()
             },
@@ -406,9 +411,8 @@ impl PanelBuilder<'_> {
     }
 }
 
-/// Returns whether the latency of reads (R) or writes (W) would be marked in any fault.
+/// Returns whether the latency of reads (R) or writes (W) is marked during faults.
 fn fails_in_a_fault(setting: &Setting, side: Parameter) -> bool {
-    let class = QUORUM_OPS[usize::from(side == Parameter::W)];
-    let mut windows = setting.numbers.fault_windows(setting.number);
-    windows.any(|window| setting.marked_failure_rate(class, window, ALL_CLIENTS).is_some())
+    let during = setting.outcome(Window::During.key(), ALL_CLIENTS);
+    during.is_some_and(|outcome| outcome.marked_failure_rate(QUORUM_OPS[side.side()]).is_some())
 }

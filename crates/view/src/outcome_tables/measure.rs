@@ -245,14 +245,27 @@ impl Measure {
         queries
     }
 
+    /// Returns the metric behind this measure. For failures, it is the success rate.
+    pub(crate) fn metric(self) -> Metric {
+        match self {
+            Measure::Count => Metric::Count(MetricOp::Ops),
+            Measure::FailedOperations => Metric::Success(MetricOp::Ops),
+            Measure::Failed(class) => class.success_metric(),
+            Measure::Stale => Metric::StaleFraction,
+            Measure::Throughput => Metric::Throughput(MetricOp::Ops),
+            Measure::Latency(class, stat) => {
+                class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat))
+            }
+        }
+    }
+
     /// Returns the metrics whose values this measure's cells show in `window`.
     fn metrics(self, window: Window, outcomes: &[&Outcome]) -> Vec<Metric> {
         match self {
-            Measure::Count => vec![Metric::Count(MetricOp::Ops)],
-            Measure::FailedOperations => vec![Metric::Success(MetricOp::Ops)],
-            Measure::Failed(class) => vec![class.success_metric()],
-            Measure::Stale => vec![Metric::StaleFraction, Metric::StaleReads],
-            Measure::Throughput => vec![Metric::Throughput(MetricOp::Ops)],
+            Measure::Count | Measure::FailedOperations | Measure::Failed(_) | Measure::Throughput => {
+                vec![self.metric()]
+            }
+            Measure::Stale => vec![self.metric(), Metric::StaleReads],
             Measure::Latency(class, stat) => {
                 let mut metrics: Vec<_> = class.single_op().map(|op| Metric::LatencyOk(op, stat)).into_iter().collect();
                 let in_window = outcomes.iter().filter(|outcome| outcome.window == window);

@@ -8,6 +8,7 @@ use super::Subject;
 use super::values::Values;
 use crate::figures::common::{distinct, not_drawn_note, value_label};
 use crate::figures::metric_labels::RELATIVE_TO;
+use crate::figures::table_cells::failure_mark;
 use crate::measure::humanize::with_unit;
 use crate::measure::metrics::Unit;
 use crate::numbers::displayed_high;
@@ -50,7 +51,16 @@ pub(super) fn grid_cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
         let mark = if is_approximate { APPROXIMATE_MARK } else { "" };
         detail = format!("{mark}{low}–{}", format_value(displayed_high(value, high, unit)));
     }
-    GridCell { value, interval, is_approximate, text, detail, is_past_boundary: false, setting: setting as u64 }
+    GridCell {
+        value,
+        interval,
+        is_approximate,
+        marked_failure_rate: failure_mark(cell),
+        text,
+        detail,
+        is_past_boundary: false,
+        setting: setting as u64,
+    }
 }
 
 /// Returns the subjects' dimensions other than `x`.
@@ -84,7 +94,7 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     };
 
     let mut grids: Vec<Grid> = Vec::new();
-    for (subject, value) in subjects.iter().zip(values.plotted(0)) {
+    for ((subject, value), absolute) in subjects.iter().zip(values.plotted(0)).zip(&values.absolute[0]) {
         let title = subject.label(|dimension| dimension != across && dimension != down);
         let index = grids.iter().rposition(|grid| grid.title == title).unwrap_or(grids.len());
         if index == grids.len() {
@@ -93,7 +103,8 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
         }
         let [row, column] = [(&rows, down), (&columns, across)]
             .map(|(axis, dimension)| axis.labels.iter().take_while(|label| *label != subject.value(dimension)).count());
-        grids[index].cells[row][column] = Some(grid_cell(value, unit, subject.setting));
+        grids[index].cells[row][column] =
+            Some(GridCell { marked_failure_rate: failure_mark(absolute), ..grid_cell(value, unit, subject.setting) });
     }
     let not_drawn = not_drawn_note(&grids.iter().map(|grid| grid.title.clone()).collect::<Vec<_>>(), GRIDS_MAX);
     grids.truncate(GRIDS_MAX);

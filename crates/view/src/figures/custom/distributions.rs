@@ -6,11 +6,12 @@ use super::{Content, Subject, Trace};
 use crate::figures::common::format_list;
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::metric_labels::shared_label;
+use crate::figures::table_cells::{failure_mark, with_table_mark};
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{Distribution, OpClass, Unit};
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
 use crate::results::lookup::MIN_SLOWER_OPERATIONS;
-use crate::results::lookup::{LookupError, MetricReader, Samples};
+use crate::results::lookup::{Cell, LookupError, MetricReader, Samples, Statistic};
 use crate::scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
 use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
@@ -42,9 +43,14 @@ pub(super) fn build_content<'a>(
             if figure.y.len() > 1 || name.is_empty() {
                 name = format!("{metric}, {name}").trim_end_matches(", ").into();
             }
+            let query = metric.query_for(subject.split).expect("it is no column");
+            let cell = Cell { failure_rate: cdf.failure_rate, ..Cell::new((0.0, None), Statistic::Pooled) };
+            let mark =
+                distribution.op_class().and(failure_mark(&with_table_mark(numbers, &query, subject.setting, cell)));
             let points = cdf.points.iter().map(|&(x, q)| Point {
                 x,
                 y: if is_tail { 1.0 - q } else { q },
+                marked_failure_rate: mark,
                 setting: Some(subject.setting as u64),
                 ..Point::default()
             });

@@ -3,9 +3,10 @@
 use crate::cell::{cell_text, outlier_seed_range};
 use crate::figures::common::{distinct, format_list, unfinished_note_prefix};
 use crate::figures::metric_labels::QuantityLabels;
+use crate::figures::table_cells::failure_mark;
 use crate::measure::humanize::{pluralize, with_unit};
 use crate::measure::metrics::Distribution;
-use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic};
+use crate::results::lookup::{Cell, MissingReason, Statistic};
 use crate::scenario::show::custom_figure::PlottedQuantity;
 
 /// Returns the notes on a metric, given its cell for each labelled point.
@@ -47,7 +48,7 @@ pub(super) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)])
             Err(MissingReason::TooManyFailures) => {
                 add(&format!("No value for {name}, because too many operations failed"), &failure_text)
             }
-            Ok(_) if cell.failure_rate < MIN_REPORTED_FAILURE_RATE => {}
+            Ok(_) if failure_mark(cell).is_none() => {}
             Ok(_) if !has_failures => add("Failed operations are excluded", &failure_text),
             Ok(_) if is_quantile && cell.statistic == Statistic::Pooled => {
                 add("Failed operations are ranked as the slowest", &failure_text)

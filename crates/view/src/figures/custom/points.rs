@@ -7,6 +7,7 @@ use crate::figures::common::{ValueWithInterval, axis, distinct, unfinished_estim
 use crate::figures::metric::{choose_scale, choose_sweep_axis_scale};
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::numeric_axis::NumericAxis;
+use crate::figures::table_cells::failure_mark;
 use crate::measure::humanize::round_significant;
 use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle};
 use crate::results::lookup::Cell;
@@ -54,6 +55,8 @@ pub(super) fn content<'a>(
         for (index, ((subject, position), value)) in subjects.iter().zip(&positions).zip(values.plotted(y)).enumerate()
         {
             let setting = is_sweep.then_some(subject.setting as u64);
+            let x_cell = x_cells.map(|cells| &cells[index]);
+            let marked_failure_rate = failure_mark(&values.absolute[y][index]).or(x_cell.and_then(failure_mark));
             let height = match unfinished_estimate(value) {
                 Some(arrow) if !are_bars && values.relative.is_none() => Some(arrow),
                 _ => estimate(metric, value),
@@ -65,8 +68,9 @@ pub(super) fn content<'a>(
                         y,
                         x_interval,
                         y_interval,
-                        is_x_approximate: x_cells.is_some_and(|cells| cells[index].is_approximate),
+                        is_x_approximate: x_cell.is_some_and(|cell| cell.is_approximate),
                         is_y_approximate: value.is_approximate,
+                        marked_failure_rate,
                         label: None,
                         setting,
                     }]

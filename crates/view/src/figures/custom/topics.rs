@@ -82,7 +82,7 @@ pub(super) fn scorecard(
             details: details(metric, cells, has_seeds),
             bounds: Vec::new(),
             // A single run has nothing to compare a bar with.
-            bar_max: settings.and(bar_scale_max(&bars, None, metric.unit())),
+            bar_max: settings.and(bar_scale_max(&bars, None)),
         });
         for (row, bar) in rows.iter_mut().zip(bars) {
             row.cells.push(bar);

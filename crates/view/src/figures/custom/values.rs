@@ -6,6 +6,7 @@ use super::baseline::Baseline;
 use super::{Subject, zeros};
 use crate::figures::common::{distinct, format_list, lowercase_first};
 use crate::figures::settings::Settings;
+use crate::figures::table_cells::with_table_mark;
 use crate::results::lookup::{Cell, LookupError, MetricReader, MetricSlice, MissingReason, Statistic};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
@@ -42,7 +43,7 @@ fn subject_cells(
 ) -> Vec<Cell> {
     let value = |subject: &Subject| match (metric.query_for(subject.split), &metric.source) {
         (Some(query), DataSource::Failures(_)) => cells[&query][subject.setting].complement(),
-        (Some(query), _) => cells[&query][subject.setting],
+        (Some(query), _) => with_table_mark(numbers, &query, subject.setting, cells[&query][subject.setting]),
         (None, _) => {
             numbers.column_cell(&metric.column, metric.narrow.window.as_deref().unwrap_or("all"), subject.setting)
         }

@@ -19,7 +19,7 @@ use crate::percentile::stat_label;
 use crate::plot::Style;
 use crate::results::lookup::{Cell, MissingReason, Statistic};
 use crate::results::outcomes::sample_size::needs_maximum;
-use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
+use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, windows};
 use crate::results::settings_table::is_seen_by_clients;
 use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity};
 use dynamo_sim_core::check::expectation::{Query, QueryFilter};
@@ -42,8 +42,6 @@ pub(super) struct Curve {
     pub covers_all_clients: bool,
     /// For a column of the first table, its cell for each setting.
     pub table_cells: Option<Vec<Cell>>,
-    /// The settings in which a latency needs the mark for failures.
-    pub marked_settings: Vec<usize>,
     pub relevance: Relevance,
 }
 
@@ -57,7 +55,6 @@ impl Curve {
             style: PLAIN_STYLE.index(),
             covers_all_clients: true,
             table_cells: None,
-            marked_settings: Vec::new(),
             relevance: Relevance::SeenByClients,
         }
     }
@@ -112,11 +109,6 @@ pub(super) fn select(settings: &Settings) -> Vec<Curve> {
                 }
                 let mut curve = outcome_curve(measure, window, shares_panel);
                 curve.table_cells = Some(table_cells(settings, measure, window, name));
-                if let Measure::Latency(class, _) = measure {
-                    let rows = shown.iter().filter(|outcome| outcome.window == window && outcome.clients == name);
-                    let marked = rows.filter(|outcome| outcome.marked_failure_rate(class).is_some());
-                    curve.marked_settings = marked.map(|outcome| outcome.setting).collect();
-                }
                 if name != ALL_CLIENTS {
                     curve = Curve { line_name: name.into(), style: index - 1, covers_all_clients: false, ..curve };
                 } else if clients.len() > 1 {
@@ -155,12 +147,8 @@ fn client_names<'a>(rows: &[&'a Outcome]) -> Vec<&'a str> {
 }
 
 fn table_cells(settings: &Settings, measure: Measure, window: Window, clients: &str) -> Vec<Cell> {
-    let table = &settings.files.values.outcomes;
-    let cells = settings.list.iter().map(|setting| match find(table, setting.number, window, clients) {
-        Some(outcome) => measure.setting_cell(outcome, setting.stored),
-        None => Cell::missing(MissingReason::NoData, Statistic::Pooled),
-    });
-    cells.collect()
+    let missing = Cell::missing(MissingReason::NoData, Statistic::Pooled);
+    settings.list.iter().map(|setting| setting.table_value(measure, window.key(), clients).unwrap_or(missing)).collect()
 }
 
 /// Returns whether a measure differs between any two of the `shown` outcomes. One that differs only between the phases
@@ -211,10 +199,10 @@ fn outcome_curve(measure: Measure, window: Window, shares_panel: bool) -> Curve 
         Curve::new(window, PlottedQuantity::new(source, window.to_filter(ALL_CLIENTS)), uppercase_first(label))
     };
     match measure {
-        Measure::Count => curve(DataSource::Metric(Metric::Count(MetricOp::Ops)), "operations"),
+        Measure::Count => curve(DataSource::Metric(measure.metric()), "operations"),
         Measure::FailedOperations => curve(DataSource::Failures(MetricOp::Ops.into()), "failed operations"),
-        Measure::Stale => curve(DataSource::Metric(Metric::StaleFraction), "stale reads"),
-        Measure::Throughput => curve(DataSource::Metric(Metric::Throughput(MetricOp::Ops)), "throughput (ops/s)"),
+        Measure::Stale => curve(DataSource::Metric(measure.metric()), "stale reads"),
+        Measure::Throughput => curve(DataSource::Metric(measure.metric()), "throughput (ops/s)"),
         Measure::Failed(class) => {
             let line_name = class_label(class) + "s";
             if !shares_panel {
@@ -225,8 +213,7 @@ fn outcome_curve(measure: Measure, window: Window, shares_panel: bool) -> Curve 
             Curve { line_name, style, ..curve(DataSource::Failures(class), "failed operations") }
         }
         Measure::Latency(class, stat) => {
-            let metric = class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat));
-            let source = DataSource::Metric(metric);
+            let source = DataSource::Metric(measure.metric());
             if !shares_panel {
                 return curve(source, &format!("{} {} (ms)", class_label(class), stat_label(stat)));
             }

@@ -47,8 +47,7 @@ impl<'a> PanelGrid<'a> {
         let index = find_or_push(&mut panel.lines, |other| other.name == line.name, || line.clone());
         let dots = &mut panel.lines[index].dots;
         for point in points {
-            let is_hollow = point.setting.is_some_and(|setting| curve.marked_settings.contains(&(setting as usize)));
-            let dot = Dot { is_hollow, ..Dot::from(point.clone()) };
+            let dot = Dot { is_hollow: point.marked_failure_rate.is_some(), ..Dot::from(point.clone()) };
             dots.insert(dots.partition_point(|dot| dot.point.x <= point.x), dot);
         }
     }

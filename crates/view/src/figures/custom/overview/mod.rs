@@ -7,7 +7,7 @@ mod ranking;
 use super::notes::point_notes;
 use super::values::Values;
 use super::{Subject, points, zeros};
-use crate::cell::cells_agree;
+use crate::cell::{cells_agree, with_stored_interval};
 use crate::figures::common::{SERIES_MAX, distinct, lowercase_first};
 use crate::figures::metric::choose_sweep_axis_scale;
 use crate::figures::numeric_axis::NumericAxis;
@@ -130,7 +130,7 @@ fn with_room_for_zero(mut axis: Axis, positions: impl Iterator<Item = f64> + Clo
 
 /// Replaces an outcome's `cells` by the table's, or returns the notes on another metric's.
 ///
-/// The table's cells have no intervals, so those of `cells` are kept. The two differ only where most operations fail, or
+/// Most of the table's cells have no intervals, so those of `cells` are kept. The two differ only where most operations fail, or
 /// if a run without a random fault counts as `before`.
 fn follow_table(curve: &Curve, subjects: &[Subject], cells: &mut [Cell]) -> Vec<String> {
     let Some(table_cells) = &curve.table_cells else {
@@ -140,13 +140,7 @@ fn follow_table(curve: &Curve, subjects: &[Subject], cells: &mut [Cell]) -> Vec<
         return notes.iter().map(|note| format!("{panel}: {}", lowercase_first(note))).collect();
     };
     for (cell, table_cell) in cells.iter_mut().zip(table_cells) {
-        let is_same =
-            curve.covers_all_clients && cell.statistic == Statistic::Pooled && cells_agree(&[*cell, *table_cell]);
-        *cell = if is_same {
-            table_cell.with_interval_of(cell)
-        } else {
-            Cell { interval: None, is_approximate: false, ..*table_cell }
-        };
+        *cell = if curve.covers_all_clients { with_stored_interval(*table_cell, cell) } else { *table_cell };
     }
     Vec::new()
 }

@@ -4,7 +4,7 @@ use super::common::{describe_window, metric_phrase, unfinished_estimate, upperca
 use super::harms::{bar, format_rate};
 use super::settings::{Setting, Settings};
 use super::table_cells::{Latency, failure_mark, table_rows};
-use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
+use crate::campaign::advice::answer::{Bound, BoundFit, Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
 use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
 use crate::measure::Metric;
@@ -12,6 +12,7 @@ use crate::measure::humanize::{distinct_from_limit, duration_ms, exact_with_unit
 use crate::measure::metrics::{OpClass, Stat, Unit};
 use crate::metric_columns::second_table;
 use crate::outcome_tables::by_setting::row_outcomes;
+use crate::outcome_tables::labels::displayed_fit;
 use crate::outcome_tables::measure::{Measure, all_measures};
 use crate::percentile::Percentile;
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
@@ -158,7 +159,7 @@ impl Builder<'_> {
         let mut criteria = Vec::new();
         for (index, bound) in self.bounds.iter().enumerate() {
             if bound.metric.as_deref().and_then(Category::from_column) == category {
-                criteria.extend(bound_criterion(self.visible, index, bound, category));
+                criteria.extend(bound_criterion(self.settings, self.visible, index, bound, category));
             }
         }
         criteria
@@ -485,21 +486,19 @@ impl BoundFormat {
         if self.is_inverted { ((1.0 - value) * 1e12).round() / 1e12 } else { value }
     }
 
-    fn cell(self, setting: &Setting, fit: &BoundFit, bound: &Bound) -> Bar {
-        let seeds = setting.fit.as_ref().map_or(0, |fit| fit.seeds);
-        let runs = format!("in {} of {}", with_commas(fit.violated_runs as u64), pluralize(seeds, "run"));
+    fn cell(self, settings: &Settings, setting_fit: &SettingFit, fit: &BoundFit, bound: &Bound) -> Bar {
+        let runs = format!("in {} of {}", with_commas(fit.violated_runs as u64), pluralize(setting_fit.seeds, "run"));
         let exceeds_limit = |(value, limit): (f64, f64)| value != limit && (value > limit) == bound.is_upper;
-        let has_failed = setting.fit.as_ref().is_some_and(|fit| fit.fit == Fit::Fails);
-        let verdict = match fit.fit {
-            Fit::Meets => Verdict::Passed,
-            Fit::Fails => Verdict::Violated,
+        let is_within_limit = fit.failed.is_none() && !fit.value.zip(bound.limit).is_some_and(exceeds_limit);
+        let has_failed = setting_fit.fit == Fit::Fails;
+        let verdict = match (fit.fit, displayed_fit(&settings.files.values, setting_fit)) {
+            (Fit::Meets, _) | (Fit::Undecided, Fit::Meets) => Verdict::Passed,
+            (Fit::Fails, _) => Verdict::Violated,
+            // With too few seeds to decide a bound, the runs decide.
+            (Fit::Undecided, Fit::Fails) if !has_failed && fit.violated_runs > 0 => Verdict::Violated,
             // A setting that violates one bound gets no more seeds, so its other bounds may stay undecided.
-            Fit::Undecided
-                if has_failed && fit.failed.is_none() && !fit.value.zip(bound.limit).is_some_and(exceeds_limit) =>
-            {
-                Verdict::None
-            }
-            Fit::Undecided => Verdict::Undecided,
+            (Fit::Undecided, Fit::Fails) if is_within_limit => Verdict::None,
+            (Fit::Undecided, Fit::Fails | Fit::Undecided) => Verdict::Undecided,
         };
         if let Some(failed) = fit.failed {
             return Bar { verdict, ..bar(&Cell::from_failure_rate(failed), &format_rate) };
@@ -517,12 +516,13 @@ impl BoundFormat {
             Some(limit) if self.unit == Unit::Fraction && (value - limit).abs() > 0.1 * limit => format_rate(value),
             Some(limit) => distinct_from_limit(value, limit, self.unit),
         };
-        let passes_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
+        let is_decided = matches!(verdict, Verdict::Passed | Verdict::Violated) && !has_failed;
+        let hides_violations = is_decided && self.limit.is_some() && is_within_limit && fit.violated_runs > 0;
         Bar {
             value: Some(value),
             interval: if self.limit.is_some() { interval.map(|(a, b)| (a.min(b), a.max(b))) } else { None },
             text,
-            note: if passes_on_average { format!("violated {runs}") } else { String::new() },
+            note: if hides_violations { format!("violated {runs}") } else { String::new() },
             verdict,
             ..Bar::default()
         }
@@ -530,6 +530,7 @@ impl BoundFormat {
 }
 
 fn bound_criterion(
+    settings: &Settings,
     visible: &[&Setting],
     bound_index: usize,
     bound: &Bound,
@@ -550,7 +551,10 @@ fn bound_criterion(
     let display = BoundFormat { limit: bound.limit.map(|limit| display.value(limit)), ..display };
     let mut cells = Vec::new();
     for (setting, fit) in visible.iter().zip(fits) {
-        let mut cell = fit.map_or_else(empty_cell, |fit| display.cell(setting, fit, bound));
+        let mut cell = match (&setting.fit, fit) {
+            (Some(setting_fit), Some(fit)) => display.cell(settings, setting_fit, fit, bound),
+            (None, _) | (_, None) => empty_cell(),
+        };
         if let Some(Category::Harm(kind)) = category
             && cell.value == Some(0.0)
         {

@@ -8,7 +8,9 @@ use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
 use crate::measure::humanize::pluralize;
 use crate::metric_columns::unequal_runs_note;
+use crate::outcome_tables::labels::setting_verdict;
 use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
+use dynamo_sim_core::check::Verdict::Broken;
 
 /// The maximum number of rows that can be read at a glance.
 pub(super) const ROWS_MAX: usize = 40;
@@ -62,18 +64,17 @@ fn visible_dominator<'a>(visible: &[&'a Setting<'a>], criteria: &[Criterion], in
 
 fn row<'a>(settings: &Settings, visible: &[&'a Setting<'a>], criteria: &[Criterion], index: usize) -> ScorecardRow {
     let setting = visible[index];
-    let violated = criteria.iter().filter(|criterion| criterion.cells[index].verdict == Verdict::Violated);
     let dominator = visible_dominator(visible, criteria, index);
-    let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
+    let (verdict, remark) = match (setting_verdict(&settings.files.values, settings.answer, setting.number), dominator)
+    {
         (Some(Fit::Meets), _) if setting.is_recommended => (Verdict::Passed, "recommended".into()),
-        (Some(Fit::Meets), _) => (Verdict::Passed, "within bounds".into()),
+        (Some(Fit::Meets), _) if settings.answer.is_some() => (Verdict::Passed, "within bounds".into()),
+        (Some(Fit::Meets), _) => (Verdict::Passed, "passed".into()),
         (Some(Fit::Undecided), _) if setting.fit.as_ref().is_some_and(SettingFit::is_unconfirmed) => {
             (Verdict::Undecided, "not confirmed".into())
         }
         (Some(Fit::Undecided), _) => (Verdict::Undecided, "undecided".into()),
-        (Some(Fit::Fails), _) => {
-            (Verdict::Violated, distinct(violated.map(|criterion| criterion.violation_label.as_str())).join(", "))
-        }
+        (Some(Fit::Fails), _) => (Verdict::Violated, violation_remark(settings, criteria, index, setting)),
         (None, Some(other)) => {
             let name = settings.label(other);
             // Add the axis name to a bare value. With the value `nothing`, for example, "dominated by nothing" would be
@@ -94,6 +95,20 @@ fn row<'a>(settings: &Settings, visible: &[&'a Setting<'a>], criteria: &[Criteri
         is_highlighted: setting.is_recommended,
         setting: Some(setting.number as u64),
     }
+}
+
+/// Names the violated columns of the row `index`, or else the setting's violated expectations.
+fn violation_remark(settings: &Settings, criteria: &[Criterion], index: usize, setting: &Setting) -> String {
+    let violated = criteria.iter().filter(|criterion| criterion.cells[index].verdict == Verdict::Violated);
+    let labels = distinct(violated.map(|criterion| criterion.violation_label.as_str()));
+    if !labels.is_empty() {
+        return labels.join(", ");
+    }
+    let expectations = settings.files.values.expect.iter();
+    let violated = expectations.filter(|verdict| verdict.setting == setting.number && verdict.held == Broken);
+    let names =
+        distinct(violated.map(|verdict| verdict.words.as_ref().map_or(&verdict.text, |words| &words.measure).as_str()));
+    if names.is_empty() { "violated".into() } else { format!("violates {}", names.join(", ")) }
 }
 
 fn notes(settings: &Settings, visible: &[&Setting], criteria: &[Criterion], rows: &[ScorecardRow]) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! Labels for the rows and windows of a table.
 
 use super::{Sheet, SheetRow};
-use crate::campaign::advice::answer::{Fit, SettingFit};
+use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
 use crate::campaign::statistics::estimate::MIN_SEEDS;
 use crate::measure::humanize::pluralize;
 use crate::results::outcomes::{ALL_CLIENTS, Window};
@@ -51,26 +51,36 @@ fn violating_runs_in_passing_setting(sweep: &SweepSummary, setting: usize) -> Op
     setting_fit.bounds.iter().map(|bound| bound.violated_runs).max().filter(|runs| *runs > 0)
 }
 
-/// Returns the symbol for a setting's verdict, if the sweep has a recommendation or did not pass.
-pub(crate) fn setting_verdict_symbol(sweep: &SweepSummary, setting: usize) -> Option<&'static str> {
-    if let Some(answer) = &sweep.answer {
+fn has_passed(sweep: &SweepSummary) -> bool {
+    sweep.violated_steps.is_empty() && sweep.expect.iter().all(|expectation| expectation.held == Verdict::Held)
+}
+
+/// Returns a setting's verdict in tables and figures. `answer` is the sweep's recommendation, if that is shown.
+/// Without one, a sweep that passed has no verdicts.
+pub(crate) fn setting_verdict(sweep: &SweepSummary, answer: Option<&Answer>, setting: usize) -> Option<Fit> {
+    if let Some(answer) = answer {
         let setting_fit = answer.settings.iter().find(|setting_fit| setting_fit.setting == setting)?;
-        return Some(match displayed_fit(sweep, setting_fit) {
-            Fit::Meets => "✓",
-            Fit::Fails => "✗",
-            Fit::Undecided => "?",
-        });
+        return Some(displayed_fit(sweep, setting_fit));
     }
-    if sweep.violated_steps.is_empty() && sweep.expect.iter().all(|expectation| expectation.held == Verdict::Held) {
+    if has_passed(sweep) {
         return None;
     }
-    Some(match worst_run_verdict(sweep, setting) {
-        Some(Verdict::Broken) => "✗",
-        Some(Verdict::NotJudged) => "?",
-        Some(Verdict::Held) => "✓",
-        None if sweep.has_step_expectations => "✓",
-        None => " ",
-    })
+    match worst_run_verdict(sweep, setting) {
+        Some(Verdict::Broken) => Some(Fit::Fails),
+        Some(Verdict::NotJudged) => Some(Fit::Undecided),
+        Some(Verdict::Held) => Some(Fit::Meets),
+        None => sweep.has_step_expectations.then_some(Fit::Meets),
+    }
+}
+
+/// Returns the symbol for a setting's verdict, if the sweep has a recommendation or did not pass.
+pub(crate) fn setting_verdict_symbol(sweep: &SweepSummary, setting: usize) -> Option<&'static str> {
+    match setting_verdict(sweep, sweep.answer.as_ref(), setting) {
+        Some(Fit::Meets) => Some("✓"),
+        Some(Fit::Fails) => Some("✗"),
+        Some(Fit::Undecided) => Some("?"),
+        None => (sweep.answer.is_none() && !has_passed(sweep)).then_some(" "),
+    }
 }
 
 /// Returns the verdict to display for a setting. With too few seeds to decide a bound, the verdict of its runs is used.

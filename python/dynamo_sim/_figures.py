@@ -21,7 +21,7 @@ Redraw = Callable[[Where | None, float | str | None], _native.Drawing]
 
 _FORMATS = ("pdf", "svg", "png", "csv", "md", "tex")
 _TEXTS = ("panel", "series", "x_label", "y_label")
-_COORDINATES = ("x", "x_low", "x_high", "y", "y_low", "y_high")
+_FLOATS = ("x", "x_low", "x_high", "y", "y_low", "y_high", "marked_failure_rate")
 
 
 def pairs(where: Where | None) -> list[tuple[str, str]]:
@@ -67,7 +67,7 @@ class Figure(_Picture):
         header, *rows = csv.reader(io.StringIO(self._csv.decode(), newline=""))
         cells = {name: [row[at] for row in rows if row[at]] for at, name in enumerate(header)}
         texts = [name for name in header if name in _TEXTS or not all(map(is_number, cells[name]))]
-        integers = [name for name in header if name not in _COORDINATES and all(map(is_integer, cells[name]))]
+        integers = [name for name in header if name not in _FLOATS and all(map(is_integer, cells[name]))]
         return Table(self._csv, texts, integers)
 
     def save(

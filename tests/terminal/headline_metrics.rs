@@ -52,8 +52,8 @@ fn lost_writes_show_cause_and_tied_settings() {
     let screen = folder.run_expecting("run ce-6-same-coordinator -o out", 0);
     assert_line(&screen, &["Lost writes: 1 with versions=vector_clock", "1 with versions=context_plus_one"]);
     assert_line(&screen, &["vector clock hid a concurrent write"]);
-    folder.run_ok("plot out --figure lost-writes");
-    assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
+    folder.run_ok("plot out --figure lost-writes -o lost.csv");
+    assert_eq!(folder.table("lost.csv").iter().filter(|bar| bar["y"] != "0").count(), 2);
     assert_example("buffer-lost", &["before the flush"], &[]);
     assert_example("trace-replay", &[], &["were lost"]);
 }
@@ -70,7 +70,7 @@ fn large_sweep_has_all_settings_in_a_grid_or_for_requested_metrics() {
 fn numeric_axis_is_plotted_and_convergence_needs_settle() {
     let folder = data_fixture("slices/avail.json");
     folder.run_ok("run a.json --seeds 1 --set duration=20s -o out");
-    folder.assert_exit("plot out --all", 0, &["failed-operations-fraction-against-p.svg"]);
+    folder.assert_exit("plot out --all", 0, &["failures.svg"]);
     assert!(folder.read("figures/convergence.svg").contains("cannot be measured"));
     folder.run_ok("report out");
     assert!(!folder.read("out.html").contains(r#""name":"convergence""#));

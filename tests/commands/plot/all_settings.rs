@@ -40,3 +40,18 @@ fn zero_staleness_settings_are_plotted_and_visibility_reaches_zero() {
     assert_eq!(["x", "y"].map(|column| number(&last, column)), [50.0, 0.0]);
     folder.assert_refused("plot out --figure balance", 2, "visibility");
 }
+
+#[test]
+fn harm_is_drawn_against_an_axis_that_is_named_like_a_distribution() {
+    let folder = run_sweep(&json!({
+        "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
+        "clients": [{ "count": 4, "rate": "400/s", "keys": 2, "mix": { "update": 1 } }],
+        "network": { "within_region": "5ms" },
+        "sweep": { "axes": [{ "name": "siblings", "path": "cluster.versioning", "values": ["last_write_wins", "dotted"] }] }
+    }));
+    folder.run_ok("plot out --figure lost-writes -o f.csv");
+    let drawn = Vec::from_iter(folder.table("f.csv").iter().map(|bar| number(bar, "y")));
+    let stored = folder.table("out/summary.csv");
+    assert_eq!(drawn, Vec::from_iter(stored.iter().map(|row| number(row, "harms.lost_writes.fraction"))));
+    assert!(drawn[0] > 0.0);
+}

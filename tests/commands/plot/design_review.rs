@@ -93,12 +93,11 @@ fn load_without_reads_gets_no_figure_of_stale_reads() {
     let all = drawings(&folder);
     assert!(all.iter().all(|drawing| !drawing.caption().title.contains("Stale")));
     // One decade needs no logarithmic axis.
-    let against: Vec<_> = all.iter().filter(|drawing| drawing.caption().name.contains("against")).collect();
-    assert!(!against.is_empty());
-    assert!(against.iter().all(|drawing| matches!(drawing, Drawing::Chart(chart) if chart.x.scale == Scale::Linear)));
+    let failures = all.iter().find(|drawing| drawing.caption().name == "failures");
+    assert!(matches!(failures, Some(Drawing::Facets(curves)) if curves.x[0].scale == Scale::Linear), "{failures:?}");
 
     let drawn = folder.run_ok("plot out --all --format svg");
-    assert!(drawn.contains("against") && !drawn.contains("stale"), "{drawn}");
+    assert!(drawn.contains("failures") && !drawn.contains("stale"), "{drawn}");
 }
 
 #[test]

@@ -118,7 +118,7 @@ fn figures_show_the_benefit_of_repair() {
         coordinate(&frequent, "x", "Keys out of sync") == 0.0 && coordinate(&hourly, "x", "Keys out of sync") > 0.0
     );
 
-    assert!((coordinate(&plotted_points(&folder, "--figure convergence", 0), "x", "Time") - recovery_ms).abs() < 0.01);
+    assert!((coordinate(&plotted_points(&folder, "--figure convergence", 0), "y", "Time") - recovery_ms).abs() < 0.01);
     assert!(folder.run_ok("plot out --all --format csv").contains("sync-time-ms"));
     assert_legible(&drawings(&folder)[..1]);
 }
@@ -126,9 +126,9 @@ fn figures_show_the_benefit_of_repair() {
 #[test]
 fn unfinished_time_is_drawn_beyond_its_lower_bound() {
     let folder = run_sweep(&lost_disk(&["200ms", "1h"], 1));
-    for (options, axis) in [("--figure sync-time-ms", "x"), ("--y sync.time", "y")] {
+    for options in ["--figure sync-time-ms", "--y sync.time"] {
         let arrow = &plotted_points(&folder, options, 1)[0];
-        assert_eq!([number(arrow, axis), number(arrow, &format!("{axis}_low"))], [f64::INFINITY, 4000.0]);
+        assert_eq!([number(arrow, "y"), number(arrow, "y_low")], [f64::INFINITY, 4000.0]);
     }
 }
 

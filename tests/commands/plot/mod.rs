@@ -186,50 +186,47 @@ fn coordinates(series: &Series) -> Vec<(f64, f64)> {
     series.points.iter().map(|point| (point.x, point.y)).collect()
 }
 
-#[test]
-fn sweep_gets_only_figures_it_has_data_for() {
-    let (results, figures) = load_figures(write_sweep_fixture);
-    let names: Vec<&str> = figures.iter().map(|figure| figure.name.as_str()).collect();
-    assert_eq!(names[..3], ["availability", "latency-get", "convergence"]);
-    assert!(
-        names.len() == 7 && names[3..].iter().all(|name| name.ends_with("-against-w")),
-        "two harms and two tails: {names:?}"
-    );
-    assert!(names[..3].iter().all(|name| figures::names(&results).contains(name)));
+/// Returns the data of one figure of the hand-written sweep.
+fn fixture_data(name: &str) -> (Vec<plot::data::DataRecord>, Vec<String>) {
+    let (results, _) = load_figures(write_sweep_fixture);
+    let mut drawing =
+        figures::drawings(&results).into_iter().find(|drawing| drawing.caption().name == name).expect(name);
+    (drawing.data(), drawing.notes_mut().clone())
 }
 
 #[test]
-fn availability_figure_plots_worst_fault_window_per_setting() {
-    let (_, figures) = load_figures(write_sweep_fixture);
-    let panel = &find_figure(&figures, "availability").panels[0];
-    let Scale::Names(names) = &panel.y.scale else { panic!("{:?}", panel.y) };
-    assert_eq!(names, &["3/1/1", "3/2/2", "3/3/3"]);
-    let points = &panel.series[0].points;
-    assert_eq!(coordinates(&panel.series[0]), [(0.7, 0.0), (0.5, 1.0)], "not the window before");
-    assert_eq!(points.iter().map(|point| point.label.as_deref()).collect::<Vec<_>>(), [Some("crash"), Some("cut")]);
-    assert_eq!(points[1].x_interval, Some((0.4, 0.6)));
+fn sweep_gets_only_figures_it_has_data_for() {
+    let (results, _) = load_figures(write_sweep_fixture);
+    let drawings = figures::drawings(&results);
+    let names: Vec<&str> = drawings.iter().map(|drawing| drawing.caption().name).collect();
+    assert!(names.ends_with(&["stale-reads", "failures", "availability", "latency-get", "convergence"]), "{names:?}");
+    assert!(names.iter().all(|name| figures::names(&results).contains(name)), "{names:?}");
+}
+
+#[test]
+fn availability_figure_has_the_worst_fault_window_of_each_setting() {
+    let (points, _) = fixture_data("availability");
+    let rates = Vec::from_iter(points.iter().map(|point| (point.setting.unwrap(), point.y.value.unwrap())));
+    assert_eq!(rates, [(0, 0.7), (0, 0.9), (1, 0.5)], "the crash and the cut, but not the window before");
+    assert_eq!(points[2].y.interval, Some((0.4, 0.6)));
 }
 
 #[test]
 fn latency_falls_back_to_quantiles_without_histograms() {
-    let (_, figures) = load_figures(write_sweep_fixture);
-    let series = &find_figure(&figures, "latency-get").panels[0].series;
-    let names: Vec<&str> = series.iter().map(|series| series.name.as_str()).collect();
-    assert_eq!(names, ["3/1/1", "3/2/2"]);
-    let rounded: Vec<(f64, f64)> = coordinates(&series[0]).iter().map(|(x, y)| (*x, (y * 1e9).round() / 1e9)).collect();
-    assert_eq!(rounded, [(2.0, 0.5), (8.0, 0.1)], "without empty cells, the slowest, and what failed");
+    let (mut points, _) = fixture_data("latency-get");
+    points.retain(|point| point.setting == Some(0));
+    let rounded = points.iter().map(|point| (point.x.value.unwrap(), (point.y.value.unwrap() * 1e9).round() / 1e9));
+    assert_eq!(Vec::from_iter(rounded), [(2.0, 0.5), (8.0, 0.1)], "without empty cells, the slowest, and what failed");
 }
 
 #[test]
 fn unconverged_setting_gets_arrow_and_note() {
-    let (_, figures) = load_figures(write_sweep_fixture);
-    let figure = find_figure(&figures, "convergence");
-    assert_eq!(coordinates(&figure.panels[0].series[0]), [(500.0, 0.0), (f64::INFINITY, 1.0)]);
-    assert_eq!(figure.panels[0].series[0].points[0].x_interval, Some((400.0, f64::INFINITY)));
-    assert_eq!(figure.notes.len(), 2, "{:?}", figure.notes);
-    assert_terms(&figure.notes[0], &["Not reached", "3/2/2"]);
-    assert_terms(&figure.notes[1], &["convergence.time", "3/3/3"]);
-    assert!(text(&plot::svg(figure, &Sheet { has_text: true, ..Sheet::default() })).contains("no upper end"));
+    let (points, notes) = fixture_data("convergence");
+    assert_eq!(Vec::from_iter(points.iter().filter_map(|point| point.y.value)), [500.0, f64::INFINITY]);
+    assert_eq!(points[0].y.interval, Some((400.0, f64::INFINITY)));
+    assert_eq!(notes.len(), 2, "{notes:?}");
+    assert_terms(&notes[0], &["Not reached", "r=2"]);
+    assert_terms(&notes[1], &["convergence.time", "r=3"]);
 }
 
 #[test]
@@ -289,7 +286,7 @@ fn timeline_omits_idle_end_of_run() {
 }
 
 #[test]
-fn timeline_p99_excludes_timeouts_and_single_fault_is_unlabelled() {
+fn timeline_p99_excludes_timeouts_and_unnamed_fault_counts_as_during() {
     let mut scenario = trade_offs::fixture("split", 1);
     scenario["settle"] = json!("2s");
     scenario["network"] = json!({ "client": "1ms", "within_region": "1ms" });
@@ -302,10 +299,10 @@ fn timeline_p99_excludes_timeouts_and_single_fault_is_unlabelled() {
     assert!(p99.len() >= 20 && p99.iter().all(|ms| (ms - 4.0).abs() < 0.05), "{p99:?}");
 
     scenario["sweep"]["axes"] = json!([{ "name": "r", "path": "cluster.replication.r", "values": [2, 3] }]);
-    let all = charts(&Results::read(&trade_offs::run_sweep(&scenario).join("out")).expect("it was written"));
-    let figure = find_figure(&all, "availability");
-    assert_eq!(figure.title, "Success rate during faults");
-    assert!(figure.panels[0].series.iter().flat_map(|series| &series.points).all(|point| point.label.is_none()));
+    let swept = trade_offs::run_sweep(&scenario);
+    swept.run_ok("plot out --figure availability -o a.csv");
+    let points = swept.table("a.csv");
+    assert!(!points.is_empty() && points.iter().all(|point| point["series"].ends_with("during faults")), "{points:?}");
 }
 
 #[test]
@@ -322,10 +319,9 @@ fn load_figure_has_bar_per_node_and_mean_line() {
 
 #[test]
 fn labels_are_drawn_on_top_of_lines() {
-    let (_, figures) = load_figures(write_sweep_fixture);
-    let text =
-        String::from_utf8(plot::svg(find_figure(&figures, "latency-get"), &Sheet::default())).expect("it is text");
-    let first = text.find("aria-label=\"3/").expect("settings have labels");
+    let (_, figures) = load_figures(write_run_fixture);
+    let text = String::from_utf8(plot::svg(find_figure(&figures, "latency"), &Sheet::default())).expect("it is text");
+    let first = text.find("aria-label=\"gets").expect("lines have labels");
     let lines = text[first..].matches("<polyline").count();
     assert_eq!(lines, 0, "labels lie on lines, not below them");
     let paper = text[..first].rsplit("<polygon").next().expect("a label lies on paper");
@@ -404,7 +400,7 @@ fn figures_are_written_beside_results_and_listed() {
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let listed = text(&output.stdout);
     let lines: Vec<&str> = listed.lines().collect();
-    assert_eq!(lines.len(), 17);
+    assert_eq!(lines.len(), 13);
     assert_eq!(lines[0], "small/figures/run-7-timeline.svg");
     assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));

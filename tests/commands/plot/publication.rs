@@ -176,7 +176,7 @@ fn poppler_finds_the_font_the_size_and_the_labels() {
     assert!(fonts.contains("DejaVuSans CID TrueType Identity-H yes yes yes"), "{fonts}");
     assert!(run_tool(&folder, "pdfinfo", &["trade-off.pdf"]).contains("216 x 288 pts"));
     let labels = run_tool(&folder, "pdftotext", &["trade-off.pdf", "-"]);
-    for label in ["Stale reads", "N=3: raising W", "none seen", "R+W≤N", "†"] {
+    for label in ["Stale reads", "N=3: raising W", "none seen", "R+W≤N"] {
         assert!(labels.contains(label) && !labels.contains("Error"), "{label}: {labels}");
     }
 }

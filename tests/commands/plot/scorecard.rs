@@ -1,7 +1,10 @@
 //! Tests that the scorecard shows the latencies during a fault, and which settings it and the frontier call dominated.
 
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::scorecard::Verdict;
 use serde_json::{Value as Json, json};
 
+use super::trade_offs::drawings;
 use crate::common::{Folder, copy_fixtures, folder};
 
 /// Returns the values of the scorecard's column whose label has all `terms`.
@@ -126,4 +129,27 @@ fn unfinished_time_is_only_a_lower_bound_beside_a_longer_run() {
     assert!(column(&place, &["Time to sync"])[1] > 5_000.0);
     let bar = place.table("scorecard.csv").into_iter().find(|bar| bar["x_label"].contains("Time to sync")).unwrap();
     assert_eq!([&bar["x"], &bar["x_low"]], ["inf", "5000"]);
+}
+
+/// A get takes 4 ms and its time at the disk. Three seeds are too few to decide a bound, so the runs decide.
+#[test]
+fn scorecard_has_the_verdicts_of_the_table_with_three_seeds() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": "2ms", "workers": 1 } },
+        "network": { "client": "1ms", "within_region": "1ms" }, "expect": ["get.latency.p50 < 20ms"],
+        "clients": [{ "name": "a", "rate": "100/s", "mix": { "get": 1 } }] }"#;
+    for axis in ["clients.a.rate=100/s,900/s", "network.client=1ms,20ms"] {
+        let place = folder(&[("s.json", scenario)]);
+        let screen = place.run_expecting(&format!("sweep s.json --seeds 3 --axis {axis} -o out"), 1);
+        let rows = screen.lines().filter(|line| line.starts_with("  ") && !line.contains("get.latency"));
+        let symbols: String =
+            rows.filter_map(|line| line.chars().nth(2)).filter(|c| "✓✗?".contains(*c)).take(2).collect();
+        assert_eq!(symbols, "✓✗", "{screen}");
+
+        let all = drawings(&place);
+        let Some(Drawing::Scorecard(card)) = all.iter().find(|drawing| drawing.caption().name == "scorecard") else {
+            panic!("no scorecard");
+        };
+        assert_eq!(Vec::from_iter(card.rows.iter().map(|row| row.verdict)), [Verdict::Passed, Verdict::Violated]);
+        assert!(card.rows.iter().flat_map(|row| &row.cells).all(|cell| cell.verdict != Verdict::Undecided), "{card:?}");
+    }
 }

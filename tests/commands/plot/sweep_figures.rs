@@ -67,10 +67,9 @@ fn writes_lost_in_minority_of_runs_are_drawn() {
     let lost: Vec<u64> = lost.map(|lost| lost.expect("a count")).filter(|lost| *lost > 0).collect();
     assert!((1..4).contains(&lost.len()), "the median of 8 runs is 0: {lost:?}");
     let total: u64 = lost.iter().sum();
-    let card = swept.scorecard("lost-writes");
-    assert_eq!(cell_texts(card, 0)[1], format!("{} of 8", lost.len()));
-    assert_eq!(cell_texts(card, 0)[2].replace(',', ""), total.to_string());
-    assert_eq!(cell_texts(card, 1), ["none seen", "0 of 8 (≤ 36.9%)", "0"], "a zero has its upper bound");
+    let rates = Vec::from_iter(swept.drawing("lost-writes").data().iter().filter_map(|point| point.y.value));
+    let stored: f64 = swept.folder.table("out/summary.csv")[0]["harms.lost_writes.fraction"].parse().expect("a rate");
+    assert!(stored > 0.0 && (rates[0] / stored - 1.0).abs() < 1e-3 && rates[1] == 0.0, "{rates:?}");
     let card = swept.scorecard("scorecard");
     let column = card.columns.iter().position(|column| column.title == "Lost writes").expect("some were lost");
     assert!(card.rows[0].cells[column].note.ends_with(&format!("in {} of 8 runs", lost.len())), "{card:?}");

@@ -36,10 +36,27 @@ fn random_sweep(rng: &mut TestRng) -> Json {
     scenario
 }
 
-/// Returns the values that the table allows for one coordinate of a point, or `None` if it is none of the table's
-/// measures. A latency covers either the successes, or all operations with the failed ones last.
-fn table_values(summary: &Json, figure: &str, row: &Row, label: &str) -> Option<Vec<f64>> {
-    let place = format!("{} {label}", row["panel"]).to_lowercase();
+/// What the table has for one coordinate of a point.
+struct TableCell {
+    /// A latency covers either the successes, or all operations with the failed ones last.
+    values: Vec<f64>,
+    mark: Option<f64>,
+}
+
+/// Returns the failure rate of a table's operations, if a latency of theirs must be marked.
+fn mark(operations: &Json) -> Option<f64> {
+    let failed = operations["failed"].as_f64()?;
+    let rate = failed / operations["count"].as_f64()?;
+    (failed >= 10.0 && rate > 0.01).then_some(rate)
+}
+
+/// Returns `None` if the coordinate is none of the table's measures.
+fn table_cell(summary: &Json, figure: &str, row: &Row, label: &str) -> Option<TableCell> {
+    let place = format!("{} {label} {}", row["panel"], row["series"]).to_lowercase();
+    // The table has no named windows.
+    if place.contains('"') {
+        return None;
+    }
     let named_phase = ["before", "during", "after"].into_iter().find(|phase| place.contains(phase));
     let window = match named_phase {
         _ if place.contains("whole run") => "all",
@@ -48,7 +65,7 @@ fn table_values(summary: &Json, figure: &str, row: &Row, label: &str) -> Option<
         None if figure == "overview" && !row["panel"].is_empty() => "during",
         None => "all",
     };
-    let clients = ["app", "batch"].into_iter().find(|name| row["series"] == *name || place.contains(name));
+    let clients = ["app", "batch"].into_iter().find(|name| place.contains(name));
     let outcome = summary["outcomes"].as_array()?.iter().find(|outcome| {
         outcome["setting"].as_u64() == row["setting"].parse().ok()
             && outcome["window"] == window
@@ -56,7 +73,13 @@ fn table_values(summary: &Json, figure: &str, row: &Row, label: &str) -> Option<
     })?;
 
     let measure = format!("{label} {} ", row["series"]).to_lowercase().replace(',', " ");
-    let rate = |of: &Json, part: &str, whole: &str| Some(vec![of[part].as_f64()? / of[whole].as_f64()?]);
+    let rate = |of: &Json, part: &str, whole: &str| {
+        let rate = of[part].as_f64()? / of[whole].as_f64()?;
+        Some(TableCell {
+            values: vec![if measure.starts_with("success rate") { 1.0 - rate } else { rate }],
+            mark: None,
+        })
+    };
     if measure.contains("stale reads") {
         return rate(outcome, "stale", "reads");
     }
@@ -66,50 +89,82 @@ fn table_values(summary: &Json, figure: &str, row: &Row, label: &str) -> Option<
         return if measure.contains("failed operations") { rate(outcome, "failed", "count") } else { None };
     };
     let operations = outcome["operations"].as_array()?.iter().find(|operations| operations["op"] == op)?;
-    if measure.starts_with("failed") {
+    if measure.starts_with("failed") || measure.starts_with("success rate") {
         return rate(operations, "failed", "count");
     }
-    let index = ["p50 ", "p99 ", "p99.9 "].into_iter().position(|name| measure.contains(name))?;
+    if figure.starts_with("latency-") {
+        return Some(TableCell { values: Vec::new(), mark: mark(operations) });
+    }
+    if measure.contains("max ") {
+        let values = [operations["max_ms"].as_f64(), Some(f64::INFINITY)];
+        return Some(TableCell { values: values.into_iter().flatten().collect(), mark: mark(operations) });
+    }
+    let index = ["p50 ", "p99 ", "p99.9 ", "p90 "].into_iter().position(|name| measure.contains(name))?;
     let mut values =
         Vec::from_iter(["latencies_ms", "with_failures_ms"].iter().filter_map(|key| operations[key][index].as_f64()));
+    if measure.contains("p90 ") {
+        values.extend(operations["p90_ms"].as_f64());
+    }
     if operations["failed"].as_f64()? > 0.001 * operations["count"].as_f64()? {
         values.push(f64::INFINITY);
     }
-    Some(values)
+    Some(TableCell { values, mark: mark(operations) })
 }
 
-/// Asserts that the figures in `all` agree with the table, and returns how many numbers were compared.
-fn compare_with_table(place: &Folder, scenario: &Json) -> usize {
+fn is_equal(drawn: f64, stored: f64) -> bool {
+    drawn == stored || (drawn - stored).abs() <= 1e-5 * drawn.min(stored) + 1e-6
+}
+
+#[derive(Default)]
+struct Compared {
+    numbers: u64,
+    marks: u64,
+}
+
+/// Asserts that the values and marks of the figures in `all` are those of the table.
+fn compare_with_table(place: &Folder, scenario: &Json, compared: &mut Compared) {
     let summary = place.json("out/summary.json");
-    let mut count = 0;
     for name in place.files("all").keys() {
         let figure = name.trim_end_matches(".csv");
-        let kinds = ["overview", "scorecard", "trade-off", "quorums", "fault-trade-off", "fault-quorums", "throughput"];
-        if !kinds.iter().any(|kind| figure.starts_with(kind)) {
+        let kinds = "overview scorecard trade-off quorums fault-trade-off fault-quorums throughput stale-reads failures \
+                     availability latency-get latency-put get-latency put-latency";
+        if !kinds.split(' ').any(|kind| figure.starts_with(kind)) {
             continue;
         }
         for row in place.table(&format!("all/{name}")) {
+            let mut cells = Vec::new();
             for axis in ["x", "y"] {
                 let label = &row[&format!("{axis}_label")];
-                let (Ok(value), Some(allowed)) =
-                    (row[axis].parse::<f64>(), table_values(&summary, figure, &row, label))
+                let (Ok(value), Some(cell)) = (row[axis].parse::<f64>(), table_cell(&summary, figure, &row, label))
                 else {
                     continue;
                 };
-                let is_equal = |cell: &f64| value == *cell || (value - cell).abs() <= 1e-5 * value.min(*cell) + 1e-6;
-                assert!(allowed.iter().any(is_equal), "{figure}: {row:?} is none of {allowed:?} in {scenario}");
-                count += 1;
+                // The points of a distribution are no cells of the table.
+                if !figure.starts_with("latency-") {
+                    let is_allowed = cell.values.iter().any(|stored| is_equal(value, *stored));
+                    assert!(is_allowed, "{figure}: {row:?} is none of {:?} in {scenario}", cell.values);
+                    compared.numbers += 1;
+                }
+                cells.push(cell);
+            }
+            if cells.is_empty() {
+                continue;
+            }
+
+            match (row["marked_failure_rate"].parse().ok(), cells.iter().find_map(|cell| cell.mark)) {
+                (None, None) => {}
+                (Some(drawn), Some(stored)) if is_equal(drawn, stored) => compared.marks += 1,
+                (_, stored) => panic!("{figure}: {row:?} should have the mark {stored:?} in {scenario}"),
             }
         }
     }
-    count
 }
 
 #[test]
 #[ignore = "slow: a search"]
 fn figures_of_random_sweeps_are_few_and_show_the_table() {
     let sweeps = search_size(10, 100);
-    let mut compared = 0;
+    let mut compared = Compared::default();
     for seed in 0..sweeps {
         let scenario = random_sweep(&mut TestRng::new(seed));
         let place = run_sweep(&scenario);
@@ -119,9 +174,11 @@ fn figures_of_random_sweeps_are_few_and_show_the_table() {
         assert_eq!(BTreeSet::from_iter(main.values()).len(), main.len(), "{scenario}");
 
         place.run_ok("plot out --all --format csv -o all");
-        compared += compare_with_table(&place, &scenario);
+        place.run_ok("plot out --y get.latency_ok.p50 --y put.latency.p50 --format csv -o all");
+        compare_with_table(&place, &scenario, &mut compared);
     }
-    assert!(compared as u64 > 20 * sweeps, "only {compared} numbers were compared");
+    let Compared { numbers, marks } = compared;
+    assert!(numbers > 20 * sweeps && marks > sweeps, "only {numbers} numbers and {marks} marks were compared");
 }
 
 /// Every get waits for a node whose network is ten times slower during the fault, so no percentile can fall.
@@ -170,6 +227,22 @@ fn latency_is_marked_in_every_figure_if_over_one_percent_fail() {
     let percent = 100.0 * gets["failed"].as_f64().unwrap() / gets["count"].as_f64().unwrap();
     let card = svg("--figure scorecard --where w=1 --where r=1 --where r=2 --window during");
     assert!(percent > 1.0 && card.contains(&format!("{percent:.2}% fail")), "{percent}");
+
+    for (options, label) in [
+        ("--figure scorecard --window during", "Read latency"),
+        ("--figure fault-trade-off", "During the fault, N=3: raising R"),
+        ("--figure latency-get --window during", ""),
+        ("--y get.latency_ok.p50 --window during", ""),
+        ("--y get.latency.p50 --window during --kind heatmap", ""),
+    ] {
+        place.run_ok(&format!("plot out {options} -o f.csv"));
+        let rows = place.table("f.csv");
+        let marks = ["0", "2"].map(|setting| {
+            let row = rows.iter().find(|row| row["setting"] == setting && row["panel"].starts_with(label));
+            row.unwrap()["marked_failure_rate"].parse::<f64>().ok()
+        });
+        assert!(marks[0].is_none() && is_equal(100.0 * marks[1].unwrap(), percent), "{options}: {marks:?}");
+    }
 }
 
 #[test]

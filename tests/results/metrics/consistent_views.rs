@@ -16,7 +16,7 @@ fn fraction_is_pooled_however_it_is_requested() {
     }
     let during = plotted_values(&folder, "--y 'ops.success in during'", &[("r", "3")]);
     folder.run_ok("plot out --figure availability -o a.csv");
-    assert_near(&csv_column(&folder, "a.csv", &[("r", "3")], "x"), &during, 1e-6);
+    assert_near(&csv_column(&folder, "a.csv", &[("r", "3")], "y"), &during, 1e-6);
     let median = csv_column(&folder, "out/windows.csv", &[("r", "3"), ("window", "down")], "ops.success");
     assert_near(&plotted_values(&folder, "--y 'ops.success in down' --medians", &[("r", "3")]), &median, 1e-5);
 }

@@ -29,7 +29,7 @@ fn window_option_applies_to_both_axes_and_labels() {
     assert!(csv_column(&folder, "figures/visibility.csv", &[], "y_high").iter().all(|share| *share <= 1.0));
     assert_output(&folder, "plot out --all --format csv --window cut", 0, &["cannot be restricted", "visibility"]);
     let first = &folder.table("figures/trade-off-in-cut.csv")[0];
-    assert!(first["x_label"].ends_with("during \"cut\"") && first["y_label"].ends_with("during \"cut\""), "{first:?}");
+    assert!(first["x_label"].contains("during \"cut\"") && first["y_label"].ends_with("during \"cut\""), "{first:?}");
     // With two seeds, the interval of the median contains both values.
     let cells = [("window", "cut"), ("setting", &first["setting"])];
     let [low, high] =

@@ -271,7 +271,7 @@ impl CustomFigure {
             .map_err(|error| ("by", error))?;
         let kind = options.kind()?;
         let x = match options.x.as_deref().map(|x| (x, Dimension::from_name(x, &names))) {
-            _ if plots_distributions(&y, options)? => XAxis::Values { is_tail: options.tail },
+            _ if plots_distributions(&y, options, &names)? => XAxis::Values { is_tail: options.tail },
             Some((_, Ok(dimension))) => XAxis::Dimension(dimension),
             Some(("time", _)) => XAxis::Time,
             Some((x, _)) if x.contains(['.', '(']) && !is_field_path(x) => {
@@ -453,11 +453,13 @@ fn is_field_path(name: &str) -> bool {
 }
 
 /// Returns whether the figure plots distributions. Fails if its other options are incompatible with that.
-fn plots_distributions(y: &[PlottedQuantity], options: &FigureOptions) -> Result<bool, OptionError> {
+fn plots_distributions(y: &[PlottedQuantity], options: &FigureOptions, axes: &[&str]) -> Result<bool, OptionError> {
     let unit = |quantity: &PlottedQuantity| {
         if let DataSource::Samples(samples) = quantity.source { Some(samples.p99().unit()) } else { None }
     };
-    let x = options.x.as_ref().and_then(|x| PlottedQuantity::from_name(x, &[]).ok());
+    // An axis may have the name of a distribution, such as `siblings`.
+    let x = options.x.as_ref().filter(|x| Dimension::from_name(x, axes).is_err());
+    let x = x.and_then(|x| PlottedQuantity::from_name(x, &[]).ok());
     let invalid = |option, reason: &str, hint: String| Err((option, InputError::new(reason).hint(hint)));
     match y.iter().chain(&x).find(|quantity| unit(quantity).is_some()) {
         None if options.tail => invalid(

@@ -16,13 +16,15 @@ use crate::outcome_tables::labels::displayed_fit;
 use crate::outcome_tables::measure::{Measure, all_measures};
 use crate::percentile::Percentile;
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
-use crate::results::lookup::{Cell, ZeroMeaning};
-use crate::results::outcomes::sample_size::{PercentileBasis, common_percentile, needs_maximum};
+use crate::results::lookup::{Cell, MissingReason, ZeroMeaning};
+use crate::results::outcomes::sample_size::{PercentileBasis, needs_maximum};
 use crate::results::outcomes::{ALL_CLIENTS, GETS, PERCENTILES, PUTS, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn, ColumnScope};
 use crate::results::tables::POOLED_PREFIX;
 use crate::scope_labels::{describe_filters, describe_scope};
 
+/// Beyond this many columns, cells wrap, so only requested metrics are added.
+const COLUMNS_MAX: usize = 8;
 /// A fault changes a latency or throughput if it multiplies or divides it by more than this.
 const FAULT_RATIO: f64 = 1.25;
 /// A phase gets a column for a harm from this rate. Lower ones are usual while clients find the failed or recovered
@@ -139,7 +141,9 @@ pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion>
     if !builder.has_bound_on(&Measure::Throughput.metric()) {
         criteria.extend(builder.throughput_criteria());
     }
-    criteria.extend(builder.second_table_criteria());
+    if settings.files.window.is_none() {
+        builder.add_second_table(&mut criteria);
+    }
     criteria
 }
 
@@ -171,6 +175,14 @@ impl Builder<'_> {
             && self.visible.iter().any(|setting| differs_from_before(setting, measure, phase))
     }
 
+    /// Returns whether the faults change a latency. Most settings must have enough samples for it, or else the few that
+    /// do would look slower.
+    fn is_latency_changed(&self, class: OpClass, stat: Stat) -> bool {
+        let rows = table_rows(self.visible, Window::During.key());
+        let lacking = rows.iter().filter(|row| row.latency(class, stat).value == Err(MissingReason::TooFewSamples));
+        2 * lacking.count() < self.visible.len() && self.is_changed(Measure::Latency(class, stat), Window::During)
+    }
+
     /// Returns the stored column for the window and clients in which the settings differ most. Bounds replace it, since
     /// they say what matters.
     fn largest_difference(&self, category: Category) -> Option<&StoredColumn> {
@@ -199,14 +211,13 @@ impl Builder<'_> {
             stats.find(|&stat| [class.latency_metric(stat), Measure::Latency(class, stat).metric()].contains(&metric))
         });
 
-        let during = table_rows(self.visible, Window::During.key());
-        let samples = common_percentile(&during, class).map_or(0, |stat| class.latency_metric(stat).samples_needed());
         let mut stats = Vec::from_iter(preferred.into_iter().chain([Stat::P99, Stat::P999, Stat::P50]));
-        stats.retain(|stat| class.latency_metric(*stat).samples_needed() <= samples);
+        // Only the maximum can show a fault that is too short for P99.
+        let during = table_rows(self.visible, Window::During.key());
         if during.iter().any(|row| needs_maximum(&self.settings.files.values.outcomes, row, class)) {
             stats.push(Stat::Max);
         }
-        let changed = stats.into_iter().find(|stat| self.is_changed(Measure::Latency(class, *stat), Window::During));
+        let changed = stats.into_iter().find(|stat| self.is_latency_changed(class, *stat));
         latency.stat = changed.or(preferred).unwrap_or(latency.stat);
         Some(latency)
     }
@@ -217,7 +228,7 @@ impl Builder<'_> {
         let Some(latency) = self.select_latency(class) else { return Vec::new() };
         let category = Category::Latency(class);
         let mut scopes = vec![window_scope(self.settings.latency_window())];
-        if self.is_changed(Measure::Latency(class, latency.stat), Window::During) {
+        if self.is_latency_changed(class, latency.stat) {
             scopes.push(window_scope(Window::During.key()));
         } else if has_bound {
             return Vec::new();
@@ -311,14 +322,13 @@ impl Builder<'_> {
         criteria
     }
 
-    /// Builds the columns of the terminal's second table that no category or bound covers.
-    fn second_table_criteria(&self) -> Vec<Criterion> {
+    /// Adds the columns of the terminal's second table that no category or bound covers.
+    fn add_second_table(&self, criteria: &mut Vec<Criterion>) {
         let sweep = &self.settings.files.values;
         let rows = row_outcomes(sweep);
         let measures = all_measures(&sweep.outcomes, &rows);
         let displayed: Vec<_> = measures.iter().flat_map(|measure| measure.queries(&rows)).collect();
 
-        let mut criteria = Vec::new();
         for column in second_table(sweep, &displayed) {
             let Some(query) = column.query() else { continue };
             let is_covered = displayed.contains(&query)
@@ -328,11 +338,10 @@ impl Builder<'_> {
             // R, W and N configure no mechanism, and bounds say what matters apart from the recovery.
             let is_relevant =
                 !self.settings.only_quorums_vary && (self.bounds.is_empty() || column.is_about_recovery());
-            if !is_covered && (column.asked || is_relevant) && self.settings.files.window.is_none() {
+            if !is_covered && (column.asked || is_relevant && criteria.len() < COLUMNS_MAX) {
                 criteria.extend(extra_criterion(self.settings, self.visible, column));
             }
         }
-        criteria
     }
 }
 

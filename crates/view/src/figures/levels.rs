@@ -202,7 +202,14 @@ impl<'a> TradeOffMetrics<'a> {
     pub(super) fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
         let window = describe_window(self.latency_window);
         let harm_scope = if self.harm_window == "all" { "the whole run" } else { "the same window" };
-        let mut notes = vec![format!("Latency is measured {window}, and stale reads cover {harm_scope}.")];
+        let has_medians =
+            self.latencies.iter().flatten().filter_map(|latency| latency.stored).any(|stored| stored.is_median_of_runs);
+        let pooled = if has_medians { "" } else { " and pooled across runs" };
+        let names = self.percentile_names();
+        let name = names.trim_end_matches(" latency");
+        let mut notes = vec![format!(
+            "Latency is the {name}, measured {window}{pooled}. Stale reads cover {harm_scope} and are pooled."
+        )];
         if table_rows(visible, self.latency_window).iter().any(|row| row.failed > 0) {
             notes.push("A failed request counts as slower than any successful one.".into());
         }

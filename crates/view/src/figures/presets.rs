@@ -40,7 +40,8 @@ fn compare(settings: &Settings, figure: BuiltIn, title: &str, y: Vec<String>) ->
 pub(super) fn latency(settings: &Settings, figure: BuiltIn) -> Option<Drawing> {
     let class = figure.latency_class()?;
     // Looking for samples would take a pass over the runs.
-    if !settings.has_column(&class.count_metric().column()) {
+    let prefix = format!("{}.", class.as_str());
+    if !settings.numbers.column_names().iter().any(|name| name.starts_with(&prefix)) {
         return None;
     }
     let mut options = FigureOptions::latency_tail(class);
@@ -95,7 +96,12 @@ pub(super) fn availability(settings: &Settings) -> Option<Drawing> {
     if y.is_empty() {
         return None;
     }
-    compare(settings, BuiltIn::Availability, "Success rate", y)
+    let mut drawing = compare(settings, BuiltIn::Availability, "Success rate", y)?;
+    let [_, y_axes] = drawing.axes_mut();
+    for axis in y_axes.into_iter().filter(|axis| axis.label == "Fraction") {
+        axis.label = "Success rate".into();
+    }
+    Some(drawing)
 }
 
 /// Plots the time from the last write or fault until all replicas agree.

@@ -11,7 +11,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::{OpClass, Stat};
 use crate::outcome_tables::measure::Measure;
 use crate::percentile::{Percentile, stat_label};
-use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MetricReader, ResultFiles};
+use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MetricReader, MissingReason, ResultFiles};
 use crate::results::outcomes::sample_size::{PercentileBasis, common_percentile};
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, PERCENTILES};
 use crate::results::tables::POOLED_PREFIX;
@@ -185,6 +185,10 @@ impl Latency {
                 setting.complete(outcome.map(|outcome| outcome.tail_latency(self.class, self.stat)), &query)
             }
         };
+        // A setting without these operations must not seem to have a latency of zero.
+        if cell.value == Err(MissingReason::NoEvent) {
+            return Cell::missing(MissingReason::NoData, cell.statistic);
+        }
         let cell = with_table_mark(&setting.numbers, &query, setting.number, cell);
         match (self.basis, failure_mark(&cell)) {
             (PercentileBasis::All, Some(failed)) => Cell::from_failure_rate(failed),

@@ -198,7 +198,7 @@ fn cdf_points(samples: &Samples, distribution: Distribution, is_tail: bool) -> V
     let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
     let tail = std::iter::successors(Some(0.1), |remaining| Some(remaining * ratio))
         .take_while(|remaining| *remaining > (1.0 - last).max(0.5 / count));
-    let body = (1..QUANTILE_STEPS).map(|step| f64::from(step) / f64::from(QUANTILE_STEPS));
+    let body = (1..QUANTILE_STEPS).map(|step| succeeded * f64::from(step) / f64::from(QUANTILE_STEPS));
     let mut quantiles: Vec<_> =
         body.chain(tail.map(|remaining| 1.0 - remaining)).filter(|q| *q < last).chain([last]).collect();
     quantiles.sort_by(f64::total_cmp);

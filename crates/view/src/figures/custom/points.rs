@@ -3,6 +3,7 @@
 use super::cells::grid_cell;
 use super::values::{Values, is_pooled_column};
 use super::{Content, Subject, Trace};
+use crate::cell::{ZERO_LABELS, zero_label_index};
 use crate::figures::common::{ValueWithInterval, axis, distinct, unfinished_estimate};
 use crate::figures::metric::{choose_scale, choose_sweep_axis_scale};
 use crate::figures::metric_labels::QuantityLabels;
@@ -61,6 +62,9 @@ pub(super) fn content<'a>(
                 Some(arrow) if !are_bars && values.relative.is_none() => Some(arrow),
                 _ => estimate(metric, value),
             };
+            // A bar of height zero cannot show whether the zero is guaranteed.
+            let zero = value.zero_meaning().filter(|_| are_bars);
+            let label = zero.map(|zero| ZERO_LABELS[zero_label_index(zero)].to_string());
             let points = match (*position, height) {
                 (Some((x, x_interval)), Some((y, y_interval))) => {
                     vec![Point {
@@ -71,7 +75,7 @@ pub(super) fn content<'a>(
                         is_x_approximate: x_cell.is_some_and(|cell| cell.is_approximate),
                         is_y_approximate: value.is_approximate,
                         marked_failure_rate,
-                        label: None,
+                        label,
                         setting,
                     }]
                 }

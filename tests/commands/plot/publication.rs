@@ -100,7 +100,8 @@ fn reference_csv_accepts_spreadsheet_exports() {
             let rows = folder.table(&format!("figures/{figure}.csv"));
             let points =
                 rows.iter().filter(|row| row["series"] == "'=a").map(|row| (number(row, "x"), number(row, "y")));
-            assert_eq!(points.collect::<Vec<_>>(), [(1.5, 0.02), (40.0, 0.005)], "{table}");
+            let panels = if figure == "latency-get" { 3 } else { 1 };
+            assert_eq!(points.collect::<Vec<_>>(), [(1.5, 0.02), (40.0, 0.005)].repeat(panels), "{table}");
         }
     }
 }

@@ -3,10 +3,11 @@
 use std::f64::consts::LN_10;
 
 use super::common::{axis, distinct, format_list, series};
-use super::levels::{Parameter, TradeOffMetrics};
+use super::levels::Parameter;
 use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use super::trade_off::operation_name;
+use super::trade_off_metrics::TradeOffMetrics;
 use crate::campaign::harms::HarmKind::FailedOperations;
 use crate::cell::unseen_zeros_note;
 use crate::kernel::math::ln;

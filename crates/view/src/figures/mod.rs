@@ -31,6 +31,7 @@ pub mod tail;
 mod throughput_latency;
 mod timeline;
 mod trade_off;
+mod trade_off_metrics;
 mod visibility;
 
 use crate::campaign::harms::HarmKind;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::common::{uppercase_first, value_label};
-use super::levels::{self, Group, TradeOffMetrics};
+use super::levels::{self, Group};
 use super::settings::{Setting, Settings};
 use super::table_cells::table_rows;
+use super::trade_off_metrics::TradeOffMetrics;
 use crate::measure::metrics::Stat;
 use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 use crate::results::outcomes::sample_size::PercentileBasis;

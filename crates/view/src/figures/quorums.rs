@@ -2,10 +2,11 @@
 
 use super::common::{describe_window, distinct, uppercase_first};
 use super::harms::unseen_zero_note;
-use super::levels::{self, Group, Parameter, TradeOffMetrics, has_named_levels};
+use super::levels::{self, Group, Parameter, has_named_levels};
 use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use super::table_cells::table_rows;
+use super::trade_off_metrics::TradeOffMetrics;
 use crate::campaign::harms::HarmKind;
 use crate::measure::humanize::round_significant;
 use crate::numbers::format_failure_range;

@@ -2,10 +2,11 @@
 
 use super::common::{axis, describe_window, parse_metric};
 use super::harms::zero_notes;
-use super::levels::{self, Group, Parameter, TradeOffMetrics, has_named_levels};
+use super::levels::{self, Group, Parameter, has_named_levels};
 use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
 use super::table_cells::{MARK_MEANING, failure_mark};
+use super::trade_off_metrics::TradeOffMetrics;
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::cell::{ZERO_LABELS, zero_label_index};
 use crate::measure::Metric;

@@ -40,14 +40,13 @@ impl Scenario {
         let examiner = Examiner { files: self.loader(), property, is_stopped };
         let config = examiner.config(start).filter(|_| WriteTracker::can_explain(property))?;
         let violation = examiner.examine(&config, None)?;
-        let explanation = violation.explanation.as_ref()?;
+        let explanation = violation.explanation.clone()?;
         let (replay, runs) = examiner.isolate(start, &violation, budget);
         let spec = replay.as_ref().and_then(|replay| Some(Spec { expect: start.expect.clone(), ..replay.spec()? }));
         let spec = spec.filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
-        let mechanism = explanation.cause.mechanism;
         case.has_same_cause = Some(Box::new(move |config, end| {
             let examiner = Examiner { files: self.loader(), property, is_stopped: &|| self.host.is_stopped() };
-            examiner.has_mechanism(config, end, mechanism)
+            examiner.has_same_cause(config, end, &explanation)
         }));
         let cure = examiner.find_cure((start, &violation), replay.as_ref(), &|| &[], changed, &|_| Some(()));
         Some(IsolatedViolation { spec, runs, property, cure: cure.map(|(cure, ())| cure.overrides) })

@@ -179,3 +179,21 @@ fn steps_fix_and_test_concern_one_violation() {
     assert!(counts.keys().all(|finding| !finding.starts_with('!')), "{counts:#?}");
     assert!(counts["failures"] >= search_size(20, 200), "{counts:#?}");
 }
+
+/// Two owners lose the write with their power, and then serve the read. A smaller run has one of them down instead, but
+/// its read needs a stand-in, so a strict quorum would make its test pass.
+#[test]
+#[ignore = "slow"]
+fn regression_test_needs_no_stand_in_if_the_violation_had_none() {
+    let file = json!({
+        "version": 2, "store": "riak-3", "duration": "8s", "settle": "40s", "chaos": ["crash", "cut", "wipe"],
+        "cluster": { "nodes": 4, "replication": { "r": 2, "w": 1 }, "storage": { "flush": "5s" } },
+        "clients": [{ "name": "app", "count": 4, "arrival": { "closed": { "think": "100ms" } }, "keys": 10,
+            "mix": { "get": 2, "put": 2 }, "timeout": "300ms", "retries": { "times": 2, "on": ["timeout"], "to": "next" } }],
+        "expect": ["read_your_writes"],
+    });
+    let dir = folder(&[("a.json", &file.to_string())]);
+    dir.run_expecting("shrink a.json --chaos --seed 1 --test --budget 600 -o test.json", 0);
+    dir.run_expecting("run test.json --force --set cluster.replication.quorum=strict", 1);
+    dir.run_expecting("run test.json --force --set cluster.storage.flush=before_ack", 0);
+}

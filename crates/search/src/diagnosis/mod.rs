@@ -151,11 +151,11 @@ impl Examiner<'_> {
         })
     }
 
-    /// Returns whether the first violation in a run comes about by `mechanism`. `end` is that run's result.
-    pub fn has_mechanism(&self, config: &RunConfig, end: &RunOutcome, mechanism: Mechanism) -> bool {
+    /// Returns whether the first violation in a run has the cause of `original`. `end` is that run's result.
+    pub fn has_same_cause(&self, config: &RunConfig, end: &RunOutcome, original: &Explanation) -> bool {
         let key = end.violations.get(self.property.name()).and_then(|site| site.keys.first().copied());
         let explanation = self.examine(config, key).and_then(|violation| violation.explanation);
-        explanation.is_some_and(|explanation| explanation.cause.mechanism == mechanism)
+        explanation.is_some_and(|explanation| original.has_cause_of(&explanation))
     }
 
     fn prepare(&self, text: &str) -> Option<Candidate> {

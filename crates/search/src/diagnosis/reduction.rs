@@ -107,7 +107,7 @@ impl Reduction<'_> {
         self.budget_left = self.budget_left.saturating_sub(1 + extra_cost as u64);
         self.runs += 1;
         let found = self.examiner.examine_script(&config).and_then(|violation| violation.explanation);
-        match found.filter(|found| self.explanation.is_same_violation(found)) {
+        match found.filter(|found| self.explanation.is_same_violation(found) && self.explanation.has_cause_of(found)) {
             Some(found) if found.told.summaries == self.explanation.told.summaries => Likeness::SameEvents,
             Some(_) => Likeness::SameViolation,
             None => Likeness::None,

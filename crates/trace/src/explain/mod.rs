@@ -76,6 +76,13 @@ impl Explanation {
         let is_same_key = other.key == self.key || other.key == RENAMED_KEY;
         is_same_key && self.cause.mechanism == other.cause.mechanism && own.0 <= other_span.1 && other_span.0 <= own.1
     }
+
+    /// Returns whether `smaller`, from a reduced run, has this mechanism and relies on no further weakness. Otherwise a
+    /// change could cure the reduced run and leave the original violation.
+    pub fn has_cause_of(&self, smaller: &Explanation) -> bool {
+        self.cause.mechanism == smaller.cause.mechanism
+            && smaller.told.weaknesses.iter().all(|weakness| self.told.weaknesses.contains(weakness))
+    }
 }
 
 impl WriteTracker<'_> {

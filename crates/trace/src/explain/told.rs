@@ -8,7 +8,9 @@ use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Mechanism};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
+use crate::measure::metrics::LossCause;
 use crate::network::DropReason;
+use crate::protocol::disk::DiskFate;
 use crate::workload::OpKind;
 
 /// The facts in the events of an explanation.
@@ -27,6 +29,8 @@ pub struct Told {
     /// When the coordinators of missed writes next crashed, which may have destroyed their hints.
     pub coordinator_crashes: Vec<SimTime>,
     pub summaries: Vec<RequestSummary>,
+    /// The cause's mechanism, and the other weaknesses of the configuration that the requests met.
+    pub weaknesses: Vec<Mechanism>,
 }
 
 impl Told {
@@ -66,6 +70,7 @@ impl WriteTracker<'_> {
             suspicions: Vec::new(),
             coordinator_crashes: Vec::new(),
             summaries: Vec::new(),
+            weaknesses: vec![cause.mechanism],
         };
         for request in self.tracked_operations().filter(has_step) {
             let mut failures = Vec::new();
@@ -73,11 +78,10 @@ impl WriteTracker<'_> {
                 match event {
                     ReplicaEvent::Dropped(reason) => told.misses.push((time, node, Some(reason))),
                     ReplicaEvent::ReceiverDown | ReplicaEvent::ReceiverPaused => told.misses.push((time, node, None)),
-                    ReplicaEvent::Shed
-                    | ReplicaEvent::Destroyed(_)
-                    | ReplicaEvent::Discarded
-                    | ReplicaEvent::HintDropped
-                    | ReplicaEvent::CleanedUp => {}
+                    ReplicaEvent::Shed | ReplicaEvent::Destroyed(DiskFate::Lost) | ReplicaEvent::CleanedUp => {}
+                    ReplicaEvent::Destroyed(_) => told.weaknesses.push(Mechanism::Loss(LossCause::Unflushed)),
+                    ReplicaEvent::HintDropped => told.weaknesses.push(Mechanism::Loss(LossCause::HintExpired)),
+                    ReplicaEvent::Discarded => told.weaknesses.push(Mechanism::DiscardedCopy),
                     _ => continue,
                 }
                 failures.push((node, discriminant(&event)));
@@ -89,6 +93,9 @@ impl WriteTracker<'_> {
                 told.coordinator_crashes.extend(next.map(|(time, ..)| *time));
             }
             failures.sort_by_key(|(node, _)| *node);
+            if request.has_stand_in() {
+                told.weaknesses.push(Mechanism::StandIn);
+            }
             if cause.mechanism == Mechanism::OwnersChanged {
                 told.members
                     .extend([&request.owners, &request.pending, &request.quorum_replicas].into_iter().flatten());

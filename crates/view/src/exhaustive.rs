@@ -17,7 +17,8 @@ use crate::scenario::spec::{CrashScope, Routing, Spec};
 use crate::scenario::sweep::combinations::axis_labels;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
-use crate::search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Narration, Scope, SearchOutcome};
+use crate::search::diagnosis::Narration;
+use crate::search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Scope, SearchOutcome};
 use crate::search::shrink::regression::with_control_operations;
 use dynamo_sim_core::check::Expectation;
 

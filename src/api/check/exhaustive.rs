@@ -126,7 +126,8 @@ impl Scenario {
             search.failures_left = max_failures.saturating_sub(report.failure_count());
             search.on_failure = &announce;
             let outcome = self.search_executions(search, limits, position)?;
-            let narrations = outcome.narrate(&scope).map_err(|reason| self.input_error(reason.into()))?;
+            let narrations = scope.goals.iter().zip(&outcome.outcomes).map(|(goal, found)| found.narrate(&scope, goal));
+            let narrations = narrations.collect::<Result<_, _>>().map_err(|reason| self.input_error(reason.into()))?;
             report.add(setting, &scope, outcome, narrations);
         }
 

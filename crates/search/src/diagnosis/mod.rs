@@ -12,7 +12,7 @@ mod script_events;
 use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
-use crate::campaign::runs::simulate::simulate_while;
+use crate::campaign::runs::simulate::{simulate_observed, simulate_while};
 use crate::check::Effect;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::Observer;
@@ -24,7 +24,7 @@ use crate::protocol::coverage::Coverage;
 use crate::scenario::source::Source;
 use crate::scenario::spec::{Expectation, Must, Spec};
 use crate::shrink::case::{Candidate, observe, parse_candidate};
-use crate::trace::explain::{Cause, Explanation, Mechanism, WriteTracker};
+use crate::trace::explain::{Cause, Explanation, Mechanism, TimedClause, WriteTracker};
 use dynamo_sim_core::check::{Property, PropertyResult};
 pub use fixes::Cure;
 use reduction::Reduction;
@@ -65,11 +65,7 @@ impl Diagnosis {
                 faults.push(skew.clone());
             }
         }
-        let untold = faults.iter().filter(|fault| !is_told(fault, explanation));
-        let mut events = Vec::from_iter(untold.map(ScriptEvent::clause));
-        events.extend(explanation.events.iter().cloned());
-        events.sort_by_key(|(time, _)| *time);
-        let steps = events.iter().map(|(time, clause)| format!("At {} {clause}.", timestamp(*time))).collect();
+        let steps = sentences(&faults, Some(explanation), Vec::new());
 
         let mut mechanisms: Vec<(Mechanism, Vec<u64>)> = Vec::new();
         for (seed, mechanism) in runs {
@@ -81,6 +77,49 @@ impl Diagnosis {
         }
         Diagnosis { steps, has_all_faults, cause: explanation.cause.clone(), cure, mechanisms }
     }
+}
+
+/// The steps of a counterexample, and the cause of its violation if that is known.
+#[derive(Default)]
+pub struct Narration {
+    pub steps: Vec<String>,
+    pub cause: Option<String>,
+}
+
+impl Narration {
+    /// Narrates a script that needs no reduction, so all its faults and all its requests for `key` are steps.
+    pub fn of_minimal_script(config: &RunConfig, property: Property, key: Option<KeyId>) -> Narration {
+        let mut tracker = WriteTracker::new(config, key);
+        let mut log = StepLog::default();
+        let run = simulate_observed(config, 0, &checks_for(property), false, vec![&mut log, &mut tracker]);
+        let explanation = tracker.explain(property, &run);
+
+        let told = explanation.as_ref().map(|explanation| &explanation.told);
+        let others = [tracker.untold_events(told), log.untold_lost_messages(config, told)].concat();
+        let steps = sentences(&log.events(config, &run.end), explanation.as_ref(), others);
+        Narration { steps, cause: explanation.map(|explanation| explanation.cause.text) }
+    }
+}
+
+/// Merges faults, the events of an explanation and `others` into sentences, in chronological order.
+fn sentences(faults: &[ScriptEvent], explanation: Option<&Explanation>, others: Vec<TimedClause>) -> Vec<String> {
+    let untold = faults.iter().filter(|fault| !explanation.is_some_and(|explanation| is_told(fault, explanation)));
+    let mut events = Vec::from_iter(untold.map(ScriptEvent::clause));
+    events.extend(others);
+    events.extend(explanation.iter().flat_map(|explanation| explanation.events.clone()));
+    events.sort_by_key(|(time, _)| *time);
+    events.iter().map(|(time, clause)| format!("At {} {clause}.", timestamp(*time))).collect()
+}
+
+/// Returns the checks that an explanation of a violation of `property` needs.
+fn checks_for(property: Property) -> Arc<Checks> {
+    Arc::new(Checks {
+        properties: [property].into(),
+        counts_coverage: true,
+        omits_notices: true,
+        lists_incidents: true,
+        ..Checks::default()
+    })
 }
 
 /// The first violation of a property in a run.
@@ -113,13 +152,7 @@ impl Examiner<'_> {
     /// Returns the first violation in a run; `None` if there is none or the run is cancelled. A right guess at its
     /// `key` saves a run.
     pub fn examine(&self, config: &RunConfig, key: Option<KeyId>) -> Option<FirstViolation> {
-        let checks = Arc::new(Checks {
-            properties: [self.property].into(),
-            counts_coverage: true,
-            omits_notices: true,
-            lists_incidents: true,
-            ..Checks::default()
-        });
+        let checks = checks_for(self.property);
         let mut tracker = key.map(|key| WriteTracker::new(config, Some(key)));
         let mut log = StepLog::default();
         let mut observers: Vec<&mut dyn Observer> = vec![&mut log];

@@ -1,11 +1,12 @@
 //! Lists the faults and administrative steps of a run.
 
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::observation::{Interest, Observation, Observer};
+use crate::cluster::observation::{Header, Interest, Observation, Observer};
 use crate::cluster::outcome::RunOutcome;
 use crate::kernel::time::SimTime;
 use crate::measure::humanize;
-use crate::trace::explain::TimedClause;
+use crate::network::{DropReason, MessageFate};
+use crate::trace::explain::{TimedClause, Told};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// A step of a run that acts on the cluster.
@@ -48,29 +49,51 @@ impl ScriptEvent {
     }
 }
 
-/// An observer that records when each step begins.
+/// An observer that records when each step begins, and which messages the script drops.
 #[derive(Default)]
-pub(super) struct StepLog(Vec<(u32, SimTime)>);
+pub(super) struct StepLog {
+    starts: Vec<(u32, SimTime)>,
+    lost_messages: Vec<(SimTime, Header)>,
+}
 
 impl Observer for StepLog {
     fn interest(&self) -> Interest {
-        Interest { faults: true, ..Interest::default() }
+        Interest { faults: true, messages: true, ..Interest::default() }
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
-        if let Observation::StepBegins { step } = *observation {
-            self.0.push((step, now));
+        match *observation {
+            Observation::StepBegins { step } => self.starts.push((step, now)),
+            Observation::Sent { header, fate: MessageFate::Lost(DropReason::Script), .. } => {
+                self.lost_messages.push((now, header));
+            }
+            _ => {}
         }
     }
 }
 
 impl StepLog {
+    /// Describes the messages that the script dropped, except the missed writes among the `told` facts.
+    pub(super) fn untold_lost_messages(&self, config: &RunConfig, told: Option<&Told>) -> Vec<TimedClause> {
+        let names = TraceFormatter { config };
+        let mut clauses = Vec::new();
+        for &(at, header) in &self.lost_messages {
+            let mut misses = told.iter().flat_map(|told| &told.misses);
+            if !misses.any(|(time, node, _)| *time == at && header.to.as_node() == Some(*node)) {
+                let message = header.leg.name().replace('_', " ");
+                let [from, to] = [header.from, header.to].map(|end| names.endpoint(end));
+                clauses.push((at, format!("the {message} from {from} to {to} is lost in the network")));
+            }
+        }
+        clauses
+    }
+
     /// Returns an event for every step that began, other than requests and inspections.
     pub(super) fn events(&self, config: &RunConfig, end: &RunOutcome) -> Vec<ScriptEvent> {
         let faults = end.faults.iter().map(|fault| (fault.step, fault.from, fault.to));
         let moves = end.moves.iter().map(|change| (change.step, change.from, None));
         let mut events = Vec::from_iter(faults.chain(moves));
-        for &(step, at) in &self.0 {
+        for &(step, at) in &self.starts {
             let is_missing = match config.steps[step as usize].action {
                 Action::Operation(_) | Action::Inspect(_) | Action::Fault(_) => false,
                 // A command that is refused changes no membership.

@@ -107,11 +107,6 @@ impl Choice {
         })
     }
 
-    /// Returns whether the choice becomes a script step of its own.
-    pub const fn has_script_step(self) -> bool {
-        self.fault_kind().is_some() && !matches!(self, Choice::Lost(..))
-    }
-
     pub const fn is_partition(self) -> bool {
         matches!(self, Choice::Unreachable { kind: OutageKind::Partitioned, .. })
     }

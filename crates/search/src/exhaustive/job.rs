@@ -12,6 +12,7 @@ use super::traffic::{Traffic, TrafficObserver};
 use crate::campaign::runs::facts::RunFacts;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::simulate_observed;
+use crate::diagnosis::Narration;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
@@ -31,6 +32,15 @@ pub enum GoalOutcome {
     /// All executions with up to this many faults were tried; `None` if not even the fault-free ones were.
     Survived(Option<u32>),
     NotTested(&'static str),
+}
+
+impl GoalOutcome {
+    /// Replays the counterexample to `goal`. The narration is empty if there is none.
+    pub fn narrate(&self, scope: &Scope, goal: &Goal) -> Result<Narration, InputError> {
+        let GoalOutcome::Violated { spec, .. } = self else { return Ok(Narration::default()) };
+        let config = scope.build_config(spec)?;
+        Ok(Narration::of_minimal_script(&config, goal.property, config.keys.id(KEY)))
+    }
 }
 
 /// An execution that is waiting to be run.

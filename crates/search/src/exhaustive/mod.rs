@@ -4,7 +4,6 @@
 //! An execution is a script of a few operations on one key. It is an ordinary scenario, and uses the same protocol code
 //! and checker as any other run.
 
-mod background;
 mod cases;
 mod clients;
 mod contacts;
@@ -14,7 +13,6 @@ mod goal_tracker;
 mod goals;
 mod job;
 mod links;
-mod narration;
 mod nondeterminism;
 mod quorums;
 mod schedules;
@@ -34,7 +32,6 @@ pub use execution::{Choice, Execution, Onset, OutageKind, Phase};
 pub use faults::FaultKindSet;
 pub use goals::{Goal, is_sla};
 pub use job::GoalOutcome;
-pub use narration::Narration;
 pub use schedules::NextStart;
 pub use scope::Scope;
 pub use script::{KEY, PROBING_CLIENT};

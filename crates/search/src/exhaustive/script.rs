@@ -138,7 +138,7 @@ impl Scope {
     /// Returns the node names on the two sides of the partition that begins in `phase`: first the far side, then the
     /// near side, which has the contacted node. Nodes outside the case could act as stand-ins, so they go to the far
     /// side if a stand-in is there, or if the contacted node is to be isolated.
-    pub fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
+    fn partition_sides(&self, execution: &Execution, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[execution.case];
         let partitioned: Vec<_> = execution.phases[phase]
             .choices
@@ -158,7 +158,7 @@ impl Scope {
     }
 
     /// Returns how much time passes in a gap, if it has a wait.
-    pub fn wait_duration(&self, execution: &Execution, gap: usize) -> Option<Span> {
+    fn wait_duration(&self, execution: &Execution, gap: usize) -> Option<Span> {
         let choices = &execution.phases[gap].choices;
         let explicit =
             choices.iter().find_map(|choice| if let Choice::Wait(time) = choice { Some(*time) } else { None })?;

@@ -28,7 +28,7 @@ pub(crate) use causes::StaleReadCause;
 pub use mechanism::{Mechanism, Refusal};
 pub use sentences::join_with_and;
 use steps::{Change, Event, Finding, Mention, Step};
-pub(crate) use told::Told;
+pub use told::Told;
 pub use tracker::{ClockSkew, WriteTracker};
 use tracker::{ReplicaEvent, TrackedOp};
 
@@ -135,6 +135,30 @@ impl WriteTracker<'_> {
             AvailableWhenReachable => self.explain_failure(time),
             _ => None,
         }
+    }
+
+    /// Describes the requests for the tracked key that are not among the `told` facts, and each node with several of
+    /// the key's replicas.
+    pub fn untold_events(&self, told: Option<&Told>) -> Vec<TimedClause> {
+        let mut steps = Vec::new();
+        let owners = self.tracked_operations().next().map_or(&[][..], |first| &first.owners);
+        for node in BTreeSet::from_iter(owners) {
+            let count = owners.iter().filter(|owner| *owner == node).count();
+            if count > 1 {
+                steps.push(Step::at_replica(SimTime::ZERO, *node, Change::HasReplicas { count, of: owners.len() }));
+            }
+        }
+
+        for request in
+            self.tracked_operations().filter(|request| !told.is_some_and(|told| told.has_request(request.id)))
+        {
+            if request.kind == OpKind::Get && request.outcome() == Some(Outcome::Ok) {
+                steps.push(Step::of_read(request, Finding::ReturnsValues));
+            } else {
+                steps.extend(self.write_steps(request));
+            }
+        }
+        steps.iter().map(|step| (step.at, self.clause(step))).collect()
     }
 
     fn explanation(&self, write: &TrackedOp, steps: Vec<Step>, cause: Cause) -> Explanation {

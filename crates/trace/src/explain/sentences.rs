@@ -16,7 +16,6 @@ use crate::protocol::config::Deletes;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::parent_op;
 
 /// Joins items as `a`, `a and b` or `a, b and c`. An empty list yields `no replica`.
 pub fn join_with_and(mut items: Vec<String>) -> String {
@@ -37,32 +36,6 @@ impl WriteTracker<'_> {
     /// Returns the verb for the crash of `node` at `time`.
     fn crash_verb(&self, node: NodeId, time: SimTime) -> &'static str {
         if self.data_losses.contains(&(time, node, DiskFate::TailLost)) { "loses power" } else { "crashes" }
-    }
-
-    /// Describes each operation on the tracked key, including its values, in start order.
-    pub fn describe_operations(&self) -> Vec<String> {
-        let descriptions =
-            self.tracked_operations().filter(|operation| operation.id == parent_op(operation.id)).map(|first| {
-                let values: Vec<_> = first.read.iter().map(|version| self.names.value(version.value())).collect();
-                let values = if values.is_empty() { "nothing".into() } else { join_with_and(values) };
-                let Some(put) =
-                    self.tracked_operations().find(|other| other.id != first.id && parent_op(other.id) == first.id)
-                else {
-                    let is_read = first.kind == OpKind::Get && first.outcome() == Some(Outcome::Ok);
-                    let result = if is_read { format!(", and returns {values}") } else { String::new() };
-                    return self.describe_operation(first) + &result + &self.suspicion_clause(first);
-                };
-                let client = self.names.session(first.id.session());
-                let key = self.names.key(first.key);
-                let quorum = self.describe_quorum(first);
-                let value = self.value_suffix(put);
-                let outcome = self.describe_outcome(put);
-                format!(
-                    "{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{outcome}{}",
-                    self.suspicion_clause(put)
-                )
-            });
-        descriptions.collect()
     }
 
     /// Returns a clause such as `; n1 suspects n2` if the coordinator used stand-ins for owners that it suspected, and
@@ -132,16 +105,6 @@ impl WriteTracker<'_> {
         let (stand_ins, owners): (Vec<_>, Vec<_>) =
             operation.quorum_replicas.iter().enumerate().partition(|(position, _)| operation.is_stand_in(*position));
         join_with_and(owners.into_iter().chain(stand_ins).map(name).collect())
-    }
-
-    pub(super) fn describe_operation(&self, operation: &TrackedOp) -> String {
-        self.subject(operation) + &self.describe_outcome(operation)
-    }
-
-    /// Describes how an operation ended, and through which coordinator and replicas.
-    fn describe_outcome(&self, operation: &TrackedOp) -> String {
-        let (through, result) = self.outcome_phrases(operation);
-        format!("{through} {result}")
     }
 
     /// Returns the phrase that names an operation's coordinator, and the phrase that says how the operation ended.
@@ -228,6 +191,11 @@ impl WriteTracker<'_> {
 
     fn read_clause(&self, read: &TrackedOp, finding: Finding) -> String {
         let result = match finding {
+            Finding::ReturnsValues if read.read.is_empty() => "returns nothing".into(),
+            Finding::ReturnsValues => {
+                let values = read.read.iter().map(|version| self.names.value(version.value()));
+                format!("returns {}", join_with_and(values.collect()))
+            }
             Finding::Returns(it) => format!("returns {}", self.noun(it)),
             Finding::ReturnsAgain(it) => format!("returns {} again", self.noun(it)),
             Finding::ReturnsOnly { returned, missed } => {
@@ -242,7 +210,8 @@ impl WriteTracker<'_> {
             [] => String::new(),
             _ => format!("; it was sent at {}, and retried at {}", timestamp(read.started_at), join_with_and(retries)),
         };
-        format!("{}, and {result}{}{history}", self.describe_operation(read), self.suspicion_clause(read))
+        let (through, outcome) = self.outcome_phrases(read);
+        format!("{}{through} {outcome}, and {result}{}{history}", self.subject(read), self.suspicion_clause(read))
     }
 
     fn change_clause(&self, at: SimTime, node: NodeId, change: Change) -> String {
@@ -261,6 +230,9 @@ impl WriteTracker<'_> {
             }
             Change::Refuses(it, refusal) => format!("{name} refuses {} because {}", self.noun(it), refusal.reason()),
             Change::LosesDisk => format!("{name} loses its disk"),
+            Change::HasReplicas { count, of } => {
+                format!("{name} has {count} of the {of} replicas of the key, on different vnodes")
+            }
             Change::Drops { dropped, kept } => {
                 format!("{name} drops {} in favour of {}", self.noun(dropped), self.noun(kept))
             }

@@ -55,6 +55,7 @@ pub(super) enum Stage {
 /// What a read returns or misses.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Finding {
+    ReturnsValues,
     Returns(Mention),
     ReturnsAgain(Mention),
     ReturnsOnly {
@@ -79,6 +80,10 @@ pub(super) enum Change {
     /// The checker has recorded this loss of a copy.
     Loses(Mention, LossCause),
     LosesDisk,
+    HasReplicas {
+        count: usize,
+        of: usize,
+    },
     Refuses(Mention, Refusal),
     Drops {
         dropped: Mention,

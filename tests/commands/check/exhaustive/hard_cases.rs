@@ -130,9 +130,9 @@ fn explanation(arguments: &str) -> String {
 fn lost_message_is_one_fault_reported_with_direction() {
     let finding = &report("lost-forward.json --faults 2 --set chaos=[\"link\"]")["findings"][0];
     let steps = finding["steps"].to_string();
-    assert!(finding["faults"] == 1 && steps.matches(" is lost").count() == 1, "{finding}");
-    assert_one_with_terms(steps.split(r#"",""#), &["confirmation", "forwarded", "from", "lost"]);
-    assert!(steps.contains("coordinates the write of v1 again"), "{steps}");
+    assert_eq!(finding["faults"], 1, "{finding}");
+    assert_one_with_terms(steps.split(r#"",""#), &["link", "from", "to", "100%"]);
+    assert_one_with_terms(steps.split(r#"",""#), &["coordinates", "v1", "again"]);
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn fallback_on_owner_node_is_reported_as_stand_in() {
 #[test]
 fn each_expired_hint_is_a_step() {
     let finding = &report("hint-ttl.json")["findings"][0];
-    assert_eq!(finding["steps"].to_string().matches(" expires on ").count(), 3, "{finding}");
+    assert_eq!(finding["steps"].to_string().matches("expired hint").count(), 3, "{finding}");
     assert_terms(finding["cause"].as_str().expect("a cause"), &["hint", "expired"]);
 }
 
@@ -204,7 +204,7 @@ fn clock_skew_resurrects_delete_or_hides_recreated_key() {
 #[test]
 fn retried_forward_is_listed_before_write_result() {
     let steps = report("pause.json --faults 1")["findings"][0]["steps"].to_string();
-    assert!(steps.find("gets no confirmation").unwrap() < steps.find("is acknowledged").unwrap(), "{steps}");
+    assert!(steps.rfind("forwards").unwrap() < steps.find("is acknowledged").unwrap(), "{steps}");
 }
 
 #[test]

@@ -232,9 +232,10 @@ fn two_crashes_lose_write_whose_hints_expire() {
         });
         let check = check_exhaustively(&file, 2);
         assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
-        let is_reported = ["hint when it expired", "is down during the following put and wait"]
-            .map(|phrase| check.text().contains(phrase));
-        assert_eq!(is_reported, [faults.is_some(); 2], "{}", check.text());
+        let steps = &check.findings()[0].steps;
+        let crashes = count_with_terms(steps.iter().map(String::as_str), &["crash of"]);
+        assert_eq!(crashes, faults.unwrap_or(0) as usize, "{steps:?}");
+        assert_eq!(steps.iter().any(|step| has_terms(step, &["expired hint"])), faults.is_some(), "{steps:?}");
     }
 }
 

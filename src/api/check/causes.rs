@@ -100,7 +100,7 @@ pub(super) fn explain_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mu
         } else {
             String::new()
         };
-        harm.cause = prefix + cause.description();
+        harm.cause = prefix + cause.stale_read_reason();
         harm.has_recorded_cause = true;
     }
 }

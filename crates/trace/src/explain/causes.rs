@@ -1,63 +1,96 @@
-//! Classifies why a read missed a write.
+//! The cause of a violation as a plain value, and its mechanism.
+//!
+//! `cause_sentences` turns it into words, after everything else has used it.
 
 use std::collections::BTreeSet;
 
 use super::Mechanism;
-use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
+use super::tracker::{ClockSkew, ReplicaEvent, TrackedOp, WriteTracker};
+use crate::check::checker::is_hidden_by_truncation;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
-use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::{Outcome, operation_of};
 use crate::version::{Order, Scheme, Version, order};
 
-/// The reason why a read missed a write.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum StaleReadCause {
-    NoOverlap,
-    StandIn,
-    OwnersChanged,
-    Unflushed,
-    LostDisk,
-    Discarded,
-    Hidden,
-    NotAcknowledged,
-    LostOutsideOverlap,
-}
+/// The nodes that have lost a write, each with the way in which it did.
+pub(super) type LostCopies = Vec<(NodeId, Mechanism)>;
 
-impl StaleReadCause {
-    pub const fn mechanism(self) -> Mechanism {
-        match self {
-            StaleReadCause::NoOverlap => Mechanism::NoOverlap,
-            StaleReadCause::StandIn => Mechanism::StandIn,
-            StaleReadCause::OwnersChanged => Mechanism::OwnersChanged,
-            StaleReadCause::Unflushed => Mechanism::Loss(LossCause::Unflushed),
-            StaleReadCause::LostDisk => Mechanism::Loss(LossCause::DiskLoss),
-            StaleReadCause::Discarded => Mechanism::DiscardedCopy,
-            StaleReadCause::Hidden => Mechanism::HiddenWrite,
-            StaleReadCause::NotAcknowledged => Mechanism::PartialWrite,
-            StaleReadCause::LostOutsideOverlap => Mechanism::LostOutsideOverlap,
-        }
-    }
-
-    pub const fn description(self) -> &'static str {
-        match self {
-            StaleReadCause::NoOverlap => "the read and write quorums need not overlap",
-            StaleReadCause::StandIn => {
-                "a stand-in counted towards a sloppy quorum, so the two quorums need not overlap"
-            }
-            StaleReadCause::OwnersChanged => "the owners of the key changed between the write and the read",
-            StaleReadCause::Unflushed => "every replica common to both quorums went down before flushing the write",
-            StaleReadCause::LostDisk => "every replica common to both quorums lost its disk",
-            StaleReadCause::Discarded => "every replica common to both quorums discarded the write",
-            StaleReadCause::Hidden => "the write is hidden by another write's timestamp or vector clock",
-            StaleReadCause::NotAcknowledged => "an in-flight or failed write reached only some replicas",
-            StaleReadCause::LostOutsideOverlap => "a replica that responded had stored the write but later lost it",
-        }
-    }
+/// What caused a violation.
+pub(super) enum Reason<'t> {
+    /// No replica that served the read had the write.
+    Miss {
+        read: &'t TrackedOp,
+        write: &'t TrackedOp,
+    },
+    /// Replicas prefer `winner`, although it was not entitled to replace `loser`.
+    Hiding {
+        loser: &'t TrackedOp,
+        winner: &'t TrackedOp,
+    },
+    /// Each of two reads missed a write that the other returned, one of them for this reason.
+    Disagreement(Box<Reason<'t>>),
+    MissingInitialValue {
+        read: &'t TrackedOp,
+    },
+    Loss {
+        write: &'t TrackedOp,
+        cause: LossCause,
+        copies: LostCopies,
+    },
+    /// A second version of `write` has undone `successor`, or else become a sibling of the first.
+    Reapplied {
+        write: &'t TrackedOp,
+        successor: Option<&'t TrackedOp>,
+    },
+    OutOfOrder {
+        node: NodeId,
+        earlier: &'t TrackedOp,
+        later: &'t TrackedOp,
+    },
+    Unrepaired {
+        node: NodeId,
+        is_lost: bool,
+    },
+    /// An old value on `node` has outlived its replacement. `tombstones` is set if a delete has none left.
+    Survival {
+        node: NodeId,
+        mechanism: Mechanism,
+        is_deleted: bool,
+        tombstones: Option<LostCopies>,
+    },
+    Failure {
+        request: &'t TrackedOp,
+    },
 }
 
 impl WriteTracker<'_> {
+    pub(super) fn mechanism(&self, reason: &Reason<'_>) -> Mechanism {
+        match reason {
+            Reason::Miss { read, write } => self.classify_miss(read, write),
+            Reason::Hiding { loser, winner } => self.classify_hiding(loser, winner),
+            Reason::Disagreement(miss) => self.mechanism(miss),
+            Reason::MissingInitialValue { .. } => Mechanism::MissingInitialValue,
+            Reason::Loss { cause, .. } => Mechanism::Loss(*cause),
+            Reason::Reapplied { .. } => Mechanism::RepeatedWrite,
+            Reason::OutOfOrder { .. } => Mechanism::StoredOutOfOrder,
+            Reason::Unrepaired { is_lost: true, .. } => Mechanism::UnrepairedLoss,
+            Reason::Unrepaired { is_lost: false, .. } => Mechanism::UnrepairedMiss,
+            Reason::Survival { mechanism, .. } => *mechanism,
+            Reason::Failure { request } => match request.refusals.last() {
+                Some((.., refusal)) => Mechanism::Refusal(*refusal),
+                None => Mechanism::FailedRequest,
+            },
+        }
+    }
+
+    pub(super) fn miss_reason<'t>(&'t self, read: &'t TrackedOp, write: &'t TrackedOp) -> Reason<'t> {
+        match self.find_hiding(read, write) {
+            Some((loser, winner)) => Reason::Hiding { loser, winner },
+            None => Reason::Miss { read, write },
+        }
+    }
+
     pub(super) fn uses_timestamps(&self) -> bool {
         self.names.config.node.versioning.scheme == Scheme::LastWriteWins
     }
@@ -165,14 +198,14 @@ impl WriteTracker<'_> {
         visited.contains(&earlier.id)
     }
 
-    pub(super) fn classify_miss(&self, read: &TrackedOp, write: &TrackedOp) -> StaleReadCause {
+    pub(super) fn classify_miss(&self, read: &TrackedOp, write: &TrackedOp) -> Mechanism {
         if self.find_hiding(read, write).is_some() {
-            return StaleReadCause::Hidden;
+            return Mechanism::HiddenWrite;
         }
         let has_lost_write = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)).is_some();
         if !write.succeeded_by(read.started_at) {
             let is_lost = read.quorum_replicas.iter().any(has_lost_write);
-            return if is_lost { StaleReadCause::LostOutsideOverlap } else { StaleReadCause::NotAcknowledged };
+            return if is_lost { Mechanism::LostOutsideOverlap } else { Mechanism::PartialWrite };
         }
         let overlap: Vec<_> =
             read.quorum_replicas.iter().copied().filter(|node| write.quorum_replicas.contains(node)).collect();
@@ -182,12 +215,12 @@ impl WriteTracker<'_> {
 
         let has_new_owner = read.owners.iter().any(|owner| !write.owners.contains(owner));
         if has_new_owner || quorum_has_former_owner(read) || quorum_has_former_owner(write) {
-            return StaleReadCause::OwnersChanged;
+            return Mechanism::OwnersChanged;
         }
         let quorums_too_small = overlap.is_empty() && read.quorum_size() + write.quorum_size() <= write.owners.len();
         let has_no_owner = (0..read.quorum_replicas.len()).all(|position| read.is_stand_in(position));
         if has_no_owner || !quorums_too_small && (read.has_stand_in() || write.has_stand_in()) {
-            return StaleReadCause::StandIn;
+            return Mechanism::StandIn;
         }
 
         // If a replica that answered the read had stored the write and then lost it, blame that loss. Overlapping
@@ -196,11 +229,11 @@ impl WriteTracker<'_> {
             matches!(write.last_event(*node, read.responded_at(*node)), Some((_, ReplicaEvent::Displaced(_))))
         };
         if read.quorum_replicas.iter().any(has_lost_write) {
-            StaleReadCause::LostOutsideOverlap
+            Mechanism::LostOutsideOverlap
         } else if overlap.iter().any(is_displaced) {
-            StaleReadCause::Hidden
+            Mechanism::HiddenWrite
         } else {
-            StaleReadCause::NoOverlap
+            Mechanism::NoOverlap
         }
     }
 
@@ -221,16 +254,61 @@ impl WriteTracker<'_> {
     }
 
     /// Returns how `node` lost a write by time `until`, or `None` if it did not.
-    pub(super) fn loss_cause(&self, write: &TrackedOp, node: NodeId, until: SimTime) -> Option<StaleReadCause> {
+    pub(super) fn loss_cause(&self, write: &TrackedOp, node: NodeId, until: SimTime) -> Option<Mechanism> {
         // A later write may have replaced this one before the fault, and the two are lost together.
-        match self.last_fate(write, node, until)?.2 {
-            ReplicaEvent::Destroyed(DiskFate::Lost) => Some(StaleReadCause::LostDisk),
-            ReplicaEvent::Destroyed(_) => Some(StaleReadCause::Unflushed),
-            ReplicaEvent::Discarded | ReplicaEvent::HintDropped | ReplicaEvent::CleanedUp => {
-                Some(StaleReadCause::Discarded)
+        self.last_fate(write, node, until)?.2.loss()
+    }
+
+    fn classify_hiding(&self, loser: &TrackedOp, winner: &TrackedOp) -> Mechanism {
+        let wins_only_when_repeated = match (&winner.creations[..], &loser.version) {
+            ([(.., first), _, ..], Some(version)) => !self.prevails(first, version),
+            _ => false,
+        };
+        let stamps = [loser, winner].map(|write| write.version.as_ref().map(Version::stamp));
+        // Two updates conflict whatever their order.
+        let is_older = !winner.is_part && winner.coordinated_at() < loser.coordinated_at();
+        match self.names.config.node.versioning.scheme {
+            Scheme::LastWriteWins if wins_only_when_repeated => Mechanism::RepeatedWrite,
+            Scheme::LastWriteWins if stamps[0] == stamps[1] => Mechanism::EqualTimestamps,
+            Scheme::LastWriteWins if is_older || winner.ended_at() <= loser.started_at => {
+                Mechanism::TimestampsOutOfOrder
             }
-            _ => None,
+            Scheme::LastWriteWins => Mechanism::Loss(LossCause::LastWriteWins),
+            _ if !self.has_prevailed(winner.id, loser.id) => Mechanism::UNKNOWN,
+            Scheme::VectorClock { .. } if self.is_truncation(loser, winner) => Mechanism::Loss(LossCause::Truncation),
+            Scheme::VectorClock { .. } => Mechanism::Loss(LossCause::ClockCollision),
+            Scheme::Dotted => Mechanism::ReusedVersionId,
         }
+    }
+
+    /// Returns whether truncation is why the first version of `winner` that dominates one of `loser` does so.
+    fn is_truncation(&self, loser: &TrackedOp, winner: &TrackedOp) -> bool {
+        let mut pairs = winner.versions().flat_map(|newer| loser.versions().map(move |older| (newer, older)));
+        let pair = pairs.find(|(newer, older)| self.prevails(newer, older));
+        pair.is_some_and(|(newer, older)| is_hidden_by_truncation(newer, older))
+    }
+
+    /// Returns the active skews that put the timestamps of two writes out of order, or else the last that has ended.
+    pub(super) fn responsible_skews(&self, reason: &Reason<'_>) -> Vec<ClockSkew> {
+        let (loser, winner) = match reason {
+            Reason::Disagreement(miss) => return self.responsible_skews(miss),
+            Reason::Hiding { loser, winner } if self.mechanism(reason) == Mechanism::TimestampsOutOfOrder => {
+                (loser, winner)
+            }
+            _ => return Vec::new(),
+        };
+        let mut responsible = Vec::new();
+        for (write, is_ahead) in [(winner, true), (loser, false)] {
+            // The skews of one clock add up.
+            let active = write.skews.iter().filter(|skew| !skew.has_ended);
+            if active.clone().any(|skew| skew.is_ahead == is_ahead) {
+                responsible.extend(active.copied());
+            }
+        }
+        if responsible.is_empty() {
+            responsible.extend(winner.skews.iter().rfind(|skew| skew.is_ahead).copied());
+        }
+        responsible
     }
 }
 

@@ -1,8 +1,9 @@
 //! Explains why a request failed.
 
+use super::Explanation;
+use super::causes::Reason;
 use super::steps::{Change, Event, Mention, Stage, Step};
 use super::tracker::{TrackedOp, WriteTracker};
-use super::{Cause, Explanation, Mechanism};
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
 
@@ -19,21 +20,6 @@ impl WriteTracker<'_> {
             steps.push(Step::at_replica(at, node, Change::Refuses(Mention::Subject(request.id), refusal)));
         }
         steps.push(stage(time, Stage::Ended));
-        Some(self.explanation(request, steps, self.describe_failure(request)))
-    }
-
-    fn describe_failure(&self, request: &TrackedOp) -> Cause {
-        if let Some(&(_, node, refusal)) = request.refusals.last() {
-            let text = format!("{} refused the request because {}", self.node_name(node), refusal.reason());
-            return Cause::new(Mechanism::Refusal(refusal), text);
-        }
-        let text = match request.outcome() {
-            Some(Outcome::Timeout) => "too few responses arrived before the timeout",
-            Some(Outcome::TooFewReplicas) => "the coordinator considered too few replicas to be up",
-            Some(Outcome::NoCoordinator) => "no node agreed to coordinate the request",
-            Some(Outcome::Refused) => "the write would have created siblings, or replicas returned errors",
-            Some(Outcome::Ok) | None => unreachable!("the request has failed"),
-        };
-        Cause::new(Mechanism::FailedRequest, text.into())
+        Some(self.explanation(request, steps, Reason::Failure { request }))
     }
 }

@@ -3,7 +3,7 @@
 use crate::measure::metrics::LossCause;
 
 /// What all violations with the same kind of cause have in common.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Mechanism {
     Loss(LossCause),
     NoOverlap,
@@ -30,7 +30,7 @@ pub enum Mechanism {
 }
 
 /// Why a node refused a request.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Refusal {
     AdmissionQueueFull,
     AdmissionExpired,
@@ -54,6 +54,26 @@ impl Refusal {
 
 impl Mechanism {
     pub const UNKNOWN: Mechanism = Mechanism::Loss(LossCause::Unexplained);
+
+    /// Says why reads miss writes by this mechanism.
+    pub const fn stale_read_reason(self) -> &'static str {
+        match self {
+            Mechanism::NoOverlap => "the read and write quorums need not overlap",
+            Mechanism::StandIn => "a stand-in counted towards a sloppy quorum, so the two quorums need not overlap",
+            Mechanism::OwnersChanged => "the owners of the key changed between the write and the read",
+            Mechanism::Loss(LossCause::Unflushed) => {
+                "every replica common to both quorums went down before flushing the write"
+            }
+            Mechanism::Loss(LossCause::DiskLoss) => "every replica common to both quorums lost its disk",
+            Mechanism::Loss(LossCause::HintExpired | LossCause::Cleanup) | Mechanism::DiscardedCopy => {
+                "every replica common to both quorums discarded the write"
+            }
+            Mechanism::HiddenWrite => "the write is hidden by another write's timestamp or vector clock",
+            Mechanism::PartialWrite => "an in-flight or failed write reached only some replicas",
+            Mechanism::LostOutsideOverlap => "a replica that responded had stored the write but later lost it",
+            _ => self.label(),
+        }
+    }
 
     /// Returns a noun phrase.
     pub const fn label(self) -> &'static str {

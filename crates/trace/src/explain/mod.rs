@@ -1,10 +1,11 @@
 //! Explains why a read was stale or a write was lost: which replicas acknowledged the write, what happened to each
 //! copy, and which replicas responded to the read.
 //!
-//! `tracker` observes the run, and the checker says which write is concerned. `causes` classifies missed writes,
-//! and `losses`, `resurrections` and `failures` explain those harms, as `steps`. `told` lists the facts in those steps, and
-//! `sentences` words them. No code reads the words.
+//! `tracker` observes the run, and the checker says which write is concerned. This module, `losses`, `resurrections`
+//! and `failures` explain a violation as `steps` and one of the `causes`. `told` lists the facts in those steps.
+//! `sentences` and `cause_sentences` word them last, and no code reads the words.
 
+mod cause_sentences;
 mod causes;
 mod failures;
 mod losses;
@@ -24,7 +25,7 @@ use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
-pub(crate) use causes::StaleReadCause;
+use causes::Reason;
 pub use mechanism::{Mechanism, Refusal};
 pub use sentences::join_with_and;
 use steps::{Change, Event, Finding, Mention, Step};
@@ -58,12 +59,6 @@ pub struct Cause {
     pub text: String,
     /// The clock skews that are part of the cause.
     pub skews: Vec<ClockSkew>,
-}
-
-impl Cause {
-    fn new(mechanism: Mechanism, text: String) -> Cause {
-        Cause { mechanism, text, skews: Vec::new() }
-    }
 }
 
 /// The time of an event and a clause that describes it.
@@ -161,7 +156,12 @@ impl WriteTracker<'_> {
         steps.iter().map(|step| (step.at, self.clause(step))).collect()
     }
 
-    fn explanation(&self, write: &TrackedOp, steps: Vec<Step>, cause: Cause) -> Explanation {
+    fn explanation(&self, write: &TrackedOp, steps: Vec<Step>, reason: Reason<'_>) -> Explanation {
+        let cause = Cause {
+            mechanism: self.mechanism(&reason),
+            skews: self.responsible_skews(&reason),
+            text: self.describe_reason(&reason),
+        };
         Explanation {
             told: self.told(&steps, &cause),
             key: self.names.config.keys.name(write.key),
@@ -207,28 +207,21 @@ impl WriteTracker<'_> {
     /// Explains divergence by the latest write that some node holds but one of `replicas` lacks.
     fn explain_divergence(&self, replicas: &[NodeId], time: SimTime) -> Option<Explanation> {
         for write in self.writes().rev() {
-            let holders = Vec::from_iter(write.involved_nodes().filter(|node| write.is_held_by(*node, time)));
+            let holders = write.holders(time);
             if !holders.is_empty()
                 && let Some(node) = replicas.iter().find(|node| !holders.contains(node))
             {
                 let mut steps = self.write_steps(write);
                 let others = write.involved_nodes().filter(|other| other != node && !holders.contains(other));
                 steps.extend([*node].into_iter().chain(others).map(|node| self.absence_step(write, node, time)));
-                let name = self.node_name(*node);
                 let event = Event::RunEnds { value: Mention::TheWrite, holders, lacking: Some(*node) };
                 steps.push(Step { at: time, event });
                 if let Some(winner) = self.displacer(write, *node, time).filter(|winner| winner.id != write.id) {
                     steps.extend(self.write_steps(winner));
-                    return Some(self.explanation(write, steps, self.describe_hiding(write, winner)));
+                    return Some(self.explanation(write, steps, Reason::Hiding { loser: write, winner }));
                 }
-                let (mechanism, verb) = match self.loss_cause(write, *node, time) {
-                    Some(_) => (Mechanism::UnrepairedLoss, "lost"),
-                    None => (Mechanism::UnrepairedMiss, "missed"),
-                };
-                let text = format!(
-                    "{name} {verb} the write, and no hint, read repair or anti-entropy delivered it before the run ended"
-                );
-                return Some(self.explanation(write, steps, Cause::new(mechanism, text)));
+                let is_lost = self.loss_cause(write, *node, time).is_some();
+                return Some(self.explanation(write, steps, Reason::Unrepaired { node: *node, is_lost }));
             }
         }
         None
@@ -246,7 +239,7 @@ impl WriteTracker<'_> {
         let write = self.missed_writes(read).next_back()?;
         let write_quorum = self.describe_quorum(write);
         let read_quorum = self.describe_quorum(read);
-        let cause = self.describe_miss(read, write).text;
+        let cause = self.describe_reason(&self.miss_reason(read, write));
         Some(format!("{write_quorum} acknowledged the write and {read_quorum} served the read; {cause}"))
     }
 
@@ -290,9 +283,7 @@ impl WriteTracker<'_> {
         }
         // A read may miss a write that is still in flight, so the other miss matters more.
         let (read, write) = if seen.succeeded_by(other.started_at) { (other, seen) } else { (read, missed) };
-        let mut cause = self.describe_miss(read, write);
-        cause.text += "; each of two reads returned a write that the other lacked, so neither can come first";
-        Some(self.explanation(write, steps, cause))
+        Some(self.explanation(write, steps, Reason::Disagreement(Box::new(self.miss_reason(read, write)))))
     }
 
     /// Explains why `read` missed `write`, which the read `earlier` had returned.
@@ -315,7 +306,7 @@ impl WriteTracker<'_> {
             _ => [self.absences_from_read((write, write.mention()), read), self.transfer_steps(read)].concat(),
         });
         steps.push(Step::of_read(read, Finding::Misses(Mention::TheWrite)));
-        self.explanation(write, steps, self.describe_miss(read, write))
+        self.explanation(write, steps, self.miss_reason(read, write))
     }
 
     /// Explains a read that returns an already replaced write, because a second version of that write was created.
@@ -336,12 +327,7 @@ impl WriteTracker<'_> {
         let mut steps = [self.write_steps(write), self.write_steps(successor)].concat();
         steps.extend(self.first_read_step(write, successor, read));
         steps.push(Step::of_read(read, Finding::ReturnsAgain(Mention::Distinct(write.id, successor.id))));
-        let text = format!(
-            "{} was applied a second time after a timeout, although {} had replaced it",
-            self.distinct_subject(write, successor),
-            self.distinct_subject(successor, write)
-        );
-        Some(self.explanation(successor, steps, Cause::new(Mechanism::RepeatedWrite, text)))
+        Some(self.explanation(successor, steps, Reason::Reapplied { write, successor: Some(successor) }))
     }
 
     /// Explains a read that returns two versions of one write as siblings.
@@ -351,9 +337,7 @@ impl WriteTracker<'_> {
         let write = self.writes().find(|write| count(write) > 1)?;
         let mut steps = self.write_steps(write);
         steps.push(Step::of_read(read, Finding::ReturnsTwoVersions));
-        let text =
-            format!("{} was applied a second time after a timeout, which created a sibling", self.subject(write));
-        Some(self.explanation(write, steps, Cause::new(Mechanism::RepeatedWrite, text)))
+        Some(self.explanation(write, steps, Reason::Reapplied { write, successor: None }))
     }
 
     /// Describes the first read before `last` that returned a repeated write, and so orders it before `other`.
@@ -370,23 +354,10 @@ impl WriteTracker<'_> {
         let mut steps: Vec<_> = losses.map(|(time, node)| Step::at_replica(time, node, Change::LosesDisk)).collect();
         steps.extend(earlier.map(|earlier| Step::of_read(earlier, Finding::Returns(Mention::TheInitialValue))));
         steps.push(Step::of_read(read, Finding::Misses(Mention::TheInitialValue)));
-        let has_lost_disk = |node: &NodeId| self.disk_lost_at(*node, read.ended_at()).is_some();
-        let members = &self.names.config.ring.initial_members;
-        let mut clauses = Vec::new();
-        let (stand_ins, owners): (Vec<_>, Vec<_>) = responders.into_iter().partition(|node| read.only_stands_in(*node));
-        let (wiped, others): (Vec<_>, Vec<_>) = owners.into_iter().partition(has_lost_disk);
-        let (old, joined): (Vec<_>, Vec<_>) = others.into_iter().partition(|node| members.contains(node));
-        for (nodes, action) in [
-            (wiped, "lost it with a disk"),
-            (joined, "joined without receiving it"),
-            (old, "did not store it"),
-            (stand_ins, "only stood in for an owner"),
-        ] {
-            clauses.extend((!nodes.is_empty()).then(|| format!("{} {action}", self.node_names(nodes))));
-        }
-        let text = format!("the read needed the key's initial value, but {}", join_with_and(clauses));
-        let cause = Cause::new(Mechanism::MissingInitialValue, text);
-        read.read.iter().all(|version| !version.is_initial()).then(|| self.explanation(read, steps, cause))
+        read.read
+            .iter()
+            .all(|version| !version.is_initial())
+            .then(|| self.explanation(read, steps, Reason::MissingInitialValue { read }))
     }
 
     /// Explains why a node stored a write without an earlier one that the same session had written or read, or preferred
@@ -416,18 +387,12 @@ impl WriteTracker<'_> {
         steps.extend(read.into_iter().flat_map(|read| self.sighting_steps(earlier, read)));
         if wins(earlier) {
             steps.extend(self.write_steps(later));
-            return Some(self.explanation(later, steps, self.describe_hiding(later, earlier)));
+            return Some(self.explanation(later, steps, Reason::Hiding { loser: later, winner: earlier }));
         }
         let node = node?;
         steps.push(self.absence_step(earlier, node, time));
         let change = Change::Obtains { write: later.id, it: Mention::Subject(later.id), event: ReplicaEvent::Stored };
         steps.push(Step::at_replica(time, node, change));
-        let text = format!(
-            "{} lacked {} when it stored {}, which does not supersede it; replicas do not wait for earlier writes",
-            self.node_name(node),
-            self.distinct_subject(earlier, later),
-            self.distinct_subject(later, earlier)
-        );
-        Some(self.explanation(later, steps, Cause::new(Mechanism::StoredOutOfOrder, text)))
+        Some(self.explanation(later, steps, Reason::OutOfOrder { node, earlier, later }))
     }
 }

@@ -1,9 +1,9 @@
 //! Explains how a deleted or replaced value came back.
 
-use super::StaleReadCause::{LostDisk, Unflushed};
+use super::causes::Reason;
 use super::steps::{Change, Event, Finding, Mention, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use super::{Cause, Explanation, Mechanism};
+use super::{Explanation, Mechanism};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::protocol::node_event::AppliedBy;
@@ -38,14 +38,6 @@ fn origin(write: &TrackedOp, copy: HeldCopy) -> Option<HeldCopy> {
     hint.or_else(|| oldest_copy(write, write.involved_nodes(), copy.since))
 }
 
-/// A value that has come back, although a write or a delete had replaced it.
-struct Resurrection<'t> {
-    old: &'t TrackedOp,
-    replacement: &'t TrackedOp,
-    is_deleted: bool,
-    value: Mention,
-}
-
 impl WriteTracker<'_> {
     /// Explains why a replica has `old` at `time`, although an acknowledged write, or delete if `is_deleted`, replaced it.
     pub(super) fn explain_resurrection(&self, old: &TrackedOp, is_deleted: bool, time: SimTime) -> Option<Explanation> {
@@ -65,7 +57,7 @@ impl WriteTracker<'_> {
         let seen_at = sighting.at;
         let mut steps = [self.write_steps(old), self.write_steps(replacement), vec![sighting]].concat();
         if replacement.version.as_ref().zip(old.version.as_ref()).is_some_and(|(new, old)| self.prevails(old, new)) {
-            return Some(self.explanation(replacement, steps, self.describe_hiding(replacement, old)));
+            return Some(self.explanation(replacement, steps, Reason::Hiding { loser: replacement, winner: old }));
         }
 
         // Follow the value back to the copy that outlived its replacement.
@@ -82,23 +74,32 @@ impl WriteTracker<'_> {
         let lacking = replacement.involved_nodes().filter(|node| !replacement.is_held_by(*node, seen_at));
         steps.extend(lacking.map(|node| self.absence_step(replacement, node, seen_at)));
 
-        let (mut cause, step) = self.describe_source(&Resurrection { old, replacement, is_deleted, value }, source);
         if source.since > SimTime::ZERO {
             steps.retain(|other| !other.is_on(source.since, source.node));
-            steps.push(step);
+            steps.push(if source.event == ReplicaEvent::Restored {
+                let undone = self.undone_write(replacement, is_deleted, source);
+                Step::at_replica(source.since, source.node, Change::Restores { undone, value })
+            } else {
+                source.step(old, value)
+            });
         }
+
+        let mechanism = match source.event {
+            ReplicaEvent::Restored => Mechanism::RestoredValue,
+            ReplicaEvent::Hinted(_) => Mechanism::ValueInHint,
+            _ if source.since <= replacement.ended_at() => Mechanism::MissedReplacement,
+            _ => Mechanism::LateValue,
+        };
         let mut deletes = self.writes().filter(|write| write.is_delete() && self.replaces(write, old));
-        if is_deleted && deletes.all(|delete| delete.involved_nodes().all(|node| !delete.is_held_by(node, time))) {
-            cause.text += ", and no tombstone was left to remove it";
-            for (loss, how) in [(Unflushed, "went down before flushing it"), (LostDisk, "lost it with a disk")] {
-                let has_loss = |node: &NodeId| self.loss_cause(replacement, *node, seen_at) == Some(loss);
-                let nodes = Vec::from_iter(replacement.involved_nodes().filter(has_loss));
-                if !nodes.is_empty() && source.event != ReplicaEvent::Restored {
-                    cause.text += &format!("; {} had stored the delete, but {how}", self.node_names(nodes));
-                }
-            }
-        }
-        Some(self.explanation(replacement, steps, cause))
+        let is_gone = is_deleted && deletes.all(|delete| delete.holders(time).is_empty());
+        let losses =
+            replacement.involved_nodes().filter_map(|node| Some((node, self.loss_cause(replacement, node, seen_at)?)));
+        let tombstones = is_gone.then(|| losses.collect());
+        Some(self.explanation(
+            replacement,
+            steps,
+            Reason::Survival { node: source.node, mechanism, is_deleted, tombstones },
+        ))
     }
 
     /// Returns the first write, or delete if `is_deleted`, that had replaced `old` by `time`, or else should have.
@@ -108,8 +109,7 @@ impl WriteTracker<'_> {
         let later = Vec::from_iter(later.filter(is_later));
         let mut replacements = later.iter().filter(|write| self.replaces(write, old));
         // A value counts as resurrected only once some delete has no tombstone left.
-        let is_gone =
-            |write: &&&TrackedOp| is_deleted && write.involved_nodes().all(|node| !write.is_held_by(node, time));
+        let is_gone = |write: &&&TrackedOp| is_deleted && write.holders(time).is_empty();
         replacements.clone().find(is_gone).or(replacements.next()).or(later.first()).copied()
     }
 
@@ -118,35 +118,16 @@ impl WriteTracker<'_> {
         write.version.as_ref().zip(old.versions().next()).is_some_and(|(version, old)| self.prevails(version, old))
     }
 
-    /// Describes why the copy `source` outlived its replacement, and how its node got it.
-    fn describe_source(&self, resurrection: &Resurrection<'_>, source: HeldCopy) -> (Cause, Step) {
-        let Resurrection { old, replacement, is_deleted, value } = *resurrection;
-        let node = self.node_name(source.node);
-        let it = if is_deleted { "the delete" } else { "the newer write" };
-        let mut step = source.step(old, value);
-        let (mechanism, text) = match source.event {
-            ReplicaEvent::Restored => {
-                let is_undone = |write: &&TrackedOp| {
-                    let last = write.last_event(source.node, source.since);
-                    matches!(last, Some((at, ReplicaEvent::Destroyed(_))) if at == source.since)
-                };
-                let undone = self.writes().rfind(is_undone).filter(|_| !is_undone(&replacement));
-                let mention = if is_deleted { Mention::TheDelete } else { Mention::TheNewerWrite };
-                let undone = undone.map_or(mention, |write| Mention::Dated(write.id));
-                step = Step::at_replica(source.since, source.node, Change::Restores { undone, value });
-                (
-                    Mechanism::RestoredValue,
-                    format!(
-                        "{node} went down before flushing any write that replaced the old value, which restored it"
-                    ),
-                )
-            }
-            ReplicaEvent::Hinted(_) => (Mechanism::ValueInHint, format!("{node} still had the old value as a hint")),
-            _ if source.since <= replacement.ended_at() => {
-                (Mechanism::MissedReplacement, format!("{node} missed {it} and kept the old value"))
-            }
-            _ => (Mechanism::LateValue, format!("the old value reached {node} after {it}")),
+    /// Returns the write that a crash undid when it restored the copy `source`.
+    fn undone_write(&self, replacement: &TrackedOp, is_deleted: bool, source: HeldCopy) -> Mention {
+        let is_undone = |write: &&TrackedOp| {
+            let last = write.last_event(source.node, source.since);
+            last.is_some_and(|(at, event)| at == source.since && event.is_destroyed_by_fault())
         };
-        (Cause::new(mechanism, text), step)
+        match self.writes().rfind(is_undone) {
+            Some(write) if !is_undone(&replacement) => Mention::Dated(write.id),
+            _ if is_deleted => Mention::TheDelete,
+            _ => Mention::TheNewerWrite,
+        }
     }
 }

@@ -1,14 +1,13 @@
-//! Formats the clauses and sentences that make up an explanation.
+//! Words the steps of an explanation, and the requests that they mention.
 
 use std::collections::BTreeSet;
 
-use super::losses::incident_phrases;
 use super::steps::{Absence, Change, Event, Finding, Mention, Stage, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use super::{Cause, StaleReadCause};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::humanize::timestamp;
+use crate::measure::metrics::LossCause;
 use crate::network::DropReason;
 use crate::node_events::applied_by_labels;
 use crate::op_kind_name;
@@ -216,17 +215,13 @@ impl WriteTracker<'_> {
 
     fn change_clause(&self, at: SimTime, node: NodeId, change: Change) -> String {
         let name = self.node_name(node);
-        let crashes = self.crash_verb(node, at);
         match change {
             Change::Lacks { write, it, reason, replaced } => {
-                let clause = self.absence_clause((self.tracked(write), &self.noun(it)), &name, reason);
+                let clause = self.absence_clause((self.tracked(write), &self.noun(it)), (at, node), reason);
                 match replaced {
                     Some(earlier) => format!("{clause}; on {name}, it had replaced {}", self.noun(earlier)),
                     None => clause,
                 }
-            }
-            Change::Loses(it, cause) => {
-                format!("{name} {}", incident_phrases(cause, crashes, &self.noun(it)).unwrap_or_default().0)
             }
             Change::Refuses(it, refusal) => format!("{name} refuses {} because {}", self.noun(it), refusal.reason()),
             Change::LosesDisk => format!("{name} loses its disk"),
@@ -237,6 +232,7 @@ impl WriteTracker<'_> {
                 format!("{name} drops {} in favour of {}", self.noun(dropped), self.noun(kept))
             }
             Change::Restores { undone, value } => {
+                let crashes = self.crash_verb(node, at);
                 format!("{name} {crashes} before flushing {}, and has {} again", self.noun(undone), self.noun(value))
             }
             Change::Obtains { write, it, event } => {
@@ -259,8 +255,9 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// Describes why the node called `name` lacks a write, which is called `it`.
-    fn absence_clause(&self, (write, it): (&TrackedOp, &str), name: &str, reason: Absence) -> String {
+    /// Describes why a node lacks a write, which is called `it`.
+    fn absence_clause(&self, (write, it): (&TrackedOp, &str), site: (SimTime, NodeId), reason: Absence) -> String {
+        let name = self.node_name(site.1);
         let unsent = |reason: &str| format!("{name} does not receive {it} because {reason}");
         match reason {
             Absence::CoordinatedOnly => format!("{name} has coordinated {it} but not stored it"),
@@ -272,16 +269,22 @@ impl WriteTracker<'_> {
             Absence::EarlierRing(node) => unsent(&format!("{} still uses an earlier ring", self.node_name(node))),
             Absence::NotSent => unsent("the coordinator sends it no message of its own"),
             Absence::NeverStored => format!("{name} receives {it}, but never stores it"),
-            Absence::Fate(fate, None) => self.fate_clause((write, it), name, fate),
+            Absence::Fate(fate, None) => self.fate_clause((write, it), site, fate),
             Absence::Fate(fate, Some(stored_at)) => {
                 let again = if fate.is_message_event() { "" } else { " again" };
-                let clause = self.fate_clause((write, it), name, fate);
+                let clause = self.fate_clause((write, it), site, fate);
                 format!("{clause}; {it} is not stored there{again} until {}", timestamp(stored_at))
             }
         }
     }
 
-    fn fate_clause(&self, (write, it): (&TrackedOp, &str), name: &str, fate: ReplicaEvent) -> String {
+    fn fate_clause(
+        &self,
+        (write, it): (&TrackedOp, &str),
+        (at, node): (SimTime, NodeId),
+        fate: ReplicaEvent,
+    ) -> String {
+        let name = self.node_name(node);
         let keeps_tombstones = self.names.config.node.deletes != Deletes::Remove;
         match fate {
             ReplicaEvent::Sent => format!("{it} to {name} is still in flight"),
@@ -295,102 +298,28 @@ impl WriteTracker<'_> {
             ReplicaEvent::Restored => format!("{name} has {it} again after a crash"),
             ReplicaEvent::Hinted(owner) => format!("{name} keeps {it} as a hint for {}", self.node_name(owner)),
             ReplicaEvent::Displaced(winner) => {
-                let kept = self.describe_replacement(winner, write);
+                let kept = self
+                    .operation(winner)
+                    .map_or("an older version".into(), |winner| self.distinct_subject(winner, write));
                 format!("{name} treats {} as superseded and keeps {kept}", self.subject(write))
             }
-            ReplicaEvent::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, including {it}"),
-            ReplicaEvent::Destroyed(DiskFate::TailLost) => {
-                format!("{name} loses power before flushing {it}")
+            ReplicaEvent::Lost(LossCause::Unflushed) => {
+                format!("{name} {} before flushing {it}", self.crash_verb(node, at))
             }
-            ReplicaEvent::Destroyed(DiskFate::Kept) => format!("{name} crashes while {it} is only in memory"),
+            ReplicaEvent::Lost(LossCause::DiskLoss) => format!("{name} loses its disk, including {it}"),
+            ReplicaEvent::Lost(LossCause::StandInCrash) => {
+                format!("{name} loses its disk, including the hint for {it}")
+            }
+            ReplicaEvent::Lost(LossCause::HintExpired) => format!("{name} discards its expired hint for {it}"),
+            ReplicaEvent::Lost(LossCause::Cleanup) => format!("{name} deletes {it} in a cleanup"),
+            ReplicaEvent::Lost(LossCause::Banned) => format!("{name} is banned while it stores {it}"),
+            ReplicaEvent::Lost(_) => format!("{name} loses {it}"),
             ReplicaEvent::Discarded if write.is_delete() && !keeps_tombstones => {
                 format!("{name} applies {it}, and keeps no tombstone")
             }
             ReplicaEvent::Discarded if write.is_delete() => format!("{name} discards the expired tombstone of {it}"),
             ReplicaEvent::Discarded => format!("{name} discards {it}"),
-            ReplicaEvent::HintDropped => format!("the hint for {it} expires on {name}"),
             ReplicaEvent::HandedOff => format!("{name} hands {it} off to an owner and deletes its own copy"),
-            ReplicaEvent::CleanedUp => format!("a cleanup on {name} deletes {it}"),
         }
-    }
-
-    fn describe_replacement(&self, winner: OpId, write: &TrackedOp) -> String {
-        self.operation(winner).map_or("an older version".into(), |winner| self.distinct_subject(winner, write))
-    }
-
-    /// Returns a clause for each way in which replicas that served `read` had lost `write`.
-    fn describe_lost_copies(&self, read: &TrackedOp, write: &TrackedOp) -> Vec<String> {
-        let actions = [
-            (StaleReadCause::Unflushed, "went down before flushing the write"),
-            (StaleReadCause::LostDisk, "lost the write with a disk"),
-            (StaleReadCause::Discarded, "discarded the write"),
-        ];
-        let clauses = actions.into_iter().filter_map(|(loss, action)| {
-            let has_loss = |node: &NodeId| self.loss_cause(write, *node, read.responded_at(*node)) == Some(loss);
-            let nodes = Vec::from_iter(read.quorum_replicas.iter().copied().filter(has_loss));
-            (!nodes.is_empty()).then(|| format!("{} {action}", self.node_names(nodes)))
-        });
-        clauses.collect()
-    }
-
-    /// Names the coordinators that counted a former owner.
-    fn describe_earlier_rings(&self, requests: [&TrackedOp; 2]) -> String {
-        let clauses = requests.into_iter().filter_map(|request| {
-            let former = request.quorum_replicas.iter().copied().filter(|node| request.former_owners.contains(node));
-            let coordinator = self.node_name(request.coordinator.filter(|_| former.clone().next().is_some())?);
-            Some(format!("{coordinator} still used an earlier ring and counted {}", self.node_names(former)))
-        });
-        format!("the key's owners had changed, but {}", join_with_and(clauses.collect()))
-    }
-
-    /// Describes why a read missed a write.
-    pub(super) fn describe_miss(&self, read: &TrackedOp, write: &TrackedOp) -> Cause {
-        if let Some((loser, winner)) = self.find_hiding(read, write) {
-            return self.describe_hiding(loser, winner);
-        }
-        let cause = self.classify_miss(read, write);
-        let (r, w, n) = (read.quorum_size(), write.quorum_size(), write.owners.len());
-        let overlap =
-            Vec::from_iter(read.quorum_replicas.iter().copied().filter(|node| write.quorum_replicas.contains(node)));
-        let new_owners = Vec::from_iter(read.owners.iter().copied().filter(|node| !write.owners.contains(node)));
-        let losses = self.describe_lost_copies(read, write);
-        let also_lost = match cause {
-            StaleReadCause::StandIn | StaleReadCause::OwnersChanged if !losses.is_empty() => {
-                format!("; also, {}", join_with_and(losses.clone()))
-            }
-            _ => String::new(),
-        };
-        let text = match cause {
-            StaleReadCause::Unflushed
-            | StaleReadCause::LostDisk
-            | StaleReadCause::Discarded
-            | StaleReadCause::LostOutsideOverlap => {
-                format!("{}, so no replica that served the read had it", join_with_and(losses))
-            }
-            StaleReadCause::OwnersChanged if new_owners.is_empty() => self.describe_earlier_rings([write, read]),
-            StaleReadCause::OwnersChanged => {
-                format!("{}, to include {}", cause.description(), self.node_names(new_owners))
-            }
-            StaleReadCause::NoOverlap if r + w <= n => format!("{} (R = {r}, W = {w}, N = {n})", cause.description()),
-            StaleReadCause::NoOverlap if overlap.is_empty() => {
-                "the read and the write were served by different replicas".into()
-            }
-            StaleReadCause::NoOverlap => format!("{} did not have the write at that time", self.node_names(overlap)),
-            StaleReadCause::NotAcknowledged => {
-                let has_stored = |node: &NodeId| {
-                    let mut events = write.replica_events.iter().filter(|(time, ..)| *time <= read.started_at);
-                    events.any(|(_, replica, event)| replica == node && event.is_holding())
-                };
-                let holders = write.involved_nodes().filter(has_stored);
-                format!(
-                    "{}: {} had stored it, but the read was served by {}",
-                    cause.description(),
-                    self.node_names(holders),
-                    self.describe_quorum(read)
-                )
-            }
-            StaleReadCause::StandIn | StaleReadCause::Hidden => cause.description().into(),
-        };
-        Cause::new(cause.mechanism(), text + &also_lost)
     }
 }

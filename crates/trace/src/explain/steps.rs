@@ -8,7 +8,6 @@ use super::mechanism::Refusal;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
 use crate::protocol::node_event::AppliedBy;
 use crate::protocol::operation::operation_of;
 
@@ -77,8 +76,6 @@ pub(super) enum Change {
         reason: Absence,
         replaced: Option<Mention>,
     },
-    /// The checker has recorded this loss of a copy.
-    Loses(Mention, LossCause),
     LosesDisk,
     HasReplicas {
         count: usize,

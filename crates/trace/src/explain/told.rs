@@ -8,9 +8,7 @@ use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Mechanism};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
 use crate::network::DropReason;
-use crate::protocol::disk::DiskFate;
 use crate::workload::OpKind;
 
 /// The facts in the events of an explanation.
@@ -29,7 +27,7 @@ pub struct Told {
     /// When the coordinators of missed writes next crashed, which may have destroyed their hints.
     pub coordinator_crashes: Vec<SimTime>,
     pub summaries: Vec<RequestSummary>,
-    /// The cause's mechanism, and the other weaknesses of the configuration that the requests met.
+    /// The cause's mechanism, and the stand-ins and lost copies that the requests met.
     pub weaknesses: Vec<Mechanism>,
 }
 
@@ -78,10 +76,8 @@ impl WriteTracker<'_> {
                 match event {
                     ReplicaEvent::Dropped(reason) => told.misses.push((time, node, Some(reason))),
                     ReplicaEvent::ReceiverDown | ReplicaEvent::ReceiverPaused => told.misses.push((time, node, None)),
-                    ReplicaEvent::Shed | ReplicaEvent::Destroyed(DiskFate::Lost) | ReplicaEvent::CleanedUp => {}
-                    ReplicaEvent::Destroyed(_) => told.weaknesses.push(Mechanism::Loss(LossCause::Unflushed)),
-                    ReplicaEvent::HintDropped => told.weaknesses.push(Mechanism::Loss(LossCause::HintExpired)),
-                    ReplicaEvent::Discarded => told.weaknesses.push(Mechanism::DiscardedCopy),
+                    ReplicaEvent::Shed => {}
+                    ReplicaEvent::Lost(_) | ReplicaEvent::Discarded => told.weaknesses.extend(event.loss()),
                     _ => continue,
                 }
                 failures.push((node, discriminant(&event)));

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use super::StaleReadCause;
-use super::mechanism::Refusal;
+use super::mechanism::{Mechanism, Refusal};
 use crate::check::checker::is_cut_between;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
@@ -12,6 +11,7 @@ use crate::cluster::observation::{FinishedOperation, Header, Interest, Observati
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
+use crate::measure::metrics::LossCause;
 use crate::network::{DropReason, Leg, MessageFate};
 use crate::node::message::Message;
 use crate::protocol::config::{Deletes, Quorum, StampClock};
@@ -42,20 +42,30 @@ pub(super) enum ReplicaEvent {
     Hinted(NodeId),
     /// The node keeps the version of this other write instead.
     Displaced(OpId),
-    /// The copy was destroyed by a crash or wipe, which had this effect on the disk.
-    Destroyed(DiskFate),
+    /// The copy is gone, for a reason that the checker counts as the cause of a loss.
+    Lost(LossCause),
     /// A tombstone has expired, or the hint store is full.
     Discarded,
-    /// The hint that held the write has expired.
-    HintDropped,
     /// The node has passed its copy or its hint on to the owners.
     HandedOff,
-    CleanedUp,
 }
 
 impl ReplicaEvent {
     pub(super) const fn is_holding(self) -> bool {
         matches!(self, ReplicaEvent::Stored | ReplicaEvent::Restored | ReplicaEvent::Hinted(_))
+    }
+
+    pub(super) const fn is_destroyed_by_fault(self) -> bool {
+        matches!(self, ReplicaEvent::Lost(LossCause::DiskLoss | LossCause::Unflushed))
+    }
+
+    /// Returns how the event takes a copy away for good, if it does.
+    pub(super) const fn loss(self) -> Option<Mechanism> {
+        match self {
+            ReplicaEvent::Lost(cause) => Some(Mechanism::Loss(cause)),
+            ReplicaEvent::Discarded => Some(Mechanism::DiscardedCopy),
+            _ => None,
+        }
     }
 
     pub(super) const fn is_message_event(self) -> bool {
@@ -152,9 +162,9 @@ pub struct WriteTracker<'a> {
     /// The script steps of the active partitions.
     cuts: Vec<u32>,
     /// The number of stale reads by cause, where `None` is an unknown cause.
-    pub stale_reads: BTreeMap<Option<StaleReadCause>, u64>,
+    pub stale_reads: BTreeMap<Option<Mechanism>, u64>,
     /// The number of reads that missed a write of their own session, by cause.
-    pub own_writes_missed: BTreeMap<Option<StaleReadCause>, u64>,
+    pub own_writes_missed: BTreeMap<Option<Mechanism>, u64>,
 }
 
 impl<'a> WriteTracker<'a> {
@@ -349,7 +359,7 @@ impl<'a> WriteTracker<'a> {
         held.extend(Vec::from_iter(hints.filter(|(write, _)| !held.contains(&(*write, None)))));
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
         let added = held.iter().filter(|version| !before.contains(version));
-        let is_data_loss = matches!(removal, ReplicaEvent::Destroyed(_));
+        let is_data_loss = removal.is_destroyed_by_fault();
         for (write, _) in before.iter().filter(|(write, _)| held.iter().all(|(other, _)| other != write)) {
             let winner = self.find_winner(added.clone().map(|(added, _)| *added), *write).filter(|_| !is_data_loss);
             self.record_event(*write, (now, node, winner.map_or(removal, ReplicaEvent::Displaced)));
@@ -469,14 +479,16 @@ impl<'a> WriteTracker<'a> {
                 AdmissionEvent::Stopping => self.record_refusal(*op, site, Refusal::Stopping),
                 AdmissionEvent::Queued { .. } | AdmissionEvent::Admitted { .. } => {}
             },
-            NodeEvent::HintDropped { key, .. } => self.poll_key(site, *key, ReplicaEvent::HintDropped, nodes),
+            NodeEvent::HintDropped { key, .. } => {
+                self.poll_key(site, *key, ReplicaEvent::Lost(LossCause::HintExpired), nodes)
+            }
             NodeEvent::Applied { key, .. } | NodeEvent::HintStored { key, .. } | NodeEvent::Reaped { key } => {
                 self.poll_key(site, *key, ReplicaEvent::Discarded, nodes)
             }
             NodeEvent::HintDelivered { key, .. } | NodeEvent::Removed { key } => {
                 self.poll_key(site, *key, ReplicaEvent::HandedOff, nodes);
             }
-            NodeEvent::CleanedUp { key } => self.poll_key(site, *key, ReplicaEvent::CleanedUp, nodes),
+            NodeEvent::CleanedUp { key } => self.poll_key(site, *key, ReplicaEvent::Lost(LossCause::Cleanup), nodes),
             _ => {}
         }
     }
@@ -514,8 +526,9 @@ impl<'a> WriteTracker<'a> {
 
     fn on_data_lost(&mut self, site: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {
         self.data_losses.push((site.0, site.1, disk));
+        let cause = if disk == DiskFate::Lost { LossCause::DiskLoss } else { LossCause::Unflushed };
         for key in self.by_key.keys().copied().collect::<Vec<_>>() {
-            self.poll_key(site, key, ReplicaEvent::Destroyed(disk), nodes);
+            self.poll_key(site, key, ReplicaEvent::Lost(cause), nodes);
         }
     }
 }
@@ -726,6 +739,10 @@ impl TrackedOp {
 
     pub(super) fn is_held_by(&self, node: NodeId, time: SimTime) -> bool {
         self.last_event(node, time).is_some_and(|(_, event)| event.is_holding())
+    }
+
+    pub(super) fn holders(&self, time: SimTime) -> Vec<NodeId> {
+        self.involved_nodes().filter(|node| self.is_held_by(*node, time)).collect()
     }
 
     pub(super) fn is_initial(&self) -> bool {

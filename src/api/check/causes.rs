@@ -9,11 +9,11 @@ use crate::check::Property;
 use crate::check::expectation::Subject;
 use crate::measure::Metric;
 use crate::measure::humanize::precise_percent;
-use crate::search::check::{Check, CheckHarm, CheckHarmKind, Judge, Overrides, Problem, Seeds};
+use crate::search::check::{Check, CheckHarm, CheckHarmKind, Failure, Judge, Overrides, Problem, Seeds};
 use crate::search::diagnosis::{Diagnosis, Examiner};
 use crate::trace::explain::WriteTracker;
 
-/// The number of failing runs whose causes are determined. Each takes one more run.
+/// The number of failing runs whose causes are determined. Each takes up to one more run.
 const MAX_EXAMINED_RUNS: usize = 20;
 
 /// The budget for finding the faults that a violation needs, in small scripts. Each costs about half a run.
@@ -35,12 +35,9 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     let property = property.filter(|property| WriteTracker::can_explain(*property))?;
     let examiner = Examiner { files: scenario.loader(), property, is_stopped: &|| host.is_stopped() };
     let failures = Vec::from_iter(runs.iter().take(MAX_EXAMINED_RUNS).map(|(failure, _)| *failure));
-    let examined = host.map(&failures, |failure| {
-        let key = failure.violated_keys.get(&property).copied();
-        let examine = || examiner.examine(&check.config(failure.seed, &failure.setting)?, key);
-        host.catch_unless_stopped(examine).ok().flatten()
-    });
-    let violation = examined.first()?.as_ref()?;
+    let config = |failure: &Failure| check.config(failure.seed, &failure.setting);
+    let key = failures[0].sightings.get(&property).map(|sighting| sighting.key);
+    let violation = &examiner.examine(&config(failures[0])?, key)?;
     let explanation = violation.explanation.as_ref()?;
 
     let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);
@@ -49,10 +46,12 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     let problem = metric.and_then(CheckHarmKind::from_metric).map_or(Problem::Violation(property), Problem::Harm);
     let assess = |overrides: &Overrides| judge.assess(problem, failures[0].setting_number, overrides);
     let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed, &assess);
-    let mechanisms = failures.iter().zip(&examined).map(|(failure, violation)| {
-        let explanation = violation.as_ref().and_then(|violation| violation.explanation.as_ref());
-        (failure.seed, explanation.map(|explanation| explanation.cause.mechanism))
+
+    let others = host.map(&failures[1..], |failure| {
+        let find = || examiner.find_mechanism(*failure.sightings.get(&property)?, || config(failure));
+        (failure.seed, host.catch_unless_stopped(find).ok().flatten())
     });
+    let mechanisms = [(failures[0].seed, Some(explanation.cause.mechanism))].into_iter().chain(others);
     Some(Diagnosis::new(&examiner, (violation, explanation), replay.as_ref(), cure, mechanisms))
 }
 

@@ -89,8 +89,12 @@ impl<'a> Judge<'a> {
             variation: Variation::Set(overrides.clone()),
             properties: properties.clone(),
         };
+        // A change that does not help is given up soonest on the affected seeds.
+        let affected = self.affected_seeds(problem, setting);
+        let mut trials = Vec::from_iter(seeds.clone().map(trial));
+        trials.sort_by_key(|trial| !affected.contains(&trial.seed));
         let mut results = Vec::new();
-        for batch in Vec::from_iter(seeds.clone().map(trial)).chunks(BATCH_SIZE) {
+        for batch in trials.chunks(BATCH_SIZE) {
             results.extend(self.measure(batch)?);
             if count_runs(problem, &results) >= before {
                 return None;
@@ -164,7 +168,7 @@ impl<'a> Judge<'a> {
 }
 
 fn violates(failure: &Failure, property: Property) -> bool {
-    failure.violated_keys.contains_key(&property)
+    failure.sightings.contains_key(&property)
         || failure.violations.iter().any(|violation| violation.what == property.name())
 }
 

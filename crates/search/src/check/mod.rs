@@ -44,7 +44,7 @@ pub use harms::CheckHarm;
 pub use harms::Fix;
 use result::evaluate_seed;
 pub use result::{SIMULATOR_BUG, is_cross_seed};
-pub use result::{SeedResult, Violation};
+pub use result::{SeedResult, Sighting, Violation};
 pub use setting_verdicts::SettingVerdict;
 pub use survey::Survey;
 pub use totals::Failure;

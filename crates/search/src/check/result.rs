@@ -24,6 +24,7 @@ use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::Span;
 use crate::measure::MetricValue;
+use crate::measure::metrics::LossCause;
 use crate::protocol::coverage::Coverage;
 use crate::protocol::plugin;
 use crate::scenario::Setting;
@@ -58,6 +59,16 @@ impl Violation {
     }
 }
 
+/// What a run recorded about the first violation of a property, which saves simulating it again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Sighting {
+    pub key: KeyId,
+    /// The time since the start of the run; `None` if the violation was found in the final state.
+    pub after: Option<Span>,
+    /// The checker's cause, if a write was lost.
+    pub loss: Option<LossCause>,
+}
+
 /// The result of checking one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SeedResult {
@@ -90,8 +101,7 @@ pub struct SeedResult {
     /// The facts that say which expectations the run could have violated.
     pub(super) opportunities: Vec<(Fact, FactValue)>,
     pub(super) survey: Option<Survey>,
-    /// The key of each violated property's first violation.
-    pub(super) violated_keys: BTreeMap<Property, KeyId>,
+    pub(super) sightings: BTreeMap<Property, Sighting>,
 }
 
 /// Returns whether an expectation is evaluated across seeds rather than per run.
@@ -152,7 +162,7 @@ pub(super) fn evaluate_seed(
                 findings: BTreeMap::new(),
                 opportunities: opportunity_facts(run),
                 survey: None,
-                violated_keys: violated_keys(&run.end),
+                sightings: sightings(run),
             };
             result.check_properties(&setting.spec, config, run, expectations);
             result.inconclusive.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
@@ -188,8 +198,18 @@ fn opportunity_facts(run: &RunResult) -> Vec<(Fact, FactValue)> {
     facts.map(|(fact, value)| (fact.clone(), *value)).collect()
 }
 
-fn violated_keys(end: &RunOutcome) -> BTreeMap<Property, KeyId> {
-    end.violations.iter().filter_map(|(name, site)| Some((Property::from_name(name)?, *site.keys.first()?))).collect()
+fn sightings(run: &RunResult) -> BTreeMap<Property, Sighting> {
+    let mut sightings = BTreeMap::new();
+    for (name, site) in &run.end.violations {
+        if let Some(property) = Property::from_name(name)
+            && let Some(&key) = site.keys.first()
+        {
+            let after = site.at.map(|at| Span(at.0));
+            let loss = run.first_losses.get(&property).map(|loss| loss.cause);
+            sightings.insert(property, Sighting { key, after, loss });
+        }
+    }
+    sightings
 }
 
 /// The name of the violation that a run gets if the simulator itself fails.
@@ -218,7 +238,7 @@ impl SeedResult {
             findings: BTreeMap::new(),
             opportunities: Vec::new(),
             survey: None,
-            violated_keys: BTreeMap::new(),
+            sightings: BTreeMap::new(),
         }
     }
 

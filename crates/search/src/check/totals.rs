@@ -5,7 +5,7 @@ use crate::campaign::plan::Campaign;
 use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, handling_from_judgements};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::result::{SeedResult, Violation, is_cross_seed};
+use super::result::{SeedResult, Sighting, Violation, is_cross_seed};
 use super::setting_verdicts::{SettingVerdict, setting_verdicts};
 use super::survey::Survey;
 use crate::campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
@@ -16,7 +16,6 @@ use crate::campaign::verdicts::untested;
 use crate::campaign::verdicts::untested::OpportunityCheck;
 use dynamo_sim_core::check::expectation::{Expectation, Query};
 
-use crate::kernel::ids::KeyId;
 use crate::measure::MetricValue;
 use crate::protocol::coverage::CoveragePoint;
 use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict, evaluate};
@@ -46,7 +45,7 @@ pub struct Failure {
     pub has_aborted: bool,
     pub digest: u128,
     pub violations: Vec<Violation>,
-    pub violated_keys: BTreeMap<Property, KeyId>,
+    pub sightings: BTreeMap<Property, Sighting>,
 }
 
 /// The running totals over all seeds checked so far.
@@ -171,7 +170,7 @@ impl Seeds {
                     has_aborted: has_failed,
                     digest,
                     violations: broken,
-                    violated_keys: run.violated_keys,
+                    sightings: run.sightings,
                 });
             }
         }

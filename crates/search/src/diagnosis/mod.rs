@@ -13,12 +13,12 @@ use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::{simulate_observed, simulate_while};
-use crate::check::Effect;
+use crate::check::{Effect, Sighting};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::Observer;
 use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::KeyId;
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::timestamp;
 use crate::protocol::coverage::Coverage;
 use crate::scenario::source::Source;
@@ -30,6 +30,9 @@ pub use fixes::Cure;
 use reduction::Reduction;
 pub use replay::Replay;
 use script_events::{ScriptEvent, StepLog};
+
+/// How long a repeated run continues after its violation, so that the requests in flight can end.
+const TIME_AFTER_VIOLATION: Span = Span::from_secs(1);
 
 /// What a check reports about its first violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -182,6 +185,23 @@ impl Examiner<'_> {
             has_faults,
             coverage: run.coverage,
         })
+    }
+
+    /// Returns the mechanism of a violation that a run has shown, and repeats as little of that run as possible.
+    pub fn find_mechanism(&self, sighting: Sighting, config: impl FnOnce() -> Option<RunConfig>) -> Option<Mechanism> {
+        if let Some(mechanism) = sighting.loss.and_then(Mechanism::of_loss) {
+            return Some(mechanism);
+        }
+        let config = config()?;
+        let at = sighting.after.map(|after| SimTime::ZERO + after);
+        let end = at.map(|at| at + TIME_AFTER_VIOLATION).filter(|end| Some(*end) < config.duration);
+        let prefix = end.map(|end| RunConfig { duration: Some(end), settle: Span::ZERO, ..config.clone() });
+        let in_prefix = prefix.and_then(|prefix| self.examine(&prefix, Some(sighting.key)));
+        let violation = match in_prefix {
+            Some(found) if found.at == at && found.key == Some(sighting.key) => found,
+            _ => self.examine(&config, Some(sighting.key))?,
+        };
+        Some(violation.explanation?.cause.mechanism)
     }
 
     /// Returns whether the first violation in a run has the cause of `original`. `end` is that run's result.

@@ -55,6 +55,16 @@ impl Refusal {
 impl Mechanism {
     pub const UNKNOWN: Mechanism = Mechanism::Loss(LossCause::Unexplained);
 
+    /// Returns the mechanism of a lost write, unless another write has won. Only the versions show how it did.
+    pub const fn of_loss(cause: LossCause) -> Option<Mechanism> {
+        use LossCause::*;
+        match cause {
+            LastWriteWins | ClockCollision | Truncation | Tombstone => None,
+            StandInCrash | HintExpired | DiskLoss | Unflushed | Cleanup | Banned | Stranded | NeverStored
+            | Unexplained => Some(Mechanism::Loss(cause)),
+        }
+    }
+
     /// Says why reads miss writes by this mechanism.
     pub const fn stale_read_reason(self) -> &'static str {
         match self {

@@ -112,3 +112,18 @@ fn fix_names_a_harm_that_grows_within_its_runs() {
     let ratio = failed[1].expect("it has grown") / failed[0].unwrap();
     assert!((1.6..2.4).contains(&ratio), "{fix}");
 }
+
+/// A read returns a put that has reached one replica, and the next read misses it. Other delays hide the violation, so
+/// no control run has it, and there is no stale read whose fix could be borrowed.
+#[test]
+#[ignore = "slow"]
+fn blocking_read_repair_is_offered_for_a_rare_partial_write() {
+    let file = json!({
+        "version": 2, "duration": "8s", "chaos": ["crash", "cut", "link"], "expect": ["monotonic_reads"],
+        "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "quorum": "strict" } },
+        "clients": [{ "name": "app", "count": 6, "arrival": { "closed": { "think": "5ms" } }, "keys": 2,
+            "mix": { "get": 4, "put": 1 } }],
+    });
+    let report = json_output(&folder(&[("a.json", &file.to_string())]), "check a.json --seeds 5..5");
+    assert_eq!(report["explanation"]["fix"]["set"], json!({ "cluster.read_repair.mode": "blocking" }));
+}

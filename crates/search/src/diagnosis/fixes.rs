@@ -41,7 +41,8 @@ impl Examiner<'_> {
     /// leaves the fewest other violations. `changed` applies overrides to `spec`.
     ///
     /// Any change shifts the timing, which alone removes some violations. Unless a control run has the violation too,
-    /// only the changes count that experiments have shown to remove this kind of harm.
+    /// only the change that is aimed at the cause counts, and those that experiments have shown to remove this kind of
+    /// harm.
     pub fn find_cure<'h, T>(
         &self,
         (spec, violation): (&Spec, &FirstViolation),
@@ -52,6 +53,13 @@ impl Examiner<'_> {
     ) -> Option<(Cure, T)> {
         let control_seed = replay.and_then(|replay| self.find_control_seed(replay, violation));
         let trials = Trials { examiner: self, violation, replay, control_seed, changed, accept };
+        let direct = direct_fix(violation.explanation.as_ref()?.cause.mechanism, spec);
+        if !direct.is_empty()
+            && let Some(cure) = trials.best_cure([&direct])
+        {
+            return Some(cure);
+        }
+
         let kind = match self.property {
             Property::NoResurrectedSiblings => CheckHarmKind::ReturningDeletes,
             Property::AvailableWhenReachable => CheckHarmKind::FailedOperations,
@@ -62,12 +70,6 @@ impl Examiner<'_> {
             let fixes =
                 harms().iter().filter(|harm| harm.kind.is_subsumed_by(kind)).filter_map(|harm| harm.fix.as_ref());
             return trials.best_cure(BTreeSet::from_iter(fixes.map(|fix| &fix.overrides)));
-        }
-        let direct = direct_fix(violation.explanation.as_ref()?.cause.mechanism, spec);
-        if !direct.is_empty()
-            && let Some(cure) = trials.best_cure([&direct])
-        {
-            return Some(cure);
         }
         let is_reached = |point| violation.coverage.as_ref().is_some_and(|coverage| coverage.count(point) > 0);
         let mut candidates = configuration_weaknesses(kind, spec, &is_reached);
@@ -95,6 +97,7 @@ fn direct_fix(mechanism: Mechanism, spec: &Spec) -> Overrides {
         Mechanism::EqualTimestamps => finer_timestamps(spec),
         Mechanism::RepeatedWrite => no_retries(spec),
         Mechanism::OwnersChanged => joins_with_data(spec),
+        Mechanism::PartialWrite => late_read_repair(spec).map(|candidate| candidate.overrides).unwrap_or_default(),
         _ => Vec::new(),
     }
 }

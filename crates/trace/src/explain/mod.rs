@@ -293,7 +293,7 @@ impl WriteTracker<'_> {
         {
             return explanation;
         }
-        let mut steps = self.write_steps(write);
+        let mut steps = self.missed_write_steps(write, read);
         let hiding = self.find_hiding(read, write);
         if let Some((loser, winner)) = hiding {
             steps.extend(self.successor_steps(write, loser));

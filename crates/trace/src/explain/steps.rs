@@ -164,29 +164,35 @@ impl TrackedOp {
 impl WriteTracker<'_> {
     /// Tells how a write was sent, each retry, and each further version that a coordinator created for it.
     pub(super) fn write_steps(&self, write: &TrackedOp) -> Vec<Step> {
-        self.stages(write, None)
+        self.stages(write, None, false)
+    }
+
+    /// Like `write_steps`, but an acknowledgement that `read` did not wait for is a step of its own.
+    pub(super) fn missed_write_steps(&self, write: &TrackedOp, read: &TrackedOp) -> Vec<Step> {
+        self.stages(write, None, write.succeeded_by(SimTime::MAX) && !write.succeeded_by(read.started_at))
     }
 
     /// Tells a later write in which `write` had survived, unless it is `write` itself.
     pub(super) fn successor_steps(&self, write: &TrackedOp, successor: &TrackedOp) -> Vec<Step> {
-        if successor.id == write.id { Vec::new() } else { self.stages(successor, Some(write.id)) }
+        if successor.id == write.id { Vec::new() } else { self.stages(successor, Some(write.id), false) }
     }
 
-    fn stages(&self, write: &TrackedOp, supersedes: Option<OpId>) -> Vec<Step> {
+    fn stages(&self, write: &TrackedOp, supersedes: Option<OpId>, ends_late: bool) -> Vec<Step> {
         if write.is_initial() {
             return Vec::new();
         }
         let last_creation = write.creations.last().map(|(time, ..)| *time);
         let forwards = write.forwards.iter().filter(|(time, ..)| Some(*time) <= last_creation);
         let is_forwarded_again = write.creations.len() > 1 || forwards.clone().count() > 1;
-        let is_whole = write.resends.is_empty() && write.holdups.is_empty() && !is_forwarded_again;
+        let is_whole = !ends_late && write.resends.is_empty() && write.holdups.is_empty() && !is_forwarded_again;
 
         let mut stages = vec![(write.started_at, Stage::Sent { is_whole, supersedes })];
         if !is_whole {
             stages.extend(write.resends.iter().map(|time| (*time, Stage::Retried)));
             stages.extend(write.holdups.iter().map(|(time, node)| (*time, Stage::HeldUp(*node))));
             if is_forwarded_again {
-                stages.extend(forwards.map(|&(time, from, to)| (time, Stage::Forwarded { from, to })));
+                let to_others = forwards.filter(|(_, from, to)| from != to);
+                stages.extend(to_others.map(|&(time, from, to)| (time, Stage::Forwarded { from, to })));
             }
             let creations = write.creations.iter().enumerate();
             stages.extend(creations.map(|(index, (time, ..))| (*time, Stage::Coordinated(index))));

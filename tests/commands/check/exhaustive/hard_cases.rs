@@ -261,3 +261,10 @@ fn explores_stale_read_between_session_writes() {
     let finding = first_finding(&file);
     assert!(finding["faults"] == 1 && finding["steps"].to_string().contains("ann's get"), "{finding}");
 }
+
+/// Two reads overlap a put, and only the first finds it. An acknowledgement before them would make the second stale.
+#[test]
+fn acknowledgement_follows_the_reads_that_it_overlaps() {
+    let steps = report("chance.json --faults 1")["findings"][0]["steps"].to_string();
+    assert!(steps.rfind("is served").unwrap() < steps.find("is acknowledged").unwrap(), "{steps}");
+}

@@ -3,6 +3,9 @@
 //! The text is parsed into a tree with source locations (`syntax::json`), the tree is decoded into typed values
 //! (`decode`, `spec`), and cross-field rules are checked (`rules`), all before the simulation starts. This layer does
 //! not know how a run works.
+//!
+//! The format omits some features on purpose. Formulas are better tested in the code that generates a file, YAML and
+//! TOML would each need their own error messages, and authors disagree about the order of N, R and W in `(3,2,2)`.
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 

@@ -1,7 +1,7 @@
 //! Buffers the recorder's tally events for the `before` window until they are known to belong there.
 //!
-//! The window ends at the start of an operation still in flight at the first fault. A completed operation can therefore
-//! still drop out while an earlier one is in flight.
+//! The window ends at the start of an operation still in flight at the first fault, so that its metrics match those of
+//! a fault-free run. A completed operation can therefore still drop out while an earlier one is in flight.
 
 use crate::kernel::ids::SessionId;
 use std::collections::BTreeMap;

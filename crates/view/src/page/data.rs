@@ -91,7 +91,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
 }
 
 /// Builds the table of client outcomes. For `choose`, it covers the top-ranked setting. Returns `None` for a sweep with
-/// cases, which have their own table.
+/// cases, which have their own table: they differ in duration, so their whole-run metrics are not comparable.
 fn outcome_sheet(sweep: &SweepSummary, is_choice: bool) -> Option<Sheet> {
     let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
     if sweep.has_cases() {

@@ -2,6 +2,9 @@
 //!
 //! A replica's score is the weighted median of its latest latencies, in which recent samples count more. A replica
 //! without samples scores 0, so it gets tried. Scores are updated on demand, so an idle coordinator has no timers.
+//!
+//! Local reads never contact other regions. Those replicas keep the score 0, so in a multi-region cluster the order
+//! always exceeds the badness threshold and is sorted.
 
 use std::collections::VecDeque;
 

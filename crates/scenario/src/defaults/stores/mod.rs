@@ -63,6 +63,7 @@ impl Store {
     /// Returns the store's defaults for `cluster`, `network` and, under `clients`, every client group.
     pub fn defaults(self) -> serde_json::Value {
         let text = match self {
+            // `reconnect_every` is the mean interval between Cassandra's SYNs: two in 2 s, then a pause of 1 s.
             Store::Cassandra41 | Store::Cassandra50 => include_str!("cassandra-4.1.json"),
             Store::ScyllaDb6 => include_str!("scylladb-6.json"),
             Store::Riak3 => include_str!("riak-3.json"),

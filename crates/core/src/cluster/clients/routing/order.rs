@@ -91,7 +91,8 @@ impl Router {
         Some(if self.in_flight(env, pool, second) < self.in_flight(env, pool, first) { second } else { first })
     }
 
-    /// Returns the number of unanswered requests to a node, including those the driver has abandoned.
+    /// Returns the number of unanswered requests to a node, including those the driver has abandoned. An unresponsive
+    /// node therefore keeps looking busy.
     fn in_flight(&self, env: &Environment<'_>, pool: PoolId, node: NodeId) -> u32 {
         self.connection_ids.get(&(pool, node)).map_or(0, |&connection| env.outstanding.in_flight_count(connection))
             + self.unresponsive.timeout_count(pool, node)

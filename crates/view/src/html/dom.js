@@ -46,7 +46,21 @@ function plain(value) {
 }
 
 /** A wide thing that scrolls in itself, also by keyboard. */
-const scroller = (label, ...children) => el("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": label }, ...children);
+const scroller = (label, ...children) => el("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": label, onscroll: ({ target }) => pinLabels(target) }, ...children);
+
+/** Keeps the labels of a table's rows in view while it scrolls, if they leave room for the values. */
+function pinLabels(box) {
+  const cells = [...box.querySelectorAll("tbody:last-child > tr:last-child > *")];
+  const widths = cells.slice(0, cells.findLastIndex(({ scope }) => scope === "row") + 1).map((label) => label.getBoundingClientRect().width);
+  const leftOf = (column) => widths.slice(0, column).reduce((sum, width) => sum + width, 0);
+  const hasRoom = leftOf(widths.length) < box.clientWidth * 2 / 3;
+  for (const row of box.querySelectorAll("tr")) {
+    [...row.cells].slice(0, widths.length).forEach((cell, column) => {
+      cell.classList.toggle("pinned", hasRoom);
+      cell.style.left = `${leftOf(column)}px`;
+    });
+  }
+}
 
 function section(id, title, ...children) {
   return el("section", { id, "aria-labelledby": `${id}-title` }, el("h2", { id: `${id}-title` }, title), ...children);

@@ -286,6 +286,7 @@ function sortable(label, columns, items, options) {
   let isDown = false;
   const body = el("tbody", {});
   const head = el("tr", {});
+  const element = scroller(label, el("table", { class: "numbers" }, el("thead", {}, head), body));
   const draw = () => {
     const sorted = [...items];
     if (by >= 0) {
@@ -301,9 +302,10 @@ function sortable(label, columns, items, options) {
     head.replaceChildren(...columns.map((column, at) => el("th", { scope: "col", "aria-sort": at === by ? (isDown ? "descending" : "ascending") : null },
       el("button", { type: "button", class: "sort", onclick: () => { isDown = at === by && !isDown; by = at; draw(); head.children[at].firstChild.focus(); } }, column.label, el("span", { "aria-hidden": "true" }, at === by ? (isDown ? " ▼" : " ▲") : "")))));
     body.replaceChildren(...sorted.map((item) => fill(el("tr", {}), options.row ? options.row(item) : {}, columns.map((column) => column.cell(item)))));
+    if (element.scrollLeft > 0) pinLabels(element);
   };
   draw();
-  return { element: scroller(label, el("table", { class: "numbers" }, el("thead", {}, head), body)), draw, columns };
+  return { element, draw, columns };
 }
 
 /** The numbers that `show` or `--show` names, as the terminal has them. */
@@ -341,7 +343,7 @@ function settingsTable(sweep, chooser) {
   const best = new Set(sweep.frontier && sweep.frontier.conclusive !== false ? sweep.frontier.best : []);
   const columns = [
     { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Select this setting above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
-    ...sweep.axes.map(({ name, values }) => ({ label: axisName(name), value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
+    ...sweep.axes.map(({ name, values }) => ({ label: axisName(name), value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("th", { scope: "row" }, String(one.values[name])) })),
     ...(sweep.answer ? [{ label: "bounds", value: (one) => ["meets", "undecided", "fails"].indexOf(sweep.fits.get(one.setting).fit), cell: (one) => el("td", { title: sweep.fits.get(one.setting).text }, mark({ meets: true, fails: false }[sweep.fits.get(one.setting).fit])) }] : []),
     ...DATA.asked.map((column) => ({ label: askedLabel(column), value: (one) => cellOf(column, one.setting).value, cell: (one) => askedCell(column, one.setting) })),
     ...harms.map(harmColumn),

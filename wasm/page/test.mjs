@@ -105,6 +105,10 @@ const tests = {
       "expect": [ "get.latency.max < 1us" ], "sweep": { "seeds": 2, "axes": { "r": [1, 2] } } }`);
     await page.click("#run");
     assert.doesNotMatch(await state(/^violated · seeds 1 to 2 · 4 runs/), /digest/);
+    await page.click("#to-playback");
+    await page.selectOption("#setting", { index: 2 });
+    await state(/^violated · seed 1 .*digest [^·]*· [^·]* s$/);
+    assert.equal(JSON.parse(read(await downloaded(page, "#download"))).sweep?.axes, undefined);
     await page.locator("#failing button", { hasText: "r=1, seed 2" }).click();
     const [, digest] = QUICKSTART.exec(await state(/^violated · seed 2 .*digest [^·]*· [^·]* s$/));
     const name = await downloaded(page, "#download");
@@ -120,6 +124,11 @@ const tests = {
     await state(/10 runs/);
     await page.setViewportSize({ width: 375, height: 667 });
     const report = page.frameLocator("#results iframe");
+    const settings = report.locator("#settings .scroll");
+    await settings.evaluate((box) => { box.scrollLeft = box.scrollWidth; });
+    await settings.locator("tbody .pinned").first().waitFor();
+    assert.equal(await settings.evaluate((box) => box.querySelector("tbody td").getBoundingClientRect().left - box.getBoundingClientRect().left), 0);
+    await settings.screenshot({ path: `${process.argv[3]}/settings-on-a-telephone.png` });
     await report.locator("#pin").click();
     await report.locator(".option:has(input:not(:checked))").first().click();
     const table = report.locator(".meets:has(.difference)");

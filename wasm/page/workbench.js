@@ -350,8 +350,9 @@ export class Workbench {
     const request = { do: "play", ...(playedRun?.request ?? shown.request), seeds: [played.seed, played.seed] };
     const answer = await this.ask(request, activity);
     if (!answer) return;
-    Object.assign(shown, { playedRun, isRecorded: true, hasChoice: answer.settings < settings.length });
-    const together = played.setting === undefined ? `the first ${answer.settings} of ${settings.length}; more do not fit on a page` : "the first ones, side by side";
+    Object.assign(shown, { playedRun, isRecorded: true, hasChoice: settings.length > 1 });
+    const isCutShort = played.setting === undefined && answer.settings < settings.length;
+    const together = isCutShort ? `the first ${answer.settings} of ${settings.length}; more do not fit on a page` : "side by side";
     refill($("setting"), [together, ...settings].map((label, at) => el("option", { selected: at === (played.setting ?? -1) + 1 }, label)));
     $("which").hidden = !shown.hasChoice || $("playback").hidden;
     frame("playback", answer.page);

@@ -31,14 +31,14 @@ export class Picture extends StillPicture {
     const judged = NODES.filter((name) => past.some(({ kind, node }) => kind === "crash" && node === name) || running.some(({ suspects }) => suspects.includes(name)));
     const verdict = (node, subject) => {
       if (node.name === subject || !running.includes(node)) return el("td", {});
-      return node.suspects.includes(subject) ? el("td", { class: "suspected" }, "down") : el("td", {}, "up");
+      return node.suspects.includes(subject) ? el("td", { class: "suspected" }, `${subject} is down`) : el("td", {}, `${subject} is up`);
     };
     const row = (node) => el("tr", { style: colourOf(node) }, el("th", { scope: "row" }, node.name),
       news.map((one) => (node.knows.includes(one) ? el("td", { class: "known" }, "✓") : el("td", { class: "unknown" }, "–"))), judged.map((subject) => verdict(node, subject)));
     return [
       svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their gossip exchanges" }, cut && walls(cut), past.length > 0 && this.calls(past, at), nodes.map(disc)),
       news.length + judged.length === 0 ? el("p", {}, "A to E are members and all know each other. F, G and H can join.") : el("table", {},
-        el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`)), judged.map((name) => el("th", { scope: "col" }, `${name} is`))), nodes.filter(({ isMember }) => isMember).map(row)),
+        el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`)), judged.length > 0 && el("th", { scope: "col", colspan: judged.length }, "believes")), nodes.filter(({ isMember }) => isMember).map(row)),
     ];
   }
 

@@ -2,11 +2,12 @@
 //! output.
 
 use std::fs::remove_file;
-use std::path::Path;
 use std::process::Command;
 
 use crate::commands::compare::assert_none_worse;
-use crate::common::{Folder, PROGRAM, assert_same_files, combined_output, copy_fixtures, folder, read, root, status};
+use crate::common::{
+    Folder, assert_same_files, combined_output, copy_fixtures, folder, read, root, status, tested_program,
+};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
   "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "r": 2, "w": 2, "quorum": "strict" } },
@@ -19,7 +20,7 @@ fn run_shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
     // Unset the `GIT_*` variables. If the tests run in a git hook, they would point git to this repository.
     let script = format!("PATH=$PROGRAMS:$PATH; unset ${{!GIT_*}}\n{script}");
     bash.args(["-ec", &script]).arg(root().join("examples").join(recipe)).current_dir(folder.path());
-    let output = bash.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap()).output().expect("bash starts");
+    let output = bash.env("PROGRAMS", tested_program().parent().unwrap()).output().expect("bash starts");
     (status(&output), combined_output(&output))
 }
 

@@ -1,16 +1,15 @@
 //! Tests that the Markdown and JUnit reports of each command agree with its exit status.
 
-use std::path::Path;
 use std::process::Command;
 
 use crate::commands::compare::compare_fixture;
-use crate::common::{Folder, PROGRAM, combined_output, status, text};
+use crate::common::{Folder, combined_output, status, tested_program, text};
 
 /// Runs a shell script, and returns its exit status and output.
 pub fn run_shell(folder: &Folder, script: &str) -> (i32, String) {
     let script = format!("PATH=$PROGRAMS:$PATH\n{script}");
     let mut bash = Command::new("bash");
-    bash.args(["-ec", &script]).current_dir(folder.path()).env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());
+    bash.args(["-ec", &script]).current_dir(folder.path()).env("PROGRAMS", tested_program().parent().unwrap());
     let output = bash.output().expect("bash starts");
     (status(&output), combined_output(&output))
 }

@@ -253,13 +253,31 @@ fn beta_p_with_lgammas([a, b]: [f64; 2], [lgamma_a, lgamma_b, lgamma_sum]: [f64;
     (prefactor * h).min(1.0)
 }
 
-/// Solves I_x(a, b) = p for x by bisection, to ten decimals.
+/// Solves I_x(a, b) = p for x, to ten decimals, by narrowing an interval whose ends are multiples of 2^-40.
 pub fn beta_p_inverse(a: f64, b: f64, p: f64) -> f64 {
+    const WIDTH: f64 = 1.0 / (1u64 << 40) as f64;
+    const MAX_NEWTON_STEPS: u32 = 16;
     let lgammas = [a, b, a + b].map(lgamma);
     let (mut low, mut high) = (0.0, 1.0);
-    for _ in 0..40 {
-        let middle = 0.5 * (low + high);
-        if beta_p_with_lgammas([a, b], lgammas, middle) < p { low = middle } else { high = middle }
+    let mut guess = a / (a + b);
+    for step in 0.. {
+        if high - low <= WIDTH {
+            break;
+        }
+        if step >= MAX_NEWTON_STEPS || !(low - WIDTH..=high + WIDTH).contains(&guess) {
+            guess = 0.5 * (low + high);
+        }
+        let x = ((guess / WIDTH).round() * WIDTH).clamp(low + WIDTH, high - WIDTH);
+        let below = beta_p_with_lgammas([a, b], lgammas, x);
+        if below < p {
+            low = x
+        } else {
+            high = x
+        }
+        // Newton's method needs a fifth of the steps of bisection if it treats the nearer tail as a power law.
+        let density = exp(lgammas[2] - lgammas[0] - lgammas[1] + (a - 1.0) * ln(x) + (b - 1.0) * ln_1p(-x));
+        let improve = |x: f64, tail: f64, wanted: f64| x * exp(tail * ln(wanted / tail) / (x * density));
+        guess = if p < 0.5 { improve(x, below, p) } else { 1.0 - improve(1.0 - x, 1.0 - below, 1.0 - p) };
     }
     0.5 * (low + high)
 }
@@ -282,6 +300,21 @@ fn gamma_inverse_initial_guess(a: f64, p: f64, q: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn beta_inverse_agrees_with_bisection() {
+        let sizes = [0.001, 0.5, 1.0, 2.5, 30.0, 999.0, 1e6];
+        for (a, b) in sizes.into_iter().flat_map(|a| sizes.map(|b| (a, b))) {
+            for p in [0.0, 1e-9, 1e-4, 0.025, 0.3, 0.975, 1.0 - 1e-4] {
+                let (mut low, mut high) = (0.0, 1.0);
+                for _ in 0..40 {
+                    let middle = 0.5 * (low + high);
+                    if beta_p(a, b, middle) < p { low = middle } else { high = middle }
+                }
+                assert!((beta_p_inverse(a, b, p) - low).abs() < 1e-10, "{a} {b} {p}");
+            }
+        }
+    }
 
     #[track_caller]
     fn assert_close(actual: f64, expected: f64, relative: f64) {

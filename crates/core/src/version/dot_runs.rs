@@ -20,6 +20,15 @@ impl DotRuns {
         self.0.get(self.0.partition_point(|(_, last)| *last < dot)).is_some_and(|(first, _)| *first <= dot)
     }
 
+    /// Returns a faster [`contains`](Self::contains) for dots that are tested in ascending order.
+    pub(super) fn cursor(&self) -> impl FnMut(Dot) -> bool {
+        let mut runs = self.0.iter().peekable();
+        move |dot| {
+            while runs.next_if(|(_, last)| *last < dot).is_some() {}
+            runs.peek().is_some_and(|(first, _)| *first <= dot)
+        }
+    }
+
     /// Returns each dot that is among `dots` or in one of `sets`, in ascending order.
     pub(super) fn union<'a>(dots: impl Iterator<Item = Dot>, sets: impl Iterator<Item = &'a DotRuns>) -> Box<[Dot]> {
         let mut runs: Vec<_> = dots.map(|dot| (dot, dot)).chain(sets.flat_map(|set| set.0.iter().copied())).collect();
@@ -51,6 +60,8 @@ mod tests {
         for left in 0..64 {
             let runs = DotRuns::new(&subset(left));
             assert_eq!(Vec::from_iter(all.into_iter().filter(|dot| runs.contains(*dot))), subset(left));
+            let mut cursor = runs.cursor();
+            assert_eq!(Vec::from_iter(all.into_iter().filter(|dot| cursor(*dot))), subset(left));
             for right in 0..64 {
                 let other = DotRuns::new(&subset(right));
                 let union = DotRuns::union(subset(0b01_0010).into_iter(), [&runs, &other].into_iter());

@@ -331,7 +331,11 @@ impl Version {
 
     /// Whether the write did not replace `other` although its merged clock covers it.
     pub fn keeps(&self, other: &Version) -> bool {
-        self.0.rare.as_ref().is_some_and(|rare| rare.kept_runs.contains(other.0.dot))
+        self.kept_runs().is_some_and(|kept| kept.contains(other.0.dot))
+    }
+
+    fn kept_runs(&self) -> Option<&dot_runs::DotRuns> {
+        self.0.rare.as_ref().map(|rare| &rare.kept_runs)
     }
 
     /// With dotted version vectors, whether the write `dot` is in this version's causal past.

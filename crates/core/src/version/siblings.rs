@@ -7,6 +7,7 @@ use std::ops::Deref;
 use std::rc::Rc;
 
 use super::Dot;
+use super::dot_runs::DotRuns;
 use super::vector_clock::Order;
 use super::{Scheme, Version, order};
 
@@ -74,6 +75,21 @@ pub(crate) fn merge_effect(stored: &Version, incoming: &Version, scheme: Scheme,
     }
 }
 
+/// Returns a test that recognises most versions that are concurrent with `incoming` without comparing whole clocks, which
+/// is several times faster for a key with thousands of siblings. The versions must be tested in order of their dots.
+#[inline(always)]
+fn concurrency_filter(incoming: &Version, scheme: Scheme) -> impl FnMut(&Version) -> bool {
+    let dot = incoming.dot();
+    let mut kept = incoming.kept_runs().filter(|_| incoming.clock().covers(dot)).map(DotRuns::cursor);
+    move |stored| match scheme {
+        Scheme::Dotted => stored.dot() != dot && !stored.has_seen(dot) && !incoming.has_seen(stored.dot()),
+        Scheme::VectorClock { .. } => {
+            kept.as_mut().is_some_and(|is_kept| is_kept(stored.dot())) && !stored.clock().covers(dot)
+        }
+        Scheme::LastWriteWins => false,
+    }
+}
+
 impl Siblings {
     /// Creates an empty set of versions, which stands for a key that does not exist.
     pub fn new() -> Siblings {
@@ -130,12 +146,7 @@ impl Siblings {
                     return Applied::AlreadyThere;
                 }
                 let mut dropped = 0;
-                let is_concurrent = |stored: &Version| {
-                    scheme == Scheme::Dotted
-                        && stored.dot() != incoming.dot()
-                        && !stored.has_seen(incoming.dot())
-                        && !incoming.has_seen(stored.dot())
-                };
+                let mut is_concurrent = concurrency_filter(incoming, scheme);
                 for version in stored.iter().filter(|stored| !is_concurrent(stored)) {
                     match merge_effect(version, incoming, scheme, scope) {
                         MergeEffect::Duplicate => return Applied::AlreadyThere,
@@ -146,6 +157,7 @@ impl Siblings {
                 }
                 let mut survivors = [&stored[..index], std::slice::from_ref(incoming), &stored[index..]].concat();
                 if dropped > 0 {
+                    let mut is_concurrent = concurrency_filter(incoming, scheme);
                     survivors.retain(|version| {
                         is_concurrent(version)
                             || merge_effect(version, incoming, scheme, scope) != MergeEffect::Replaces
@@ -178,6 +190,12 @@ impl Siblings {
     pub fn covers(&self, others: &[Version], scheme: Scheme) -> bool {
         difference_by_ptr(others, self)
             .all(|other| self.iter().any(|stored| matches!(order(stored, other, scheme), Order::Equal | Order::After)))
+    }
+
+    /// Whether the set has this very allocation of `version`.
+    pub(crate) fn contains_ptr(&self, version: &Version) -> bool {
+        let index = self.partition_point(|stored| sort_key(stored) < sort_key(version));
+        self.get(index).is_some_and(|stored| stored.same(version))
     }
 
     /// Whether this set and `other` have equal versions, as far as the versioning scheme can distinguish versions.

@@ -456,11 +456,14 @@ fn matches_stored_versions(step: &AuditedStep<'_>, key: KeyId, table: &[Version]
     let stored = || table.iter().chain(hints.of_key(key));
     // Truncated and merged clocks are not transitive: a version's successor may itself be superseded.
     let is_reflected = |version: &Version| {
-        step.is_covered(version, response)
+        response.contains_ptr(version)
+            || step.is_covered(version, response)
             || stored().any(|other| other != version && step.is_covered(version, std::slice::from_ref(other)))
     };
+    let hinted = Siblings::from_unsorted(hints.of_key(key).cloned().collect());
+    let is_stored = |version: &Version| hinted.contains_ptr(version) || stored().any(|other| other == version);
     difference_by_ptr(table, response).chain(hints.of_key(key)).all(is_reflected)
-        && difference_by_ptr(response, table).all(|version| stored().any(|other| other == version))
+        && difference_by_ptr(response, table).all(is_stored)
 }
 
 fn check_write_response(

@@ -171,6 +171,10 @@ impl Receiver {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
         for &(segment, loses_segment) in segments {
+            // Sources keep offering the segments that have arrived, and finding the preferred sources is slow.
+            if self.pending_segment(segment).is_none() {
+                continue;
+            }
             let wanted = self.wanted_sources(cx, step, segment);
             let nearest = self.nearest_source(cx, step, segment);
             let is_mandatory = cx.shared.mandatory_sources(step, segment, cx.id).contains(&from);

@@ -1,13 +1,18 @@
 //! Uniform read access to result files, whether in memory or in a directory.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read};
+use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use super::error::{Cause, StoredError, io_error};
 use super::run_dir::{MANIFEST, StoredResults};
 use super::{line_endings, untrusted};
 use std::sync::Arc;
+
+/// The content of a result file.
+pub trait FileReader: Read + Seek {}
+
+impl<T: Read + Seek> FileReader for T {}
 
 /// The files of a run or a sweep. Files from a directory are verified against the hashes in its manifest.
 #[derive(Clone, PartialEq, Debug)]
@@ -40,10 +45,10 @@ impl Store {
         }
     }
 
-    pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, StoredError> {
+    pub fn reader(&self, name: &str) -> Result<Box<dyn FileReader + '_>, StoredError> {
         let path = self.file_path(name);
         Ok(match self {
-            Store::Memory(files) => Box::new(&files.get(name).ok_or_else(|| Cause::Missing.at(path))?[..]),
+            Store::Memory(files) => Box::new(io::Cursor::new(files.get(name).ok_or_else(|| Cause::Missing.at(path))?)),
             Store::Directory(stored) => {
                 let original_end = if name == MANIFEST { None } else { stored.original_line_ending(name)? };
                 let file = untrusted::reader(&path).map_err(io_error(&path))?;

@@ -3,6 +3,7 @@
 use super::stored_source::StoredSource;
 use crate::api::{Changes, Error, Results};
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
+use crate::results::file_store::FileReader;
 use crate::results::journal::FINISHED;
 use crate::view::compare::ComparisonSide;
 
@@ -59,10 +60,7 @@ impl Results {
         if !(0.0..=1.0).contains(&options.tolerance) {
             return Err(Error::input("tolerance must be between 0% and 100%, such as 5% or 0.05"));
         }
-        let journal = |results: &Results| {
-            results.file_names().find(|name| *name == FINISHED).map(|name| results.file(name)).transpose()
-        };
-        let journals = [journal(self)?, journal(new)?];
+        let journals = (self.open_journal()?, new.open_journal()?);
         let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
         let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
             let partial = results.manifest.partial.as_ref()?;
@@ -71,10 +69,18 @@ impl Results {
             Some(Omission::new(&description, "the runs are missing", OmissionKind::ExcludedByUser))
         });
         let missing = Vec::from_iter(missing);
-        let old = ComparisonSide::new(self.tables()?, journals[0].as_deref(), &sources[0])?;
-        let new = ComparisonSide::new(new.tables()?, journals[1].as_deref(), &sources[1])?;
+        let old = ComparisonSide::new(self.tables()?, journals.0, &sources[0])?;
+        let new = ComparisonSide::new(new.tables()?, journals.1, &sources[1])?;
         let mut changes = Changes::from_sides([&old, &new], options.tolerance).map_err(Error::input)?;
         changes.left_out.extend(missing);
         Ok(changes)
+    }
+
+    fn open_journal(&self) -> Result<Option<Box<dyn FileReader + '_>>, Error> {
+        if !self.file_names().any(|name| name == FINISHED) {
+            return Ok(None);
+        }
+        self.verify([])?;
+        Ok(Some(self.store.reader(FINISHED)?))
     }
 }

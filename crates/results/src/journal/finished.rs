@@ -1,8 +1,11 @@
 //! Reads metrics from the journal of a finished sweep, without needing its scenario or data files.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::codec::{Codec, decode_full_row};
@@ -10,14 +13,23 @@ use super::formats::decode_latencies;
 use super::header_line::HeaderLine;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};
-use crate::error::{Cause, StoredError};
+use crate::error::{Cause, StoredError, io_error};
+use crate::file_store::FileReader;
 
-/// A journal whose hash the caller has verified. Runs are decoded on demand.
+/// A journal whose hash the caller has verified. Runs are read on demand.
 pub struct FinishedJournal<'a> {
     path: PathBuf,
     layout: Layout,
-    /// The text and the line number of each run, by setting and seed.
-    lines: BTreeMap<(u64, u64), (&'a [u8], u64)>,
+    read_line_at: Box<dyn Fn(u64) -> io::Result<Vec<u8>> + 'a>,
+    /// The offset and the line number of each run, by setting and seed.
+    lines: BTreeMap<(u64, u64), (u64, u64)>,
+}
+
+/// The fields that identify a line's run.
+#[derive(Deserialize)]
+struct RunId {
+    setting: u64,
+    seed: u64,
 }
 
 fn parse_line(line: &[u8]) -> Json {
@@ -25,25 +37,36 @@ fn parse_line(line: &[u8]) -> Json {
 }
 
 impl<'a> FinishedJournal<'a> {
-    /// Indexes the lines in `bytes`. `path` is used only in errors.
-    pub fn new(path: &Path, bytes: &'a [u8]) -> Result<FinishedJournal<'a>, StoredError> {
-        let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
-        let head =
-            HeaderLine::parse(&parse_line(lines.next().unwrap_or_default())).map_err(|cause| cause.at_line(path, 1))?;
-        let lines = lines.zip(2..).map(|(line, line_number)| {
-            let json = parse_line(line);
-            let run = json["setting"].as_u64().zip(json["seed"].as_u64());
-            Ok((run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?, (line, line_number)))
+    /// Indexes the lines of `file`. `path` is used only in errors.
+    pub fn new(path: &Path, file: Box<dyn FileReader + 'a>) -> Result<FinishedJournal<'a>, StoredError> {
+        let mut reader = BufReader::new(file);
+        let mut line = Vec::new();
+        let mut offset = reader.read_until(b'\n', &mut line).map_err(io_error(path))? as u64;
+        let head = HeaderLine::parse(&parse_line(&line)).map_err(|cause| cause.at_line(path, 1))?;
+        let mut lines = BTreeMap::new();
+        for (line, line_number) in (&mut reader).split(b'\n').zip(2..) {
+            let line = line.map_err(io_error(path))?;
+            let RunId { setting, seed } =
+                serde_json::from_slice(&line).map_err(|_| Cause::DamagedLine.at_line(path, line_number))?;
+            lines.insert((setting, seed), (offset, line_number));
+            offset += line.len() as u64 + 1;
+        }
+        let reader = RefCell::new(reader);
+        let read_line_at = Box::new(move |offset| {
+            let mut reader = reader.borrow_mut();
+            let mut line = Vec::new();
+            reader.seek(SeekFrom::Start(offset))?;
+            reader.read_until(b'\n', &mut line).map(|_| line)
         });
-        let lines = lines.collect::<Result<_, StoredError>>()?;
-        Ok(FinishedJournal { path: path.into(), layout: Layout::new(head.schema), lines })
+        Ok(FinishedJournal { path: path.into(), layout: Layout::new(head.schema), read_line_at, lines })
     }
 
     /// Decodes the metrics and latencies of one run.
     pub fn run(&self, setting: usize, seed: u64) -> Result<(Row, Distributions), StoredError> {
-        let (line, line_number) =
+        let &(offset, line_number) =
             self.lines.get(&(setting as u64, seed)).ok_or_else(|| Cause::ConcurrentlyModified.at(&self.path))?;
-        decode_run(&parse_line(line), &self.layout).ok_or_else(|| Cause::DamagedLine.at_line(&self.path, *line_number))
+        let line = (self.read_line_at)(offset).map_err(io_error(&self.path))?;
+        decode_run(&parse_line(&line), &self.layout).ok_or_else(|| Cause::DamagedLine.at_line(&self.path, line_number))
     }
 }
 
@@ -55,7 +78,7 @@ fn decode_run(json: &Json, layout: &Layout) -> Option<(Row, Distributions)> {
 /// Calls `visit` with each run's setting, seed, metrics and latencies. Holds only one line in memory at a time.
 pub(crate) fn for_each_run(
     path: &Path,
-    journal: impl std::io::BufRead,
+    journal: impl BufRead,
     visit: &mut dyn FnMut(usize, u64, Row, Distributions),
 ) -> Result<(), StoredError> {
     let (head, lines) = read_header_and_lines(path, journal)?;
@@ -72,7 +95,7 @@ pub(crate) fn for_each_run(
 /// Calls `visit` with each run and its full row, decoded for the campaign of `codec`.
 pub(crate) fn for_each_record<E: From<StoredError>>(
     path: &Path,
-    journal: impl std::io::BufRead,
+    journal: impl BufRead,
     codec: &mut Codec,
     visit: &mut dyn FnMut(Record, &Codec) -> Result<(), E>,
 ) -> Result<(), E> {
@@ -89,10 +112,9 @@ pub(crate) fn for_each_record<E: From<StoredError>>(
 
 fn read_header_and_lines(
     path: &Path,
-    journal: impl std::io::BufRead,
+    journal: impl BufRead,
 ) -> Result<(HeaderLine, impl Iterator<Item = Result<Json, StoredError>>), StoredError> {
-    let mut lines =
-        journal.split(b'\n').map(move |line| line.map(|line| parse_line(&line)).map_err(crate::error::io_error(path)));
+    let mut lines = journal.split(b'\n').map(move |line| line.map(|line| parse_line(&line)).map_err(io_error(path)));
     let head =
         HeaderLine::parse(&lines.next().transpose()?.unwrap_or_default()).map_err(|cause| cause.at_line(path, 1))?;
     Ok((head, lines))

@@ -70,9 +70,18 @@ struct PairedSample {
     operations: [f64; 2],
 }
 
+/// The metrics of one subset of operations in all pairs. Thousands of metrics share what describes a pair.
+#[derive(Default)]
+struct SubsetSamples {
+    /// Each pair's seed and numbers of operations.
+    runs: Vec<(u64, [f64; 2])>,
+    /// An index into `runs`, and that pair's values.
+    by_metric: BTreeMap<Metric, Vec<(usize, [f64; 2])>>,
+}
+
 /// Returns the changes in all metrics that differ between the sides. `old_name` maps a group's new name to its old one.
 pub(super) fn metric_changes(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> String) -> Vec<MetricChange> {
-    let mut by_subset: BTreeMap<OperationSubset, BTreeMap<Metric, Vec<PairedSample>>> = BTreeMap::new();
+    let mut by_subset: BTreeMap<OperationSubset, SubsetSamples> = BTreeMap::new();
     for [old, new] in pairs {
         let old_metrics = old.metrics();
         for (part, new_values) in &new.metrics() {
@@ -80,23 +89,28 @@ pub(super) fn metric_changes(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) 
             let Some(old_values) = old_metrics.get(&old_part) else { continue };
             let operations =
                 [old_values, new_values].map(|values| find_value(values, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
-            let samples = by_subset.entry(part.clone()).or_default();
+            let SubsetSamples { runs, by_metric } = by_subset.entry(part.clone()).or_default();
             let only_new = new_values.iter().filter(|(metric, _)| find_value(old_values, metric).is_none());
             for (metric, _) in old_values.iter().chain(only_new) {
-                let samples = samples.entry(metric.clone()).or_insert_with(|| Vec::with_capacity(pairs.len()));
+                let samples = by_metric.entry(metric.clone()).or_insert_with(|| Vec::with_capacity(pairs.len()));
                 if let (Some(before), Some(after)) =
                     (compared_value(old, old_values, metric), compared_value(new, new_values, metric))
                 {
-                    samples.push(PairedSample { seed: new.seed, values: [before, after], operations });
+                    samples.push((runs.len(), [before, after]));
                 }
             }
+            runs.push((new.seed, operations));
         }
     }
 
     let mut shifts = Vec::new();
-    for (part, by_metric) in &by_subset {
+    for (part, SubsetSamples { runs, by_metric }) in &by_subset {
+        let to_sample = |&(pair, values): &(usize, [f64; 2])| {
+            let (seed, operations) = runs[pair];
+            PairedSample { seed, values, operations }
+        };
         for (metric, samples) in by_metric {
-            shifts.extend(MetricChange::from_samples(metric, part, samples));
+            shifts.extend(MetricChange::from_samples(metric, part, &Vec::from_iter(samples.iter().map(to_sample))));
         }
     }
     shifts

@@ -92,6 +92,7 @@ impl StoredRun {
     /// Creates a run from a journal record.
     pub(super) fn from_record(seed: u64, digest: &str, mut record: (Row, Distributions), is_drill: bool) -> StoredRun {
         record.0.parts.retain(|(part, _)| metric_changes::is_compared(part));
+        record.0.weights.retain(|(part, _)| metric_changes::is_compared(part));
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
         run.latencies = Some(latency_pools(latencies, None, None));

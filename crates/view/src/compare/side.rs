@@ -11,6 +11,7 @@ use crate::measure::metrics::OpClass;
 use crate::measure::{Metric, MetricValue};
 use crate::results::command;
 use crate::results::error::StoredError;
+use crate::results::file_store::FileReader;
 use crate::results::journal::{FINISHED, FinishedJournal};
 use crate::results::reader::{self, Results};
 use crate::scenario::Draft;
@@ -100,10 +101,10 @@ pub(super) const DRILL_AXIS: &str = "drill";
 impl<'a> ComparisonSide<'a> {
     pub fn new(
         files: &'a Results,
-        journal: Option<&'a [u8]>,
+        journal: Option<Box<dyn FileReader + 'a>>,
         source: &'a dyn Source,
     ) -> Result<ComparisonSide<'a>, StoredError> {
-        let journal = journal.map(|bytes| FinishedJournal::new(&files.path().join(FINISHED), bytes)).transpose()?;
+        let journal = journal.map(|file| FinishedJournal::new(&files.path().join(FINISHED), file)).transpose()?;
         let mut rows: BTreeMap<usize, Vec<_>> = BTreeMap::new();
         if let Results::Sweep(sweep) = files {
             for row in sweep.runs.rows().filter(|row| row.text("status") != "failed") {

@@ -117,10 +117,14 @@ fn simulate_runs(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<Sto
     let sweep =
         scenario.set(path, value).unwrap().seeds(1..=seeds).validate().unwrap().sweep_into(directory.path()).unwrap();
     let (files, journal) = (Results::read(directory.path()).unwrap(), sweep.file("journal.jsonl").unwrap());
-    ComparisonSide::new(&files, Some(&journal), &crate::scenario::source::Memory::default())
-        .unwrap()
-        .load_runs(0)
-        .unwrap()
+    ComparisonSide::new(
+        &files,
+        Some(Box::new(std::io::Cursor::new(journal))),
+        &crate::scenario::source::Memory::default(),
+    )
+    .unwrap()
+    .load_runs(0)
+    .unwrap()
 }
 
 /// Resamples `resamples` comparisons, and returns the percentages whose overall verdict is `[worse, undecided]`. The

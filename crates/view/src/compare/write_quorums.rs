@@ -31,8 +31,11 @@ pub(super) struct WriteQuorums<'a> {
 impl<'a> WriteQuorums<'a> {
     /// Builds the rings of both sides with the same `seeds`, so that equal configurations never differ by chance.
     pub(super) fn new(settings: [&StoredSetting; 2], specs: [&'a Spec; 2], seeds: &[u64]) -> WriteQuorums<'a> {
-        let spreads = [0, 1].map(|side| setting_spreads(settings[side], specs[side], seeds));
-        WriteQuorums { specs, spreads }
+        let inputs = |side: usize| (specs[side], settings[side].has_placement, &settings[side].policy_write_spreads);
+        let old = setting_spreads(settings[0], specs[0], seeds);
+        // Building the rings is slow, and CI mostly compares a scenario with itself.
+        let new = if inputs(0) == inputs(1) { old.clone() } else { setting_spreads(settings[1], specs[1], seeds) };
+        WriteQuorums { specs, spreads: [old, new] }
     }
 
     /// Returns whether the failure domains of this side's writes are unknown. `side` is 0 for old and 1 for new.

@@ -2,6 +2,9 @@
 //!
 //! The state of ten thousand keys exceeds the caches, and a miss costs as much as a whole event. Prefetching helps
 //! because a request's key is known when the client sends it, many events before a replica accesses it.
+//!
+//! Without any prefetching, the reference case takes 17 % longer. The single prefetches at the ends of queues and
+//! buffers save about 5 % together.
 
 /// The cache line size in bytes.
 const CACHE_LINE_BYTES: usize = 64;

@@ -39,16 +39,6 @@ impl WeakVersion {
         std::ptr::eq(self.0.as_ptr(), Rc::as_ptr(&version.0))
     }
 
-    #[inline]
-    pub(crate) fn prefetch(&self) {
-        prefetch(ref_counts_ptr(self.0.as_ptr()));
-    }
-
-    /// The address with which to prefetch the whole version, not only its reference counts.
-    pub(crate) fn address(&self) -> PrefetchAddress {
-        PrefetchAddress(ref_counts_ptr(self.0.as_ptr()).cast())
-    }
-
     /// Returns the version if a strong reference to it still exists.
     pub fn get(&self) -> Option<Version> {
         self.0.upgrade().map(Version)

@@ -26,7 +26,6 @@ use smallvec::SmallVec;
 
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
 use crate::kernel::key_map::KeyMap;
-use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::operation_of;
 use crate::store::InitialValues;
@@ -116,12 +115,6 @@ impl KeyGroundTruth {
     #[inline(always)]
     pub(super) fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
         self.log.find_mut(version)
-    }
-
-    /// Prefetches the record that [`KeyGroundTruth::find`] will read.
-    #[inline(always)]
-    pub(super) fn prefetch_record(&self, version: &Version) {
-        prefetch_entry(&self.log.writes, version.index_hint());
     }
 
     /// Returns a handle for long-term storage that is equivalent to `version` in queries. It keeps no set or counter

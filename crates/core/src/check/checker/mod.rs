@@ -278,7 +278,6 @@ impl<'a> Checker<'a> {
                 });
             }
             NodeEvent::Answered { op, attempt, key, outcome: Outcome::Ok, ref version, profile } => {
-                self.prefetch_write_log(key);
                 if version.is_some() || self.fault_state.has_active_faults() {
                     self.defer(move || DeferredEvent::RespondedOk {
                         node,
@@ -524,7 +523,6 @@ impl Observer for Checker<'_> {
             Observation::Started { op, group, windows, kind, key, part, .. } => {
                 let windows = self.metrics.cohort_tag(windows, group, op.session());
                 self.opportunities.record_operation(group, kind, false);
-                self.prefetch_key(op, key);
                 if self.wants.histories || self.wants.widening {
                     self.add_to_histories(key, op, kind);
                 }

@@ -91,7 +91,7 @@ impl Checker<'_> {
             group,
         };
         match kind {
-            OpKind::Get => self.defer_read(completed, finished.read),
+            OpKind::Get => self.defer(move || DeferredEvent::ReadEnded(completed, finished.read.clone())),
             _ => self.defer(move || DeferredEvent::WriteEnded(completed, finished.written.cloned())),
         }
         self.flush_backlog_if_full(nodes);

@@ -51,12 +51,6 @@ impl KeyHistory {
         self.missed = Some(missed).filter(|missed| !missed.is_empty());
         violation
     }
-
-    /// Returns the versions to prefetch. Skips `last_acked`, which nearly always equals `last_write`.
-    #[inline(always)]
-    pub(super) fn versions(&self) -> impl Iterator<Item = &Version> {
-        self.last_write.iter().chain(self.last_read.versions())
-    }
 }
 
 /// Selects a slot's low bits: the entry index plus one, or 0 if empty. The high bits hold the [`tag`].
@@ -64,7 +58,7 @@ const INDEX_MASK: u32 = (1 << 15) - 1;
 
 const _: () = assert!(GENERATION_CAPACITY <= INDEX_MASK as usize);
 
-pub(super) fn hash((session, key): (SessionId, KeyId)) -> u64 {
+fn hash((session, key): (SessionId, KeyId)) -> u64 {
     derive(session.0.into(), key.0.into())
 }
 
@@ -78,7 +72,7 @@ fn tag(hash: u64) -> u32 {
 pub(super) struct HistoryCache {
     /// Stored in order of first use, so that entries of in-flight operations share cache lines.
     entries: [Vec<((SessionId, KeyId), KeyHistory)>; 2],
-    /// A hash table with linear probing for each generation. They are interleaved, so that one prefetch serves both.
+    /// A hash table with linear probing for each generation. They are interleaved, so that one cache line serves both.
     slots: Vec<[u32; 2]>,
     /// Index of each session's last used entry. An update looks up the same entry three times.
     last_used: Vec<u32>,
@@ -105,20 +99,6 @@ impl HistoryCache {
             current.len() < self.capacity && current.get(last_used).is_some_and(|(id, _)| *id == (session, key));
         let index = if is_last_used { last_used } else { self.find_or_insert((session, key)) };
         &mut self.entries[0][index].1
-    }
-
-    /// Prefetches the slots for `hash`.
-    #[inline(always)]
-    pub(super) fn prefetch(&self, hash: u64) {
-        prefetch_entry(&self.slots, self.wrap(hash as usize));
-    }
-
-    /// Returns the likely entry for `hash` without probing. Only suitable for prefetching.
-    #[inline(always)]
-    pub(super) fn likely_entry(&self, hash: u64) -> Option<&((SessionId, KeyId), KeyHistory)> {
-        let slots = self.slots.get(self.wrap(hash as usize))?;
-        let generation = slots.iter().position(|slot| slot & !INDEX_MASK == tag(hash))?;
-        self.entries[generation].get(((slots[generation] & INDEX_MASK) as usize).checked_sub(1)?)
     }
 
     /// Wraps `index` to the table size, a power of two.

@@ -10,7 +10,6 @@ use super::log::{WriteLog, record_index};
 use super::overwrites::OPEN_BOUND;
 use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
-use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
 use crate::version::WeakVersion;
 
@@ -52,13 +51,10 @@ impl SweptRecords {
         self.merged_puts.iter().flat_map(move |merged| merged.get(&put).into_iter().flatten().copied().chain([put]))
     }
 
-    /// Frees one handle and prefetches the next, whose memory a new version will probably reuse.
+    /// Frees one handle, whose memory a new version will probably reuse.
     #[inline]
     pub(crate) fn free_one(&mut self) {
         self.handles.pop();
-        if let Some(next) = self.handles.last() {
-            next.address().prefetch();
-        }
     }
 }
 
@@ -118,10 +114,6 @@ impl KeyGroundTruth {
     /// Releases dropped versions. Returns, per record, whether a query may still refer to its events.
     fn release_dropped_versions(&mut self, swept: &mut SweptRecords) -> PerRecord<bool> {
         let WriteLog { writes, ended_count, .. } = &mut self.log;
-        for index in 0..writes.len() {
-            prefetch_entry(writes, index);
-        }
-        writes.iter().filter_map(|write| write.version.as_ref()).for_each(WeakVersion::prefetch);
         let mut is_referenced: PerRecord<bool> = SmallVec::from_elem(false, writes.len());
         for (index, write) in writes.iter_mut().enumerate() {
             if let Some(dropped) = write.version.take_if(|version| version.is_gone()) {

@@ -124,8 +124,15 @@ impl Disk {
 
     #[inline(never)]
     pub(crate) fn merge_hints_into(&self, key: KeyId, siblings: &mut Siblings) {
-        for version in self.hints.of_key(key) {
-            siblings.apply(version, self.scheme, ClockScope::Write);
+        for hints in self.hints.by_owner_of_key(key) {
+            match hints {
+                [(_, only)] => _ = siblings.apply(&only.version, self.scheme, ClockScope::Write),
+                _ => siblings.apply_concurrent(
+                    hints.iter().map(|(_, hint)| &hint.version),
+                    self.scheme,
+                    ClockScope::Write,
+                ),
+            }
         }
     }
 

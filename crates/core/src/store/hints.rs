@@ -197,6 +197,11 @@ impl Hints {
         self.iter_key(key).map(|(_, hint)| &hint.version)
     }
 
+    /// Returns each owner's hints for a key in order of arrival. They are concurrent, since superseded hints are left out.
+    pub(crate) fn by_owner_of_key(&self, key: KeyId) -> impl Iterator<Item = &[(HintKey, Hint)]> {
+        self.by_key.get(&key).map_or(&[][..], |key_hints| key_hints).chunk_by(|a, b| a.0.owner == b.0.owner)
+    }
+
     /// Returns the hinted versions of a key for one owner. Superseded hints are left out.
     pub(crate) fn siblings(&self, owner: NodeId, key: KeyId) -> Siblings {
         let for_owner = self.iter_key(key).filter(|(hint_key, _)| hint_key.owner == owner);

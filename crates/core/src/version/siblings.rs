@@ -90,6 +90,30 @@ fn concurrency_filter(incoming: &Version, scheme: Scheme) -> impl FnMut(&Version
     }
 }
 
+/// Returns what merging `incoming` into the sorted versions `stored` would do.
+#[inline]
+fn effect_on(stored: &[Version], incoming: &Version, scheme: Scheme, scope: ClockScope) -> Applied {
+    let mut dropped = 0;
+    let mut is_concurrent = concurrency_filter(incoming, scheme);
+    for version in stored.iter().filter(|stored| !is_concurrent(stored)) {
+        match merge_effect(version, incoming, scheme, scope) {
+            MergeEffect::Duplicate => return Applied::AlreadyThere,
+            MergeEffect::Obsolete => return Applied::Obsolete,
+            MergeEffect::Concurrent => {}
+            MergeEffect::Replaces => dropped += 1,
+        }
+    }
+    Applied::Stored { dropped }
+}
+
+#[inline]
+fn drop_replaced(stored: &mut Vec<Version>, incoming: &Version, scheme: Scheme, scope: ClockScope) {
+    let mut is_concurrent = concurrency_filter(incoming, scheme);
+    stored.retain(|version| {
+        is_concurrent(version) || merge_effect(version, incoming, scheme, scope) != MergeEffect::Replaces
+    });
+}
+
 impl Siblings {
     /// Creates an empty set of versions, which stands for a key that does not exist.
     pub fn new() -> Siblings {
@@ -145,28 +169,38 @@ impl Siblings {
                 if stored.get(index).is_some_and(|version| version.same(incoming)) {
                     return Applied::AlreadyThere;
                 }
-                let mut dropped = 0;
-                let mut is_concurrent = concurrency_filter(incoming, scheme);
-                for version in stored.iter().filter(|stored| !is_concurrent(stored)) {
-                    match merge_effect(version, incoming, scheme, scope) {
-                        MergeEffect::Duplicate => return Applied::AlreadyThere,
-                        MergeEffect::Obsolete => return Applied::Obsolete,
-                        MergeEffect::Concurrent => {}
-                        MergeEffect::Replaces => dropped += 1,
+                let applied = effect_on(stored, incoming, scheme, scope);
+                if let Applied::Stored { dropped } = applied {
+                    let mut survivors = [&stored[..index], std::slice::from_ref(incoming), &stored[index..]].concat();
+                    if dropped > 0 {
+                        drop_replaced(&mut survivors, incoming, scheme, scope);
                     }
+                    *self = Siblings::from_sorted(survivors);
                 }
-                let mut survivors = [&stored[..index], std::slice::from_ref(incoming), &stored[index..]].concat();
-                if dropped > 0 {
-                    let mut is_concurrent = concurrency_filter(incoming, scheme);
-                    survivors.retain(|version| {
-                        is_concurrent(version)
-                            || merge_effect(version, incoming, scheme, scope) != MergeEffect::Replaces
-                    });
-                }
-                *self = Siblings::from_sorted(survivors);
-                Applied::Stored { dropped }
+                applied
             }
         }
+    }
+
+    /// Applies each of `incoming`, all of which must be concurrent with the earlier ones. That saves comparing them with
+    /// each other, which would take quadratic time.
+    pub(crate) fn apply_concurrent<'a>(
+        &mut self,
+        incoming: impl Iterator<Item = &'a Version>,
+        scheme: Scheme,
+        scope: ClockScope,
+    ) {
+        let mut stored = self.to_vec();
+        let mut added = Vec::new();
+        for version in incoming {
+            let Applied::Stored { dropped } = effect_on(&stored, version, scheme, scope) else { continue };
+            if dropped > 0 {
+                drop_replaced(&mut stored, version, scheme, scope);
+            }
+            added.push(version.clone());
+        }
+        stored.append(&mut added);
+        *self = Siblings::from_unsorted(stored);
     }
 
     /// Removes the versions whose dot is in `past`, and returns their number. This is meant for dotted version vectors.
@@ -340,6 +374,18 @@ mod tests {
         let (actor, now_ms, stamp) = (ActorId(actor), number as u32, number);
         let (value, size, write) = (Value::Blob(number), 1, WriteId(number));
         coordinate(scheme, &[], context, Write { actor, now_ms, stamp, value, size, write, issued: 0 })
+    }
+
+    #[test]
+    fn concurrent_versions_replace_only_their_own_ancestors() {
+        for scheme in [VECTOR, Scheme::Dotted] {
+            let [old, shared, unrelated, outdated, blind] = [1, 2, 3, 4, 5].map(|n| write(scheme, n, &[], n.into()));
+            let newer = write(scheme, 4, from_ref(&outdated), 6);
+            let successor = write(scheme, 1, from_ref(&old), 7);
+            let mut siblings = Siblings::from(&[old, shared.clone(), unrelated, newer][..]);
+            siblings.apply_concurrent([&blind, &outdated, &shared, &successor].into_iter(), scheme, ClockScope::Write);
+            assert_eq!(Vec::from_iter(siblings.iter().map(|version| version.write().0)), [7, 2, 3, 6, 5]);
+        }
     }
 
     #[test]

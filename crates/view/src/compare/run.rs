@@ -5,12 +5,13 @@ use std::rc::Rc;
 
 use super::metric_changes::{self, MetricsBySubset};
 use crate::campaign::aggregate::groups::GroupCounts;
+use crate::campaign::aggregate::subsets::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::harms::refutation::refuting_metrics;
 use crate::campaign::harms::{CheckHarmKind, Denominator};
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::statistics::estimate::EventCount;
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile};
+use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use dynamo_sim_core::check::Property;
@@ -102,6 +103,9 @@ impl StoredRun {
         let succeeded: u64 = row.groups.iter().map(|group| group.operations.saturating_sub(group.failed)).sum();
         run.groups =
             row.groups.iter().map(|group| (group.name.clone(), run.for_group(group, succeeded, latencies))).collect();
+        record.1.pools.retain(|Population { window, client, .. }, _| {
+            metric_changes::is_compared(&OperationSubset { window: window.clone(), clients: client.clone() })
+        });
         StoredRun { record: record.into(), ..run }
     }
 

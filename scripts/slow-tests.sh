@@ -28,11 +28,12 @@ with_release() {
 case ${1:-} in
   "")
     cargo test "${crates[@]}" --lib
-    # Debug assertions are among what a search may trip.
-    run_ignored 'slow: a search"'
+    with_release run_ignored 'slow: a search"'
     with_release run_ignored 'slow"'
     ;;
   --beyond-ci)
+    # Debug assertions are among what a search may trip.
+    run_ignored 'slow: a search"'
     export FULL_SEARCHES=1
     with_release run_ignored 'slow: a search"'
     cargo test --test mutants -- --ignored

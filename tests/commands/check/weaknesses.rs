@@ -12,7 +12,7 @@ fn weak_files() -> Vec<String> {
 
 /// `docs/methods/check.md` states these figures.
 #[test]
-#[ignore = "slow"]
+#[ignore = "too slow for CI: 100 seeds of every weak file"]
 fn each_weakness_fails_23_percent_of_seeds_and_the_median_is_77() {
     let (dir, seeds) = (copy_fixtures(&["check"]), 100);
     let failing =

@@ -30,7 +30,7 @@ fn assert_agree(cases: &[(String, f64, f64)]) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "too slow for CI: twelve repairs for each store and method"]
 fn disk_repair_time_matches_simulation() {
     let mut cases = Vec::new();
     for store in STORES {

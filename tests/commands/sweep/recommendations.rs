@@ -232,7 +232,7 @@ fn opening_old_sweeps_recomputes_frontier_and_recommendation() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "too slow for CI: hundreds of runs"]
 fn choose_needs_under_a_fifth_of_full_sweep_runs() {
     let choice = fixture("slo").budget(80).choose().expect("it is valid");
     assert_eq!(choice.status(), Status::Passed);

@@ -1,18 +1,14 @@
 //! Uniform read access to result files, whether in memory or in a directory.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read, Seek};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use super::error::{Cause, StoredError, io_error};
+use super::line_endings;
 use super::run_dir::{MANIFEST, StoredResults};
-use super::{line_endings, untrusted};
+use super::untrusted::{self, FileReader};
 use std::sync::Arc;
-
-/// The content of a result file.
-pub trait FileReader: Read + Seek {}
-
-impl<T: Read + Seek> FileReader for T {}
 
 /// The files of a run or a sweep. Files from a directory are verified against the hashes in its manifest.
 #[derive(Clone, PartialEq, Debug)]

@@ -5,11 +5,16 @@
 //! git-annex or DVC, which store every file as a link.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Take};
+use std::io::{self, Read, Seek, Take};
 use std::path::{Component, Path};
 
 /// The suffix of incomplete files, for which no manifest has a hash.
 pub(crate) const PARTIAL: &str = ".partial";
+
+/// The content of a result file.
+pub trait FileReader: Read + Seek {}
+
+impl<T: Read + Seek> FileReader for T {}
 
 /// Returns whether `name`, joined to a directory, is a direct entry of that directory.
 pub(crate) fn is_file_name(name: &str) -> bool {

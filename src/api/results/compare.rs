@@ -3,8 +3,8 @@
 use super::stored_source::StoredSource;
 use crate::api::{Changes, Error, Results};
 use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::results::file_store::FileReader;
 use crate::results::journal::FINISHED;
+use crate::results::untrusted::FileReader;
 use crate::view::compare::ComparisonSide;
 
 /// Options for [`Results::compare_with`].

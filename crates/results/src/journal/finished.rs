@@ -14,7 +14,7 @@ use super::header_line::HeaderLine;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};
 use crate::error::{Cause, StoredError, io_error};
-use crate::file_store::FileReader;
+use crate::untrusted::FileReader;
 
 /// A journal whose hash the caller has verified. Runs are read on demand.
 pub struct FinishedJournal<'a> {

@@ -37,7 +37,7 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
     let failures = Vec::from_iter(runs.iter().take(MAX_EXAMINED_RUNS).map(|(failure, _)| *failure));
     let config = |failure: &Failure| check.config(failure.seed, &failure.setting);
     let key = failures[0].sightings.get(&property).map(|sighting| sighting.key);
-    let violation = &examiner.examine(&config(failures[0])?, key)?;
+    let violation = &host.catch_unless_stopped(|| examiner.examine(&config(failures[0])?, key)).ok()??;
     let explanation = violation.explanation.as_ref()?;
 
     let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);

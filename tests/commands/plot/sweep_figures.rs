@@ -205,11 +205,11 @@ fn drawing_costs(tens: usize) -> [f64; 2] {
 #[test]
 #[ignore = "needs valgrind"]
 fn drawing_cost_grows_linearly_with_the_number_of_settings() {
-    // Figures stop growing at 60 settings, and the overview ends at 70, so all three sizes are above that. Compare the
-    // cost per added setting, because the large fixed cost of the figures would hide a quadratic term in the totals.
-    let [small, medium, large] = [8, 12, 23].map(drawing_costs);
+    // The overview ends at 70 settings, and over 200 no longer fit into the cache of runs, so all sizes lie between. Compare
+    // the cost per added setting, because the large fixed cost of the figures would hide a quadratic term in the totals.
+    let [small, medium, large] = [8, 12, 20].map(drawing_costs);
     for command in 0..2 {
-        let (early, late) = ((medium[command] - small[command]) / 40.0, (large[command] - medium[command]) / 110.0);
-        assert!(late <= 1.08 * early, "instructions for 80, 120 and 230 settings: {small:?}, {medium:?}, {large:?}");
+        let (early, late) = ((medium[command] - small[command]) / 40.0, (large[command] - medium[command]) / 80.0);
+        assert!(late <= 1.065 * early, "instructions for 80, 120 and 200 settings: {small:?}, {medium:?}, {large:?}");
     }
 }

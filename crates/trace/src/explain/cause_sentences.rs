@@ -35,7 +35,12 @@ impl WriteTracker<'_> {
                 self.distinct_subject(earlier, later),
                 self.distinct_subject(later, earlier)
             ),
-            Reason::Unrepaired { node, is_lost } => format!(
+            Reason::Unrepaired { node, is_lost: false, is_past_hint_window: true } => format!(
+                "{} missed the write after its outage had outlasted the hint window, and no read repair or \
+                 anti-entropy delivered it before the run ended",
+                self.node_name(*node)
+            ),
+            Reason::Unrepaired { node, is_lost, .. } => format!(
                 "{} {} the write, and no hint, read repair or anti-entropy delivered it before the run ended",
                 self.node_name(*node),
                 if *is_lost { "lost" } else { "missed" }

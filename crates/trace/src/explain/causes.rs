@@ -51,6 +51,7 @@ pub(super) enum Reason<'t> {
     Unrepaired {
         node: NodeId,
         is_lost: bool,
+        is_past_hint_window: bool,
     },
     /// An old value on `node` has outlived its replacement. `tombstones` is set if a delete has none left.
     Survival {

@@ -221,7 +221,9 @@ impl WriteTracker<'_> {
                     return Some(self.explanation(write, steps, Reason::Hiding { loser: write, winner }));
                 }
                 let is_lost = self.loss_cause(write, *node, time).is_some();
-                return Some(self.explanation(write, steps, Reason::Unrepaired { node: *node, is_lost }));
+                let is_past_hint_window = self.past_hint_window.contains(&(write.id, *node));
+                let reason = Reason::Unrepaired { node: *node, is_lost, is_past_hint_window };
+                return Some(self.explanation(write, steps, reason));
             }
         }
         None

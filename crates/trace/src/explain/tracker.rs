@@ -157,6 +157,8 @@ pub struct WriteTracker<'a> {
     pub(super) data_losses: Vec<(SimTime, NodeId, DiskFate)>,
     /// When a node began to suspect a peer. Empty if all keys are tracked.
     pub(super) suspicions: Vec<(SimTime, NodeId, NodeId)>,
+    /// The writes that left no hint for an owner because of the hint window. Empty if all keys are tracked.
+    pub(super) past_hint_window: Vec<(OpId, NodeId)>,
     has_found_initial_value: bool,
     skews: Vec<ClockSkew>,
     /// The script steps of the active partitions.
@@ -182,6 +184,7 @@ impl<'a> WriteTracker<'a> {
             changing_placement: None,
             data_losses: Vec::new(),
             suspicions: Vec::new(),
+            past_hint_window: Vec::new(),
             has_found_initial_value: false,
             skews: Vec::new(),
             cuts: Vec::new(),
@@ -467,6 +470,9 @@ impl<'a> WriteTracker<'a> {
                 }
             }
             NodeEvent::Suspected { peer, .. } if self.tracked_key.is_some() => self.suspicions.push((now, node, *peer)),
+            NodeEvent::HintPastWindow { owner, key, version } if self.tracked_key == Some(*key) => {
+                self.past_hint_window.push((operation_of(version.write()), *owner));
+            }
             NodeEvent::Replied { op, .. } => self.on_reply(site, *op, nodes),
             NodeEvent::Shed { op, expired_after, .. } => {
                 self.record_event(*op, (now, node, ReplicaEvent::Shed));

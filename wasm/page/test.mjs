@@ -125,6 +125,9 @@ const tests = {
     await page.setViewportSize({ width: 375, height: 667 });
     const report = page.frameLocator("#results iframe");
     const settings = report.locator("#settings .scroll");
+    // Chromium sends no scroll events to a frame that is out of view.
+    await page.locator("#results iframe").scrollIntoViewIfNeeded();
+    await settings.scrollIntoViewIfNeeded();
     await settings.evaluate((box) => { box.scrollLeft = box.scrollWidth; });
     await settings.locator("tbody .pinned").first().waitFor();
     assert.equal(await settings.evaluate((box) => box.querySelector("tbody td").getBoundingClientRect().left - box.getBoundingClientRect().left), 0);

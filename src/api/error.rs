@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use crate::protocol::plugin;
-use crate::results::error::StoredError;
-use crate::results::files::OutputError;
-use crate::scenario::errors::Errors;
-use crate::scenario::input_error::InputError;
-use crate::scenario::syntax::json::Origin;
+use dynamo_sim_core::protocol::plugin;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_results::error::StoredError;
+use dynamo_sim_results::files::OutputError;
+use dynamo_sim_scenario::errors::Errors;
+use dynamo_sim_scenario::syntax::json::Origin;
 
 /// The error type of the public API.
 ///

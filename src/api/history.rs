@@ -3,13 +3,14 @@
 
 use std::path::Path;
 
+use dynamo_sim_core::check::linear::HistoryVerdict;
+use dynamo_sim_data::text::{decode, read_file, read_stream};
+
 use super::files::input_file::read_error;
 use super::{Error, HistoryFormat, Status};
-use crate::check::linear::HistoryVerdict;
 use crate::history::export::{to_edn, to_jsonl};
 use crate::history::judge::{KeyReport, judge, judge_from_any_value};
 use crate::history::{self, show};
-use crate::scenario::text::{decode, read_file, read_stream};
 
 /// The value of `initial` that lets each register have a different initial value.
 const ANY: &str = "any";

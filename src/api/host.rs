@@ -8,12 +8,12 @@ use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
-pub(super) use crate::campaign::runs::abort::Abort;
-use crate::campaign::runs::result::{Checks, RunResult};
-use crate::campaign::runs::simulate::simulate_while;
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Observer;
-use crate::kernel::time::{SimTime, Span};
+pub(super) use dynamo_sim_campaign::runs::abort::Abort;
+use dynamo_sim_campaign::runs::result::{Checks, RunResult};
+use dynamo_sim_campaign::runs::simulate::simulate_while;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
 
 /// The embedding program, which controls threads, cancellation and progress reports. A host never changes a result.
 ///

@@ -2,28 +2,31 @@
 
 use std::path::Path;
 
-use super::{Error, Listing};
 #[cfg(all(debug_assertions, feature = "cli"))]
-use crate::kernel::mutant::{self, Mutant};
-use crate::measure::Metric;
-use crate::protocol::coverage::CoveragePoint;
-use crate::results::files::{pretty, write_new};
-pub use crate::results::provenance::BUILD;
-pub use crate::results::provenance::program;
+use dynamo_sim_core::kernel::mutant;
+#[cfg(all(debug_assertions, feature = "cli"))]
+use dynamo_sim_core::kernel::mutant::Mutant;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_results::files::write_new;
+pub use dynamo_sim_results::provenance::{BUILD, program};
+
+use super::{Error, Listing};
 
 /// Returns the JSON Schema of scenario files.
 pub fn schema() -> String {
-    pretty(&crate::scenario::published_schema())
+    pretty(&dynamo_sim_scenario::published_schema())
 }
 
 /// Returns the JSON Schema of `summary.json` and `manifest.json`, in all their formats.
 pub fn results_schema() -> String {
-    pretty(&crate::results::summary::schema())
+    pretty(&dynamo_sim_results::summary::schema())
 }
 
 /// Returns the paths of the fields that [`Scenario::set`](crate::Scenario::set) can override.
 pub fn field_paths() -> Vec<String> {
-    crate::scenario::overrides::paths::fields(&crate::scenario::schema()).into_iter().collect()
+    dynamo_sim_scenario::overrides::paths::fields(&dynamo_sim_scenario::schema()).into_iter().collect()
 }
 
 /// Returns the paths of all metrics.
@@ -34,13 +37,13 @@ pub fn metric_paths() -> Vec<String> {
 /// Returns the sections of `list --metrics`: each heading with its metrics and their one-line descriptions.
 pub fn metrics_by_topic() -> Vec<(String, Vec<Listing>)> {
     let listings = |entries: Vec<(String, String)>| entries.into_iter().map(|(name, about)| Listing { name, about });
-    let sections = crate::measure::metrics::catalogue().into_iter();
+    let sections = dynamo_sim_core::measure::metrics::catalogue().into_iter();
     sections.map(|section| (section.heading, listings(section.entries).collect())).collect()
 }
 
 /// Returns the names of the standard figures.
 pub fn figure_names() -> impl Iterator<Item = &'static str> {
-    crate::scenario::show::built_in::BuiltIn::names()
+    dynamo_sim_scenario::show::built_in::BuiltIn::names()
 }
 
 /// Returns the coverage points, which are the rare states that runs count, each with a one-line description.
@@ -84,10 +87,11 @@ pub(crate) fn plant_bug(id: &str) -> Option<String> {
 /// Returns a tip on what to do instead of passing a flag such as `--nodes` with these values.
 #[cfg(feature = "cli")]
 pub(crate) fn suggest_override(name: &str, values: &[&str], allows_axis: bool) -> Option<String> {
-    use crate::scenario::diagnostics::fixes::flags::{self, FlagReplacement};
+    use dynamo_sim_scenario::diagnostics::fixes::flags;
+    use dynamo_sim_scenario::diagnostics::fixes::flags::FlagReplacement;
 
     Some(match flags::suggest_override(name, values, allows_axis)? {
-        FlagReplacement::Override(option, argument) => match crate::results::command::quoted(&argument) {
+        FlagReplacement::Override(option, argument) => match dynamo_sim_results::command::quoted(&argument) {
             quoted if quoted.contains(['\'', '"']) => format!("use {option} {quoted}"),
             plain => format!("use '{option} {plain}'"),
         },

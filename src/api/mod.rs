@@ -40,65 +40,64 @@ mod scenario;
 mod shrink;
 mod sweep;
 
-pub use crate::campaign::Status;
-pub use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
-pub use crate::campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
-pub use crate::campaign::advice::load_limit::LoadLimit;
-pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
-pub use crate::campaign::harms::HarmKind;
-pub use crate::campaign::harms::guarantees::PropertyGuarantee;
-pub use crate::campaign::harms::total::Harm;
-pub use crate::check::Property;
-pub use crate::check::expectation::Query;
-pub use crate::check::query::QueryError;
-pub use crate::history::Format as HistoryFormat;
-pub use crate::import::{Finding, ImportOptions};
-pub use crate::kernel::ids::NodeId;
+pub use check::distributed::CheckPlan;
+pub use check::exhaustive::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
+pub use check::{Check, CheckOptions, FailingRun};
+pub use dynamo_sim_campaign::Status;
+pub use dynamo_sim_campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+pub use dynamo_sim_campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
+pub use dynamo_sim_campaign::advice::load_limit::LoadLimit;
+pub use dynamo_sim_campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
+pub use dynamo_sim_campaign::harms::guarantees::PropertyGuarantee;
+pub use dynamo_sim_campaign::harms::total::Harm;
+pub use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+pub use dynamo_sim_core::check::Property;
+pub use dynamo_sim_core::check::expectation::Query;
+pub use dynamo_sim_core::check::query::QueryError;
+pub use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+pub use dynamo_sim_core::kernel::ids::NodeId;
 #[cfg(feature = "cli")]
-pub(crate) use crate::measure::humanize::{duration_ms, pluralize};
-pub use crate::protocol::plugin::fail_policy;
-pub use crate::protocol::policy::{
+pub(crate) use dynamo_sim_core::measure::humanize::{duration_ms, pluralize};
+pub use dynamo_sim_core::protocol::plugin::fail_policy;
+pub use dynamo_sim_core::protocol::policy::{
     ConsistencyLevel, Entry, Evidence, FailureDetector, Levels, Load, Member, Merge, Peer, PeerSelection,
     PlacementRequest, PolicyContext, Reconciliation, Replica, ReplicaPlacement, ReplicaSelection, Request, RequestKind,
     RequestResult, Response, Round, Sibling, Turn,
 };
-pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
-pub use crate::results::files::OutputError;
+pub use dynamo_sim_import::{Finding, ImportOptions};
+pub use dynamo_sim_results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
+pub use dynamo_sim_results::files::OutputError;
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::files::{replace as replace_file, sorted_entries};
+pub(crate) use dynamo_sim_results::files::{replace as replace_file, sorted_entries};
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::destination::{FolderKind, FolderRequest};
+pub(crate) use dynamo_sim_results::folders::destination::{FolderKind, FolderRequest};
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::finder::has_results_nearby;
+pub(crate) use dynamo_sim_results::folders::finder::has_results_nearby;
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::latest::{Versions, mark_as_latest};
+pub(crate) use dynamo_sim_results::folders::latest::{Versions, mark_as_latest};
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::names::numbered_names;
+pub(crate) use dynamo_sim_results::folders::names::numbered_names;
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::pairing::{PairStatus, Pairing};
+pub(crate) use dynamo_sim_results::folders::pairing::{PairStatus, Pairing};
 #[cfg(feature = "cli")]
-pub(crate) use crate::results::folders::suite::SuiteFolder;
-pub use crate::results::lookup::series::SeriesPoint;
-pub use crate::results::merge::Coverage;
-pub use crate::results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent};
-pub use crate::scenario::policies::Parameters;
-pub use crate::scenario::values::numbers::Seeds;
-pub use crate::search::check::{CheckHarm, CheckHarmKind};
-pub use crate::search::fit::Warning as FitWarning;
-pub use crate::search::fit::{
-    ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
+pub(crate) use dynamo_sim_results::folders::suite::SuiteFolder;
+pub use dynamo_sim_results::lookup::series::SeriesPoint;
+pub use dynamo_sim_results::merge::Coverage;
+pub use dynamo_sim_results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown};
+pub use dynamo_sim_scenario::policies::Parameters;
+pub use dynamo_sim_scenario::values::numbers::Seeds;
+pub use dynamo_sim_search::check::CheckHarm;
+pub use dynamo_sim_search::fit::{
+    ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, Warning as FitWarning,
+    WarningKind as FitWarningKind,
 };
-pub use crate::trace::Kind as EventKind;
-pub use crate::trace::exports::{OperationRow, Operations};
+pub use dynamo_sim_trace::Kind as EventKind;
+pub use dynamo_sim_trace::exports::{OperationRow, Operations};
 #[cfg(feature = "cli")]
-pub(crate) use crate::view::ci::{
-    junit_error_report, markdown_error_report,
-    scenarios::{ScenarioMessage, ScenarioReport, SuiteReport},
-};
-pub use crate::view::compare::{Change, ChangeVerdict, Changes};
-pub use check::distributed::CheckPlan;
-pub use check::exhaustive::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
-pub use check::{Check, CheckOptions, FailingRun};
+pub(crate) use dynamo_sim_view::ci::scenarios::{ScenarioMessage, ScenarioReport, SuiteReport};
+#[cfg(feature = "cli")]
+pub(crate) use dynamo_sim_view::ci::{junit_error_report, markdown_error_report};
+pub use dynamo_sim_view::compare::{Change, ChangeVerdict, Changes};
 pub use error::{Error, Problem};
 pub use figures::edits::FigureEdits;
 #[cfg(not(target_family = "wasm"))]
@@ -144,3 +143,5 @@ pub use sweep::plan::{Destination, Existing, Plan};
 pub use sweep::spot_check::SpotCheck;
 pub use sweep::writer::{Job, SweepWriter, Worker};
 pub use sweep::{Shard, ShardResult, Sweep};
+
+pub use crate::history::Format as HistoryFormat;

@@ -13,10 +13,11 @@
 
 use core::time::Duration;
 
+use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_scenario::metrics::requirement;
+use dynamo_sim_scenario::values::{numbers, scalars};
+
 use super::{Error, EventKind, Property, Seeds};
-use crate::scenario::errors::suggestion;
-use crate::scenario::metrics::requirement;
-use crate::scenario::values::{numbers, scalars};
 
 /// Parses a duration such as `1500ms`.
 ///

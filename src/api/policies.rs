@@ -3,10 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
+use dynamo_sim_scenario::policies::PolicySet;
+
 use super::{
     FailureDetector, Levels, Merge, Parameters, PeerSelection, Reconciliation, ReplicaPlacement, ReplicaSelection,
 };
-use crate::scenario::policies::PolicySet;
 
 /// A set of custom policies, each registered under a name that scenarios write as `"policy:NAME"`.
 ///

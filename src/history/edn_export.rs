@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Observer;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_trace::recording::{Recording, SpanKind};
+
 use crate::history::export::{Nemesis, to_edn_with};
 use crate::history::log::HistoryLog;
 use crate::history::{Format, parse};
-use crate::scenario::input_error::InputError;
-use crate::trace::recording::{Recording, SpanKind};
-use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Exports the full history of every key that the `selected` operations touch, because a partial history cannot be
 /// checked.
@@ -25,7 +26,7 @@ pub(crate) fn export_edn(
     let mut log = HistoryLog::new(config, Vec::new());
     {
         let mut observers: [&mut dyn Observer; 1] = [&mut log];
-        crate::cluster::run(config, &mut observers);
+        dynamo_sim_core::cluster::run(config, &mut observers);
     }
     let bytes = log.finish()?;
     let text = String::from_utf8(bytes).map_err(|error| InputError::new(error.to_string()))?;

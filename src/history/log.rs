@@ -7,21 +7,21 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::protocol::operation::{Outcome, logical_write};
+use dynamo_sim_core::version::{Scheme, Version, WriteId};
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_trace::op_kind_name;
 use serde_json::{Value as Json, json};
 
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
 use crate::history::Object;
 use crate::history::export::header;
-use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::map::Map;
-use crate::kernel::time::SimTime;
-use crate::protocol::node_event::NodeEvent;
-use crate::protocol::operation::{Outcome, logical_write};
-use crate::trace::op_kind_name;
-use crate::version::{Scheme, Version, WriteId};
-use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Writes the history of one run.
 pub struct HistoryLog<'a, W> {

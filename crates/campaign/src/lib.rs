@@ -26,14 +26,8 @@ pub mod runs;
 pub mod statistics;
 pub mod verdicts;
 
-use dynamo_sim_core::{check, cluster, kernel, measure, network, protocol, ring, version, workload};
-use dynamo_sim_data::encoding;
-use dynamo_sim_scenario as scenario;
-
-pub use advice::replication::Replication;
-pub use advice::replication::{ClientLevels, LEVEL_SEPARATOR, replica_count_label};
-pub use plan::SummaryOptions;
-pub use plan::{Campaign, MAX_RUNS, Results};
+pub use advice::replication::{ClientLevels, LEVEL_SEPARATOR, Replication, replica_count_label};
+pub use plan::{Campaign, MAX_RUNS, Results, SummaryOptions};
 pub use runs::result::{Checks, RunResult, RunSummary};
 pub use runs::simulate::simulate;
 pub use runs::status::Status;

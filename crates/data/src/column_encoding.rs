@@ -6,13 +6,12 @@
 use std::io::Write;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::version::{Version, WriteId};
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use serde_json::{Value as Json, json};
-
-use crate::kernel::ids::KeyId;
-use crate::kernel::map::Map;
-use crate::version::{Version, WriteId};
 
 /// Columns up to this length are plain lists, because compressing them would cost more space and time than it saves.
 const MAX_PLAIN_LEN: usize = 500;

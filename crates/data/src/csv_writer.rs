@@ -2,9 +2,10 @@
 
 use std::io::Write;
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::number::{push_decimal, push_plain};
+
 use crate::files::cell_escape::escape_formula;
-use crate::measure::Metric;
-use crate::measure::number::{push_decimal, push_plain};
 
 /// A CSV file that is written row by row.
 pub struct CsvWriter<'a> {

@@ -2,10 +2,9 @@
 
 use core::time::Duration;
 
+use dynamo_sim_core::measure::histogram::Histogram;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
-
-use crate::measure::histogram::Histogram;
 
 /// Encodes a log with one interval per tagged histogram of nanoseconds. Tags must not contain commas.
 pub fn write(comment: &str, start: Duration, length: Duration, histograms: &[(String, &Histogram<11>)]) -> Vec<u8> {

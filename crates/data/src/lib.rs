@@ -24,5 +24,3 @@ pub mod run_columns;
 pub mod suggestions;
 pub mod text;
 pub mod tidy_csv;
-
-use dynamo_sim_core::{check, cluster, kernel, measure, network, node, protocol, version, workload};

@@ -4,7 +4,7 @@
 //! continuation. Floats round-trip exactly: most are integers, millionths (nanoseconds in ms) or ratios of counts, and
 //! are stored as such. Repeated values are run-length encoded.
 
-use crate::measure::{Metric, MetricValue};
+use dynamo_sim_core::measure::{Metric, MetricValue};
 
 const DIGITS: &[u8; 64] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_";
 

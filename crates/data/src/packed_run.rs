@@ -5,15 +5,16 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::sync::Arc;
 
-use crate::kernel::time::Span;
-use crate::measure::buckets::SparseHistogram;
-use crate::measure::freshness::{Freshness, Threshold};
-use crate::measure::histogram::{Histogram, LARGEST};
-use crate::measure::metrics::OpClass;
-use crate::measure::series::BucketValue;
-use crate::measure::{Metric, MetricValue};
-use crate::packed::{Packer, Unpacker};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::buckets::SparseHistogram;
+use dynamo_sim_core::measure::freshness::{Freshness, Threshold};
+use dynamo_sim_core::measure::histogram::{Histogram, LARGEST};
+use dynamo_sim_core::measure::metrics::OpClass;
 use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_core::measure::series::BucketValue;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
+use crate::packed::{Packer, Unpacker};
 
 /// The number of outcomes of an operation: success and failure.
 pub const OUTCOMES: usize = 2;

@@ -1,6 +1,7 @@
 //! Transposes the per-run rows of a sweep into columns.
 
-use crate::measure::{Metric, MetricValue};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
 use crate::packed_run::Values;
 
 /// One value per run, indexed by setting and then by seed. All settings have the same number of entries.

@@ -3,15 +3,15 @@
 
 use core::time::Duration;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::spec::Store;
 use serde_json::json;
 
 use super::ImportOptions;
 use super::keyspace::Replication;
 use super::topology::Topology;
 use super::writer::{ScenarioWriter, format_value, to_json};
-use crate::kernel::time::Span;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::Store;
 
 const DEFAULT_RATE: &str = "1000/s";
 const DEFAULT_READ_FRACTION: f64 = 0.5;

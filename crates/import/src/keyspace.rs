@@ -3,6 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::parse_unambiguous_count;
+use dynamo_sim_data::suggestions::spelling_hint;
+use dynamo_sim_scenario::files::nodetool::{HistogramKind, percent_to_fraction};
+use dynamo_sim_scenario::files::pasted_text::SourceLine;
+use dynamo_sim_scenario::values::scalars::parse_duration;
 use serde_json::{Value as Json, json};
 
 use super::ImportOptions;
@@ -10,14 +17,6 @@ use super::read::Contents;
 use super::read::schema::{Object, OptionValue, Statement, Verb};
 use super::topology::Topology;
 use super::writer::{ScenarioWriter, duration_json, format_list};
-use crate::kernel::time::Span;
-use crate::scenario::errors::spelling_hint;
-use crate::scenario::files::nodetool::HistogramKind;
-use crate::scenario::files::nodetool::percent_to_fraction;
-use crate::scenario::files::pasted_text::SourceLine;
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::quantity::parse_unambiguous_count;
-use crate::scenario::values::scalars::parse_duration;
 
 /// The replication of a keyspace.
 #[derive(Clone, Debug, PartialEq)]

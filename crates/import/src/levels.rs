@@ -1,10 +1,11 @@
 //! Warns about consistency levels that the imported cluster cannot meet even when it is healthy.
 
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_scenario::analysis::quorums::QuorumRequirements;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::Finding;
-use crate::measure::humanize::pluralize;
-use crate::scenario::analysis::quorums::QuorumRequirements;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::Spec;
 
 /// Returns a warning for the read and the write level if a key may have fewer local replicas than the level requires.
 /// That can happen under SimpleStrategy, which ignores data centres.

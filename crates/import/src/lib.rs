@@ -18,24 +18,20 @@ mod topology;
 mod workload;
 mod writer;
 
-use dynamo_sim_core::{kernel, measure, ring};
-use dynamo_sim_scenario as scenario;
-
 use core::time::Duration;
 
-use serde_json::json;
-
-use crate::scenario::defaults::stores::Store;
-use crate::scenario::display::pretty_print;
-use crate::scenario::errors::Errors;
-use crate::scenario::files::nodetool::HistogramKind;
-use crate::scenario::generate::rewrite::rewrite_with_overrides;
-use crate::scenario::input_error::InputError;
-use crate::scenario::source::Memory;
-use crate::scenario::{Loaded, load};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::defaults::stores::Store;
+use dynamo_sim_scenario::display::pretty_print;
+use dynamo_sim_scenario::errors::Errors;
+use dynamo_sim_scenario::files::nodetool::HistogramKind;
+use dynamo_sim_scenario::generate::rewrite::rewrite_with_overrides;
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::{Loaded, load};
 use keyspace::Schema;
 use ownership::Ownership;
 use read::Contents;
+use serde_json::json;
 use topology::Topology;
 use writer::{ScenarioWriter, format_list};
 

@@ -3,15 +3,15 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_scenario::defaults::stores::Store;
+use dynamo_sim_scenario::values::scalars::Throughput;
 use serde_json::{Value as Json, json};
 
 use super::keyspace::TABLETS_NOTE;
 use super::read::Contents;
 use super::read::settings::{Setting, SettingValue};
 use super::writer::{ScenarioWriter, duration_json, format_list, to_json};
-use crate::measure::humanize::truncated_list;
-use crate::scenario::defaults::stores::Store;
-use crate::scenario::values::scalars::Throughput;
 
 /// Settings that map to one field each: the setting's name, its subject in the import report, and the field's path.
 const SETTING_FIELDS: [(&str, &str, &str); 10] = [

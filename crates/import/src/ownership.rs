@@ -3,19 +3,19 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::math::pow;
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::ring::{Config, Layout, Ring, RingKind, shares_any};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::analysis::quorums::ReplicationFactors;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::files::pasted_text::SourceLine;
+use dynamo_sim_scenario::spec::TokenChoice;
 use serde_json::{Map, Value as Json, json};
 
 use super::writer::{ScenarioWriter, format_list};
-use crate::kernel::ids::NodeId;
-use crate::kernel::math::pow;
-use crate::kernel::rng::{Purpose, Stream};
-use crate::ring::{Config, Layout, Ring, RingKind, shares_any};
-use crate::scenario::Loaded;
-use crate::scenario::analysis::quorums::ReplicationFactors;
-use crate::scenario::build::run_config;
-use crate::scenario::files::pasted_text::SourceLine;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::TokenChoice;
 
 /// The maximum rounding error of a printed share, in percentage points.
 pub(super) const ROUNDING_ERROR: f64 = 0.0501;

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::files::pasted_text::SourceLine;
+
 use super::read::nodes::{NodeRow, NodeTable};
-use crate::scenario::files::pasted_text::SourceLine;
-use crate::scenario::input_error::InputError;
 
 /// Fails if two of these rows describe the same machine: they have the same host ID or IP address.
 pub(super) fn check<'a>(rows: impl Iterator<Item = (&'a NodeRow, &'a NodeTable)>) -> Result<(), InputError> {

@@ -2,12 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use dynamo_sim_core::measure::humanize::pluralize;
 use serde_json::json;
 
 use super::read::Contents;
 use super::topology::Topology;
 use super::writer::{ScenarioWriter, format_list};
-use crate::measure::humanize::pluralize;
 
 const PATH: &str = "cluster.membership.seeds";
 

@@ -1,17 +1,17 @@
 //! Imports storage service times from `nodetool tablehistograms`.
 
+use dynamo_sim_core::kernel::math::{ln, pow};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::round_significant;
+use dynamo_sim_scenario::defaults::stores::Store;
+use dynamo_sim_scenario::files::nodetool::{HistogramKind, Histograms, Percentiles};
+use dynamo_sim_scenario::spec::ValueOrigin;
+use dynamo_sim_scenario::values::scalars::Size;
 use serde_json::{Value as Json, json};
 
 use super::keyspace::Schema;
 use super::read::Contents;
 use super::writer::{ScenarioWriter, format_list, format_value, to_json};
-use crate::kernel::math::{ln, pow};
-use crate::kernel::time::Span;
-use crate::measure::humanize::round_significant;
-use crate::scenario::defaults::stores::Store;
-use crate::scenario::files::nodetool::{HistogramKind, Histograms, Percentiles};
-use crate::scenario::spec::ValueOrigin;
-use crate::scenario::values::scalars::Size;
 
 /// The assumed number of accesses among which Cassandra's maximum was the slowest. `nodetool` does not print the real
 /// count.

@@ -5,6 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::measure::humanize::{pluralize, round_significant};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::files::pasted_text::SourceLine;
+use dynamo_sim_scenario::values::scalars::Size;
 use serde_json::{Map, Value as Json, json};
 
 use super::ImportOptions;
@@ -15,10 +19,6 @@ use super::read::Contents;
 use super::read::nodes::{NodeRow, NodeTable, State};
 use super::read::settings::{Setting, SettingValue};
 use super::writer::{ScenarioWriter, format_list, format_value, to_json};
-use crate::measure::humanize::{pluralize, round_significant};
-use crate::scenario::files::pasted_text::SourceLine;
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::scalars::Size;
 
 /// A node with the first row that shows it.
 struct Node<'a> {

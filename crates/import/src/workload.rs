@@ -4,17 +4,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use dynamo_sim_core::measure::humanize;
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::parse_unambiguous_count;
+use dynamo_sim_data::text::excerpt;
+use dynamo_sim_scenario::rules::MAX_SESSIONS;
+use dynamo_sim_scenario::values::scalars::Size;
 use serde_json::{Value as Json, json};
 
 use super::clients::DEFAULT_KEY_COUNT;
 use super::read::ycsb::Property;
 use super::writer::{ScenarioWriter, format_value, to_json};
-use crate::measure::humanize::{self, pluralize, precise_percent};
-use crate::scenario::input_error::InputError;
-use crate::scenario::rules::MAX_SESSIONS;
-use crate::scenario::text::excerpt;
-use crate::scenario::values::quantity::parse_unambiguous_count;
-use crate::scenario::values::scalars::Size;
 
 /// The maximum number of records to simulate as keys. More would take gigabytes of memory, and a run touches only a few
 /// of them.

@@ -2,17 +2,17 @@
 
 use std::fmt::Display;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::defaults::stores::{Store, apply_store_defaults};
+use dynamo_sim_scenario::errors::Errors;
+use dynamo_sim_scenario::spec::{Spec, ValueOrigin};
+use dynamo_sim_scenario::syntax::json::{Node, Origin};
+use dynamo_sim_scenario::values::scalars::duration_text;
 use serde_json::{Value as Json, json};
 
 use super::{Finding, Findings};
-use crate::kernel::time::Span;
-use crate::measure::humanize::truncated_list;
-use crate::scenario::decode::Decode;
-use crate::scenario::defaults::stores::{Store, apply_store_defaults};
-use crate::scenario::errors::Errors;
-use crate::scenario::spec::{Spec, ValueOrigin};
-use crate::scenario::syntax::json::{Node, Origin};
-use crate::scenario::values::scalars::duration_text;
 
 pub(super) struct ScenarioWriter {
     pub store: Store,

@@ -1,10 +1,11 @@
 //! Finds which scenario fields the axes of a stored sweep vary. Axis names are arbitrary, so the paths must be read
 //! from the stored scenario.
 
+use dynamo_sim_scenario::Draft;
+use dynamo_sim_scenario::source::Memory;
+use dynamo_sim_scenario::sweep::original_axis_name;
+
 use super::reader::SweepFiles;
-use crate::scenario::Draft;
-use crate::scenario::source::Memory;
-use crate::scenario::sweep::original_axis_name;
 
 impl SweepFiles {
     /// Returns whether `axis` sets only fields named `field`.

@@ -4,30 +4,29 @@
 
 mod assumptions;
 
-pub use assumptions::CaseAssumptions;
-
 use std::cmp::Ordering;
 use std::io;
 
+pub use assumptions::CaseAssumptions;
+use dynamo_sim_campaign::advice::axes::Contender;
+use dynamo_sim_campaign::advice::cases::group_by_candidate;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_core::measure::metrics::HintCount;
+use dynamo_sim_core::protocol::config::Deletes;
+use dynamo_sim_data::encoding::{computed, is_default, null_as_infinity, rounded};
+use dynamo_sim_scenario::analysis::effects::Timeline;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{Action, Select, Selector, Spec, Targets};
+use dynamo_sim_scenario::{Loaded, Setting};
 use schemars::JsonSchema;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::summary::round_to_six_decimals;
-use crate::campaign::advice::axes::Contender;
-use crate::campaign::advice::cases::group_by_candidate;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::notices::kind::NoticeKind;
-use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::encoding::{computed, is_default, null_as_infinity, rounded};
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, truncated_list};
-use crate::measure::metrics::HintCount;
-use crate::protocol::config::Deletes;
-use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Select, Selector, Spec, Targets};
-use crate::scenario::{Loaded, Setting};
 
 /// The minimum number of reads for a meaningful rate at full load. A sampled run, which simulates only some of the
 /// operations, needs `MIN_SAMPLED_EVENTS` reads for a rate, and as many hints for a recovery time.

@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::generate::swarm::{Additions, BUILT_IN};
+use dynamo_sim_scenario::sweep::describe;
+
 use super::manifest::ManifestFile;
-use crate::scenario::Setting;
-use crate::scenario::generate::swarm::{Additions, BUILT_IN};
-use crate::scenario::sweep::describe;
 
 /// Returns the command that reproduces what `check` found with `seed`.
 pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {

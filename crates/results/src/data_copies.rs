@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::Loaded;
+use dynamo_sim_scenario::Loaded;
 
 /// Returns the file name for a data file's copy. A scenario may give any path, so only the sanitized last component is
 /// kept, and the hash disambiguates equal names.

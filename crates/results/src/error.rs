@@ -3,9 +3,10 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_data::text::escape_control_chars;
+
 use super::manifest::{FORMAT, MANIFEST};
 use super::provenance::Build;
-use crate::scenario::text::escape_control_chars;
 
 /// An error in a stored file or directory.
 #[derive(Debug)]

@@ -5,8 +5,6 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-pub use dynamo_sim_data::json_text::pretty;
-
 use super::untrusted::{self, PARTIAL};
 
 /// An error writing results.

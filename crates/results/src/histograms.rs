@@ -1,16 +1,17 @@
 //! Groups the latencies of successful operations into adaptive bins. A sweep stores them in `histograms.csv`; for a
 //! single run they are derived from `latency.hlog`.
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_core::measure::histogram::Histogram;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_data::csv_writer::{to_csv, to_strings};
+use dynamo_sim_data::files::histogram_log::buckets_by_tag;
+use dynamo_sim_scenario::Loaded;
+
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
 use super::reader::Table;
-use super::tables::{to_csv, to_strings};
-use crate::campaign::aggregate::Aggregate;
-use crate::measure::histogram::Histogram;
-use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::number::decimal;
-use crate::scenario::Loaded;
-use crate::scenario::files::histogram_log::buckets_by_tag;
 
 pub(super) const SWEEP_FILE: &str = "histograms.csv";
 pub(super) const RUN_FILE: &str = "latency.hlog";

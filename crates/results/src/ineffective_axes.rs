@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_scenario::Loaded;
+
 use super::summary::SettingSummary;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::notices::kind::Notice;
-use crate::scenario::Loaded;
 
 /// Returns a notice for each axis whose values all produce the same runs.
 ///

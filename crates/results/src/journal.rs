@@ -24,19 +24,19 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+pub use codec::Codec;
+use dynamo_sim_campaign::aggregate::Record;
+pub use finished::FinishedJournal;
+use header_line::{Format, HeaderLine, Schema};
 use serde_json::Value as Json;
+pub use shelf::Shelf;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::campaign::aggregate::Record;
 use crate::error::{Cause, StoredError, io_error};
 use crate::files::{self, OutputError};
 use crate::line_endings::restore_line;
 use crate::provenance::{Build, Header, Provenance};
 use crate::untrusted;
-pub use codec::Codec;
-pub use finished::FinishedJournal;
-use header_line::{Format, HeaderLine, Schema};
-pub use shelf::Shelf;
 
 /// The journal's file name while the sweep is running. No finished result has this name.
 pub const NAME: &str = "journal.partial";

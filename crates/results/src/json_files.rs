@@ -1,11 +1,11 @@
 //! Reads and writes the JSON files of results. These functions are not generic, so that the derived code of each file is
 //! compiled once, in this crate.
 
+use dynamo_sim_data::encoding::to_text;
 use serde::de::{DeserializeOwned, Error};
 
 use super::manifest::ManifestFile;
 use super::summary::{SingleRunSummary, SweepSummary};
-use crate::encoding::to_text;
 
 /// Parses JSON. An error in a value names its field.
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {

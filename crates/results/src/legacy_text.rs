@@ -1,11 +1,13 @@
 //! Recovers structured data that older formats stored only as sentences. The phrases must match stored files, so they
 //! must not change when current messages are reworded.
 
+use dynamo_sim_campaign::runs::notices::kind::NoticeKinds;
+use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::cluster::notice::{NoticeKind, NoticeSubject};
+
 use super::summary::expectation_text::ExpectationText;
 use super::summary::{SingleRunSummary, SweepSummary};
-use crate::campaign::runs::notices::kind::{NoticeKind, NoticeKinds, NoticeSubject};
-use crate::campaign::verdicts::decision::Decision;
-use crate::check::Verdict;
 
 /// Returns the possible values of `--by`, most likely first, given the `order` text of a recommendation from before
 /// format 13. For `lowest X`, this yields `lowest X` (right if X is a metric) and then `X` (right if X is an axis).

@@ -48,8 +48,3 @@ mod tail;
 mod unfinished;
 pub mod untrusted;
 pub mod upgrade;
-
-use dynamo_sim_campaign as campaign;
-use dynamo_sim_core::{check, cluster, kernel, measure, network, protocol};
-use dynamo_sim_data::encoding;
-use dynamo_sim_scenario as scenario;

@@ -2,18 +2,18 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use super::provenance::{
-    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, describe_sampling,
-    sanitize_for_terminal,
-};
+use dynamo_sim_campaign::SummaryOptions;
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_data::encoding::{Named, is_default, null_as_some};
+use dynamo_sim_scenario::policies::HASH_PREFIX;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use crate::campaign::SummaryOptions;
-use crate::campaign::advice::sampling::Sampling;
-use crate::encoding::{Named, is_default, null_as_some};
-use crate::scenario::policies::HASH_PREFIX;
+use super::provenance::{
+    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, describe_sampling,
+    sanitize_for_terminal,
+};
 
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
 pub(super) const FORMAT: u64 = 17;

@@ -4,16 +4,17 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::{Campaign, MAX_RUNS, Results};
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::check::expectation::Subject;
+
 use super::error::{Cause, StoredError};
 use super::journal::{self, Codec, DamagePolicy};
 use super::ongoing;
 use super::provenance::{Build, Provenance, sanitize_for_terminal};
 use super::run_dir::StoredResults;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::{Campaign, MAX_RUNS, Results};
-use crate::check::Verdict;
-use crate::check::expectation::Subject;
 
 /// The maximum number of shards whose files stay open at once. Some systems allow a process only 256 open files.
 const OPEN_FILES_MAX: usize = 100;

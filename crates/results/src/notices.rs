@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::runs::notices::ineffective_faults;
+use dynamo_sim_campaign::runs::notices::kind::{dedup_key, saturated_windows};
+use dynamo_sim_campaign::runs::notices::load::format_windows;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::sweep::axis_paths;
+
 use super::summary::SweepSummary;
-use crate::campaign::Campaign;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::notices::ineffective_faults;
-use crate::campaign::runs::notices::kind::{
-    Notice, NoticeKind, NoticeSeverity, NoticeSubject, dedup_key, saturated_windows,
-};
-use crate::campaign::runs::notices::load::format_windows;
-use crate::measure::humanize::{pluralize, truncated_list, with_commas};
-use crate::scenario::spec::Spec;
-use crate::scenario::sweep::axis_paths;
 
 /// The maximum number of listed notices that concern only some settings.
 const LISTED_MAX: usize = 8;

@@ -7,6 +7,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::{Aggregate, Record, Rows};
+
 use super::command::{assignments, quoted};
 use super::data_copies;
 use super::error::{Cause, StoredError};
@@ -15,8 +18,6 @@ use super::folders::replacement::Permission;
 use super::journal::{self, Codec, DamagePolicy, Journal, Lines, Shelf};
 use super::provenance::{Build, Header, Provenance};
 use super::run_dir::{Manifest, RunDir};
-use crate::campaign::Campaign;
-use crate::campaign::aggregate::{Aggregate, Record, Rows};
 
 /// The intermediate report of an interrupted sweep.
 pub const REPORT: &str = "report.partial";

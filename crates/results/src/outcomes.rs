@@ -10,16 +10,14 @@ pub mod recovery;
 pub mod sample_size;
 mod window;
 
-pub use window::Window;
-
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, falls_among_failures};
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_data::encoding::is_default;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
-use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, falls_among_failures};
-use crate::encoding::is_default;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
+pub use window::Window;
 
 pub const GETS: OpClass = OpClass::Single(MetricOp::Get);
 pub const PUTS: OpClass = OpClass::Single(MetricOp::Put);

@@ -1,7 +1,7 @@
 //! Describes the overrides of a scenario for headers and subtitles.
 
-use crate::scenario::Loaded;
-use crate::scenario::text::escape_control_chars;
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_scenario::Loaded;
 
 /// Longer values are truncated. The manifest has them in full.
 const VALUE_CHARS_MAX: usize = 48;

@@ -3,18 +3,18 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use dynamo_sim_campaign::runs::names::scope;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat, Unit};
+use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics, Scope};
+use dynamo_sim_data::encoding::{Named, is_default, null_as_infinity};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use super::summary::run_summary::scope_metrics;
 use super::summary::{Value, round_to_six_decimals};
-use crate::campaign::runs::names::scope;
-use crate::cluster::config::RunConfig;
-use crate::encoding::{Named, is_default, null_as_infinity};
-use crate::kernel::ids::{GroupId, NodeId};
-use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
-use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
 
 /// The statistics in [`OperationRow::latencies_ms`], in order.
 pub const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
@@ -161,7 +161,7 @@ impl RunOverview {
         let mut regions = Vec::new();
         if config.region_totals && config.region_names.len() > 1 {
             for (index, name) in config.region_names.iter().enumerate() {
-                regions.push((name, crate::campaign::runs::names::region_group_id(config, index)));
+                regions.push((name, dynamo_sim_campaign::runs::names::region_group_id(config, index)));
             }
         }
 

@@ -3,14 +3,14 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use dynamo_sim_campaign::advice::latency::COMPARED_PERCENTILES;
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_data::encoding::{is_default, rounded_option};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::outcomes::{ALL_CLIENTS, OperationOutcome, Outcome, QUORUM_OPS, TAIL_SAMPLES_MIN, Window, find};
-use crate::campaign::advice::latency::COMPARED_PERCENTILES;
-use crate::campaign::harms::total::Harm;
-use crate::encoding::{is_default, rounded_option};
-use crate::measure::metrics::{OpClass, Stat};
 
 /// A phase of a setting's runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::{Campaign, SummaryOptions};
-use crate::kernel::digest::ContextHash;
-use crate::scenario::generate::swarm::Generator;
-use crate::scenario::policies::HASH_PREFIX;
-use crate::scenario::source::dialect::InDialect;
-use crate::scenario::source::{Dialect, Memory, Source};
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::{Campaign, SummaryOptions};
+use dynamo_sim_core::kernel::digest::ContextHash;
+use dynamo_sim_scenario::generate::swarm::Generator;
+use dynamo_sim_scenario::policies::HASH_PREFIX;
+use dynamo_sim_scenario::source::dialect::InDialect;
+use dynamo_sim_scenario::source::{Dialect, Memory, Source};
 
 /// The build ID, which identifies what this source simulates and measures. It is a hash of the metric names and of the
 /// files in `tests/golden` that record the expected runs, metrics and stores. When these change, a test in
@@ -94,7 +94,7 @@ pub(super) fn sanitize_for_terminal(text: &str) -> String {
 pub type DataHashes = BTreeMap<String, String>;
 
 /// Returns the hashes of a scenario's data files and policies.
-pub fn data_hashes(loaded: &crate::scenario::Loaded) -> DataHashes {
+pub fn data_hashes(loaded: &dynamo_sim_scenario::Loaded) -> DataHashes {
     loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect()
 }
 

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::config::{Action as Built, Step};
-use crate::measure::humanize::with_commas;
-use crate::protocol::admin::Admin;
-use crate::scenario::build::{run_config, suppresses_faults};
-use crate::scenario::files::Files;
-use crate::scenario::spec::Spec;
+use dynamo_sim_core::cluster::config::{Action as Built, Step};
+use dynamo_sim_core::measure::humanize::with_commas;
+use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_scenario::build::{run_config, suppresses_faults};
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::spec::Spec;
 
 /// The maximum number of seeds whose faults are counted, since each seed requires building a run configuration.
 const COUNTED_SEEDS_MAX: usize = 100;

@@ -6,18 +6,17 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use csv::{Position, StringRecord};
+use dynamo_sim_data::files::cell_escape::unescape_formula;
+use dynamo_sim_data::files::column_index::ColumnIndex;
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
 use super::folders::finder::FoundResults;
-use super::histograms;
 use super::manifest::ManifestFile;
 use super::provenance::Build;
 use super::run_dir::{MANIFEST, Manifest, StoredResults};
 use super::summary::{SUMMARY_FILE, SingleRunSummary, Summary, SweepSummary};
-use super::upgrade;
-use crate::scenario::files::cell_escape::unescape_formula;
-use crate::scenario::files::column_index::ColumnIndex;
+use super::{histograms, upgrade};
 
 /// A CSV file whose cells can be read by column name.
 #[derive(Clone, PartialEq, Debug, Default)]

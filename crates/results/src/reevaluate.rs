@@ -2,6 +2,11 @@
 
 use std::io::BufReader;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::plan::backfill::{Backfill, MissingData};
+use dynamo_sim_campaign::runs::facts::{Fact, FactValue, RunFacts};
+
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
 use super::journal::finished::for_each_record;
@@ -9,10 +14,6 @@ use super::journal::{Codec, FINISHED, Shelf};
 use super::manifest::REEVALUATED_MARKER;
 use super::merge::MergedRuns;
 use super::provenance::{Build, Provenance};
-use crate::campaign::Campaign;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::plan::backfill::{Backfill, MissingData};
-use crate::campaign::runs::facts::{Fact, FactValue, RunFacts};
 
 pub enum LoadError {
     Unreadable(StoredError),

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
+use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_data::csv_writer::{to_csv, to_strings};
+
 use super::reader::Table;
-use super::tables::{to_csv, to_strings};
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::measure::number::decimal;
 
 pub(super) const TIMELINES: &str = "timelines.csv";
 

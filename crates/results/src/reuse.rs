@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::aggregate::{Record, Rows};
+use dynamo_sim_core::kernel::mutant;
+use dynamo_sim_scenario::show::ShowConfig;
+
 use super::file_store::Store;
 use super::journal::{self, Codec, DamagePolicy, Shelf};
 use super::provenance::{Header, Provenance};
 use super::run_dir::StoredResults;
 use super::summary::{SUMMARY_FILE, SweepSummary};
-use crate::campaign::Campaign;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::aggregate::{Record, Rows};
-use crate::kernel::mutant;
-use crate::scenario::show::ShowConfig;
 
 /// The runs of a finished sweep, read from its journal on demand.
 #[derive(Debug)]

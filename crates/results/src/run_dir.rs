@@ -8,17 +8,17 @@ use std::fs;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-pub use super::manifest::MANIFEST;
+use dynamo_sim_data::encoding::Named;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::files::{self, OutputError, StagedFile, output_error};
 use super::folders::replacement::{FORCE, FolderContents, Permission};
 use super::lock::DirectoryLock;
+pub use super::manifest::MANIFEST;
 use super::manifest::{FORMAT, MESSAGE_REVISION, ManifestFile};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
 pub use super::stored::{StoredResults, sealed};
 use super::unfinished;
-use crate::encoding::Named;
 
 /// A results directory that this process has locked for writing. The operating system releases the lock even if the
 /// process is killed.

@@ -10,34 +10,31 @@ mod subset_columns;
 mod topics;
 mod varying;
 
-pub(super) use mechanisms::{MetricColumns, metric_columns};
-pub use subset_columns::ColumnScope;
-pub(super) use topics::active_topics;
-pub use topics::hide_idle;
-pub use varying::is_seen_by_clients;
-
 use std::io;
 
-use subset_columns::DURING;
-use varying::VaryingMetric;
-
+use dynamo_sim_campaign::Results;
+use dynamo_sim_campaign::advice::answer::BoundFit;
+use dynamo_sim_campaign::advice::axes::is_fit_axis;
+use dynamo_sim_campaign::advice::evidence::{ALL, find_pooled};
+use dynamo_sim_campaign::advice::latency::{COMPARED_PERCENTILES, PooledLatency};
+use dynamo_sim_campaign::advice::precision::LatencyEstimate;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, UnfinishedDuration};
+use dynamo_sim_campaign::statistics::latencies::Percentile;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, Stat, Unit};
+use dynamo_sim_data::encoding::{is_default, rounded_option};
+use dynamo_sim_scenario::Loaded;
+pub(super) use mechanisms::{MetricColumns, metric_columns};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::campaign::Results;
-use crate::campaign::advice::answer::BoundFit;
-use crate::campaign::advice::axes::is_fit_axis;
-use crate::campaign::advice::evidence::{ALL, find_pooled};
-use crate::campaign::advice::latency::{COMPARED_PERCENTILES, PooledLatency};
-use crate::campaign::advice::precision::LatencyEstimate;
-use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::cell::{Cell, MissingReason, Statistic, UnfinishedDuration};
-use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::encoding::{is_default, rounded_option};
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Stat, Unit};
-use crate::scenario::Loaded;
+pub use subset_columns::ColumnScope;
+use subset_columns::DURING;
+pub(super) use topics::active_topics;
+pub use topics::hide_idle;
+use varying::VaryingMetric;
+pub use varying::is_seen_by_clients;
 
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.
 const DISTINCT_RATIO: f64 = 1.25;

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::ClientLevels;
+use dynamo_sim_core::measure::humanize::{compact_number, pluralize, span};
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_data::encoding::is_default;
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::analysis::effects::Timeline;
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::display::step_descriptions;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::overrides;
 use super::random_faults::{describe_random_faults, has_random_faults};
 use super::summary::{SingleRunSummary, SweepSummary};
-use crate::campaign::ClientLevels;
-use crate::encoding::is_default;
-use crate::measure::humanize::{compact_number, pluralize, span};
-use crate::protocol::config::Quorum;
-use crate::scenario::Loaded;
-use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::decode::defaults;
-use crate::scenario::display::step_descriptions;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
 
 /// A human-readable description of what was simulated. Programs should read the scenario instead.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]

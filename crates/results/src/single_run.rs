@@ -1,15 +1,16 @@
 //! Evaluates a single finished run and builds its result files.
 
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::{Campaign, RunSummaries};
+use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::{MetricValue, Scope};
+
 use super::lookup::tidy_tables::TidyTable;
-use crate::campaign::aggregate::Row;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::{Campaign, RunSummaries};
-use crate::check::ExpectationResult;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::cluster::config::RunConfig;
-use crate::cluster::notice::Notice;
-use crate::measure::metrics::Unit;
-use crate::measure::{MetricValue, Scope};
 use crate::summary::run_summary::build_summary;
 use crate::tables;
 

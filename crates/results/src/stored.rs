@@ -3,6 +3,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_data::encoding::to_text;
 use serde::Serialize;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
@@ -12,7 +13,6 @@ use super::manifest::{FORMAT, MANIFEST, ManifestFile, is_format_1};
 use super::provenance::{Build, Header, Provenance};
 use super::untrusted::{self, is_file_name, read_metadata_file};
 use super::{line_endings, unfinished};
-use crate::encoding::to_text;
 
 /// Renders a manifest with its own hash as the last field.
 ///

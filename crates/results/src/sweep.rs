@@ -1,10 +1,33 @@
 //! Builds a sweep's result files from its aggregated runs.
 
-use crate::campaign::verdicts::checklist::OmissionKind;
-use crate::campaign::verdicts::sampled::is_sampled;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use dynamo_sim_campaign::advice::answer::Answer;
+use dynamo_sim_campaign::advice::axes::{Contender, Role};
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::aggregate::{Aggregate, headline};
+use dynamo_sim_campaign::harms::guarantees::guarantees;
+use dynamo_sim_campaign::harms::refutation::refuting_metrics;
+use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
+use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::statistics::{level, median_interval, neighbours, paired};
+use dynamo_sim_campaign::verdicts::checklist::OmissionKind;
+use dynamo_sim_campaign::verdicts::sampled::is_sampled;
+use dynamo_sim_campaign::{Campaign, ClientLevels, Replication, Results};
+use dynamo_sim_core::check::{ExpectationResult, Property};
+use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
+use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_data::csv_writer::{CsvWriter, to_csv, to_strings};
+use dynamo_sim_data::encoding::Named;
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_scenario::spec::{Arrival, Axis};
+use dynamo_sim_scenario::sweep::{AxisValue, original_axis_name, points_of};
+use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::{Loaded, Setting};
 use serde_json::{Map, json};
 
 use super::lookup::tidy_tables::{TidyTable, add_common_faults};
@@ -14,38 +37,17 @@ use super::settings_table::MetricColumns;
 use super::setup::Setup;
 use super::summary::expectation_text::{ExpectationText, SeedValue};
 use super::summary::script;
-use super::{cases, settings_table};
-use super::{ineffective_axes, outcomes, phases};
-use crate::campaign::advice::answer::Answer;
-use crate::campaign::advice::axes::{Contender, Role};
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::aggregate::{Aggregate, Numbers, headline};
-use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::harms::refutation::refuting_metrics;
-use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::{level, median_interval, neighbours, paired};
-use crate::campaign::{Campaign, ClientLevels, Replication, Results};
-use crate::check::{ExpectationResult, Property};
-use crate::cluster::notice::Notice;
-use crate::encoding::Named;
-use crate::files::{OutputError, pretty};
-use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
-use crate::measure::number::decimal;
+use super::{cases, ineffective_axes, outcomes, phases, settings_table};
+use crate::files::OutputError;
 use crate::run_dir::RunDir;
-use crate::scenario::spec::{Arrival, Axis};
-use crate::scenario::sweep::original_axis_name;
-use crate::scenario::sweep::{AxisValue, points_of};
-use crate::scenario::values::quantity::AxisUnit;
-use crate::scenario::{Loaded, Setting};
 use crate::summary::expectation_kind::ExpectationSubject;
 use crate::summary::run_summary::{assumed_delays, number, value_origins};
 use crate::summary::{
     AxisSummary, FailedRun, Levels, SettingSummary, SkippedSetting, SweepExpectation, SweepSummary, Value,
     ViolatedStep, round_to_six_decimals,
 };
-use crate::tables::{self, CsvWriter, axes, header, of_setting, to_csv, to_strings};
+use crate::tables;
+use crate::tables::{axes, header, of_setting};
 
 /// The quantiles in `latency.csv`. They are finer than for a single run, because pooled runs have more samples.
 const QUANTILES: [f64; 20] = [
@@ -553,7 +555,7 @@ pub(super) fn stored_levels(levels: &ClientLevels) -> Option<Levels> {
     [&r, &w].iter().any(|label| label.parse::<u8>().is_err()).then(|| Levels { r, w, overlap: levels.overlap() })
 }
 
-fn violating_runs(runs: &crate::campaign::RunSummaries) -> Vec<super::summary::ViolatingRun> {
+fn violating_runs(runs: &dynamo_sim_campaign::RunSummaries) -> Vec<super::summary::ViolatingRun> {
     let violating = runs
         .as_slice()
         .iter()
@@ -567,7 +569,7 @@ fn violating_runs(runs: &crate::campaign::RunSummaries) -> Vec<super::summary::V
 fn summarize_expectation(
     judgement: &ExpectationResult,
     campaign: &Campaign,
-    runs: &crate::campaign::RunSummaries,
+    runs: &dynamo_sim_campaign::RunSummaries,
 ) -> SweepExpectation {
     let subject = campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation);
     SweepExpectation {

@@ -1,39 +1,37 @@
 //! Defines the columns, row order and number formats of the CSV files of runs and sweeps.
 
-pub use dynamo_sim_data::csv_writer::{to_csv, to_strings};
 use std::borrow::Cow;
 use std::io::{self, Write};
 
-pub(super) use dynamo_sim_data::csv_writer::CsvWriter;
+use dynamo_sim_campaign::advice::Advice;
+use dynamo_sim_campaign::advice::evidence::find_pooled;
+use dynamo_sim_campaign::advice::latency::{COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_campaign::statistics::{MedianInterval, median_interval};
+use dynamo_sim_campaign::{RunSummaries, Status};
+use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::freshness::Freshness;
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_core::measure::share::LEVEL;
+use dynamo_sim_core::measure::tally::DurationStats;
+use dynamo_sim_core::measure::{Metric, RunMetrics};
+use dynamo_sim_core::network::TrafficClass;
+use dynamo_sim_data::csv_writer::{CsvWriter, to_csv, to_strings};
+use dynamo_sim_data::encoding::round_for_storage;
+use dynamo_sim_data::narration::names::step_name;
 use dynamo_sim_data::run_columns::{metric_values, present_values};
-
-use crate::campaign::advice::Advice;
-use crate::campaign::advice::evidence::find_pooled;
-use crate::campaign::advice::latency::{COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
-use crate::campaign::runs::names::step_name;
-use crate::campaign::statistics::cell::{Cell, Statistic};
-use crate::campaign::statistics::{MedianInterval, median_interval};
-use crate::campaign::{RunSummaries, Status};
-use crate::check::ExpectationResult;
-use crate::cluster::config::RunConfig;
-use crate::encoding::round_for_storage;
-use crate::kernel::time::Span;
-use crate::measure::freshness::Freshness;
-use crate::measure::metrics::OpClass;
-use crate::measure::number::decimal;
-use crate::measure::share::LEVEL;
-use crate::measure::tally::DurationStats;
-use crate::measure::{Metric, RunMetrics};
-use crate::network::TrafficClass;
-use crate::scenario::sweep::is_column;
-use crate::scenario::{Loaded, Setting};
+use dynamo_sim_scenario::sweep::is_column;
+use dynamo_sim_scenario::{Loaded, Setting};
 
 const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-pub use crate::scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
 
 /// The suffix of the column that is 1 if a percentile's interval is approximate, and 0 if not.
 pub const APPROXIMATE_SUFFIX: &str = ".approximate";
@@ -392,10 +390,10 @@ mod tests {
     #[test]
     fn write_read_pairs_are_reported_at_finer_times() {
         let mut freshness = Freshness::default();
-        freshness.record(Span::ZERO, crate::kernel::time::SimTime::ZERO, true);
+        freshness.record(Span::ZERO, dynamo_sim_core::kernel::time::SimTime::ZERO, true);
         let mut shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1]), (14, Span::from_ms(1)));
-        freshness.record_threshold(crate::measure::freshness::Threshold::From(Span::ZERO), 20);
+        freshness.record_threshold(dynamo_sim_core::measure::freshness::Threshold::From(Span::ZERO), 20);
         shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1], shown[49]), (50, Span(10_000), Span::from_ms(10_000)));
         assert!(shown.is_sorted() && AFTER_MS.iter().all(|ms| shown.contains(&Span::from_ms(*ms))));

@@ -1,11 +1,12 @@
 //! Writes the latency breakdown as `tail.csv`.
 
+use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_data::csv_writer::to_csv;
 use dynamo_sim_data::tidy_csv::TidyCsvWriter;
+use dynamo_sim_scenario::Loaded;
 
 use super::summary::latency_breakdown::TailSummary;
-use super::tables::{axes, of_setting, to_csv};
-use crate::measure::number::decimal;
-use crate::scenario::Loaded;
+use super::tables::{axes, of_setting};
 
 const COLUMNS: [&str; 10] =
     ["window", "op", "failed", "slowest", "operations", "component", "mean_ms", "largest_in", "node", "node_fraction"];

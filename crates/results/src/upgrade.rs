@@ -12,6 +12,29 @@ mod topic_metrics;
 
 use std::sync::Arc;
 
+use dynamo_sim_campaign::advice::Advice;
+use dynamo_sim_campaign::advice::axes::{AxisInfo, Contender};
+use dynamo_sim_campaign::advice::bounds::{Bound, COMPARISONS, Requirement, requirements};
+use dynamo_sim_campaign::advice::evidence::{ALL, AdviceRequest, Evidence};
+use dynamo_sim_campaign::advice::frontier::Frontier;
+use dynamo_sim_campaign::advice::quorum_guarantees::QuorumGuarantees;
+use dynamo_sim_campaign::advice::ranking::RankBy;
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::sequential_test::SequentialTest;
+use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row};
+use dynamo_sim_campaign::harms::guarantees::guarantees;
+use dynamo_sim_campaign::harms::refutation::refuting_metrics;
+use dynamo_sim_campaign::runs::result::{Checks, RunSummary};
+use dynamo_sim_campaign::verdicts::expect::expectations;
+use dynamo_sim_campaign::{Campaign, ClientLevels, Replication, Status};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::{PropertyResult, Verdict};
+use dynamo_sim_core::measure::metrics::{MetricOp, Stat, Unit};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::protocol::config::QuorumSettings;
+use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::{Draft, Loaded};
+
 use super::journal::{self, Codec, DamagePolicy};
 use super::lookup::{MetricReader, ResultFiles};
 use super::manifest::ManifestFile;
@@ -21,32 +44,10 @@ use super::summary::expectation_kind::ExpectationSubject;
 use super::summary::{SettingSummary, SweepSummary, Value};
 use super::sweep::{has_step_expectations, stored_levels};
 use super::{cases, ongoing};
-use crate::campaign::advice::Advice;
-use crate::campaign::advice::axes::{AxisInfo, Contender};
-use crate::campaign::advice::bounds::{Bound, COMPARISONS, Requirement, requirements};
-use crate::campaign::advice::evidence::{ALL, AdviceRequest, Evidence};
-use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::advice::quorum_guarantees::QuorumGuarantees;
-use crate::campaign::advice::ranking::RankBy;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::advice::sequential_test::SequentialTest;
-use crate::campaign::aggregate::{Aggregate, Distributions, Row};
-use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::harms::refutation::refuting_metrics;
-use crate::campaign::runs::result::{Checks, RunSummary};
-use crate::campaign::verdicts::expect::expectations;
-use crate::campaign::{Campaign, ClientLevels, Replication, Status};
-use crate::check::expectation::{Query, QueryFilter};
-use crate::check::{PropertyResult, Verdict};
 use crate::legacy_text::{
     add_run_fields_from_legacy_text, add_sweep_fields_from_legacy_text, decision_from_legacy_text,
     kinds_from_legacy_text, rankings_from_legacy_text,
 };
-use crate::measure::metrics::{MetricOp, Stat, Unit};
-use crate::measure::{Metric, MetricValue};
-use crate::protocol::config::QuorumSettings;
-use crate::scenario::values::quantity::AxisUnit;
-use crate::scenario::{Draft, Loaded};
 
 /// The inputs for recomputing advice, derived from the stored scenario.
 #[derive(Default)]

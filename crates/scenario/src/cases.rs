@@ -4,10 +4,9 @@
 use super::sweep::{AxisValue, describe};
 use crate::errors::Errors;
 use crate::expectations::{matches, numbered};
-use crate::metrics;
 use crate::spec::{Expectation, Spec, Step};
 use crate::syntax::json::Node;
-use crate::{Setting, Skipped, rules};
+use crate::{Setting, Skipped, metrics, rules};
 
 /// Checks whether `case` lacks something that `expectation` needs, such as its window or a fault to measure. If so,
 /// returns the field of the expectation that needs it, and the error to report if every case lacks it.
@@ -24,7 +23,7 @@ pub fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str
         "before" | "during" | "after" => has_disruption || is_random,
         _ => name == "recovery" && has_disruption,
     };
-    let is_fault_metric = metric.narrowing() == crate::measure::metrics::FilterDimension::Step;
+    let is_fault_metric = metric.narrowing() == dynamo_sim_core::measure::metrics::FilterDimension::Step;
     let changes_membership = case.script.iter().any(|step| step.action.disturbs() && !step.action.is_fault());
     let has_faults = case.script.iter().any(|step| step.action.is_fault()) || is_random;
     if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {

@@ -7,14 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-pub use dynamo_sim_data::files::SHOWN_AT_MOST;
-pub use dynamo_sim_data::suggestions::spelling_hint;
-pub use dynamo_sim_data::suggestions::{nearest, suggestion};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::files::SHOWN_AT_MOST;
+use dynamo_sim_data::text::{escape_control_chars, lone_cr_to_lf};
 
 use super::syntax::json::{Node, Origin, nearest_place};
-use super::text::{escape_control_chars, lone_cr_to_lf};
-use crate::cluster::notice::{Notice, NoticeKind};
-use crate::measure::humanize::pluralize;
 
 /// The maximum lengths of a path and a message, in characters. A name or value in a file can be megabytes long.
 const MAX_PATH_CHARS: usize = 200;
@@ -381,6 +379,8 @@ fn truncate_middle(text: String, max_chars: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_data::suggestions::nearest;
+
     use super::*;
 
     #[test]

@@ -1,23 +1,23 @@
 //! Resolves and validates expectations: their metric and property names, the units of their bounds, and the sweep
 //! settings that they apply to.
 
-use super::Setting;
-use super::Skipped;
-use super::errors::{Errors, nearest, suggestion};
-use super::input_error::InputError;
-use super::syntax::json::Node;
-use super::values::containers::OneOrMany;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::expectation::{BoundKind, Comparison, SeedAggregation, Tolerance};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::measure::metrics::{FilterDimension, Metric, Unit};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::suggestions::{nearest, suggestion};
 
+use super::errors::Errors;
 use super::metrics::synonyms::nearest_by_words;
 use super::spec::*;
 use super::sweep::{AxisValue, describe, points_of, resolve_axis};
+use super::syntax::json::Node;
+use super::values::containers::OneOrMany;
 use super::values::quantity::same_label;
-use crate::check::Property;
-use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{BoundKind, Comparison, SeedAggregation, Tolerance};
-use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use crate::measure::humanize::pluralize;
-use crate::measure::metrics::{FilterDimension, Metric, Unit};
+use super::{Setting, Skipped};
 
 /// A bound on a metric. It has one value, or a list with a value for each point of the sweep axis that the expectation
 /// names in `along`. A `None` leaves its point unchecked.
@@ -117,7 +117,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
 fn parse_within(within: &Scalar, unit: Unit) -> Result<Tolerance, InputError> {
     if let Scalar::Text(text) = within {
         for (suffix, factor) in [("%", 0.01), ("se", 1.0)] {
-            if let Some(Ok(number)) = super::values::quantity::normalize_ascii(text)
+            if let Some(Ok(number)) = dynamo_sim_data::quantity::normalize_ascii(text)
                 .strip_suffix(suffix)
                 .map(super::values::numbers::parse_number)
             {
@@ -242,7 +242,7 @@ fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
     let hint = intended.map_or_else(String::new, |intended| format!("; did you mean `{intended}`?"));
     let text =
         format!("expect.{}: percentiles range from 0 to 100, so `{name}` is close to the minimum{hint}", checker.index);
-    checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
+    checker.cx.notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Untested, &text);
 }
 
 /// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
@@ -256,7 +256,7 @@ fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Reso
                 "{path}: this metric is a fraction between 0 and 1, so the bound can never {outcome}; did you \
                      mean \"{value}%\"?"
             );
-            checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
+            checker.cx.notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Untested, &text);
         }
     }
 }

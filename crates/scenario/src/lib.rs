@@ -38,33 +38,24 @@ pub mod sweep;
 pub mod syntax;
 pub mod values;
 
-use dynamo_sim_core::{check, cluster, kernel, measure, network, node, protocol, ring, version, workload};
-use dynamo_sim_data::encoding;
-use dynamo_sim_plot as plot;
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use sweep::file_axes::FileAxes;
-
-pub use dynamo_sim_data::decimal;
-pub use dynamo_sim_data::{input_error, text};
-use serde_json::{Value as Json, json};
 
 use decode::{Decode, Definitions};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
 use errors::{Errors, Problem};
 use files::Files;
-
 use memory_estimate::Needs;
 pub use published_schema::published_schema;
+use serde_json::{Value as Json, json};
 use source::dialect::ShortFormRule;
 use source::{Source, new_errors};
 use spec::Spec;
 use sweep::AxisValue;
+use sweep::file_axes::FileAxes;
 use syntax::hashing::{CompactText, Overrides};
 use syntax::json::{Node, Origin};
-
-use crate::check::Property;
-use crate::cluster::notice::{Notice, NoticeKind};
 
 /// A parsed and validated scenario.
 #[derive(Clone, Debug)]

@@ -135,7 +135,7 @@ impl NameTable {
         };
         let region = node.region.as_ref().map(|region| region.to_string());
         if let Some(region) = region.as_ref().filter(|region| !self.regions.contains(region)) {
-            let hint = super::errors::suggestion(region, self.regions.iter().map(String::as_str));
+            let hint = dynamo_sim_data::suggestions::suggestion(region, self.regions.iter().map(String::as_str));
             self.conflicts.push((format!("{path}.region"), format!("unknown region {region:?}{hint}")));
             return (region.clone(), String::new());
         }

@@ -10,8 +10,3 @@ pub mod exhaustive;
 pub mod fit;
 pub mod predict;
 pub mod shrink;
-
-use dynamo_sim_campaign as campaign;
-use dynamo_sim_core::{cluster, kernel, measure, network, node, protocol, version, workload};
-use dynamo_sim_scenario as scenario;
-use dynamo_sim_trace as trace;

@@ -2,14 +2,14 @@
 
 use std::cmp::Reverse;
 
+use dynamo_sim_core::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
+use dynamo_sim_core::cluster::observation::FinishedOperation;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::protocol::operation::Outcome;
 use serde_json::{Value as Json, json};
 
 use super::filter::LineTags;
 use super::{Kind, LineContent, Trace};
-use crate::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
-use crate::cluster::observation::FinishedOperation;
-use crate::kernel::time::{SimTime, Span};
-use crate::protocol::operation::Outcome;
 
 impl Trace<'_> {
     /// Enables critical path lines after each successful operation.

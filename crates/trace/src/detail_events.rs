@@ -1,11 +1,11 @@
 //! Trace lines about internal work of a node that metrics count but that sends no message of its own, such as a skipped
 //! anti-entropy round. They are shown only if the filter's `all` is set.
 
+use dynamo_sim_core::protocol::node_event::TraceDetail;
 use serde_json::json;
 
 use super::filter::{Kind, LineTags};
 use super::{EventSite, Trace};
-use crate::protocol::node_event::TraceDetail;
 
 impl Trace<'_> {
     pub(super) fn on_trace_detail(&mut self, site: EventSite, work: TraceDetail) {

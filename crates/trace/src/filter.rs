@@ -4,15 +4,15 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::narration::names::{OpSelector, TraceFormatter, parent_op};
+use dynamo_sim_data::suggestions::suggestion;
 use smallvec::SmallVec;
 
 use super::recent_ops::RecentOps;
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{KeyId, NodeId, OpId};
-use crate::kernel::time::SimTime;
-use crate::scenario::errors::suggestion;
-use crate::scenario::input_error::InputError;
-use dynamo_sim_data::narration::names::{OpSelector, TraceFormatter, parent_op};
 
 /// The category of an event in a trace.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

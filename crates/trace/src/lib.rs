@@ -24,48 +24,39 @@ pub mod recording;
 mod selection;
 mod steps;
 
-use dynamo_sim_campaign as campaign;
-use dynamo_sim_core::{
-    check, cluster, kernel, measure, network, node, protocol, ring, staleness, store, version, workload,
-};
-use dynamo_sim_plot as plot;
-use dynamo_sim_scenario as scenario;
-
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use serde_json::{Value as Json, json};
-
-pub use filter::{Kind, TraceFilter};
-pub use line::{Lines, Style};
-pub use losses::Loss;
-pub use selection::HighlightFilter;
-
-use crate::campaign::runs::simulate::EVENTS_PER_POLL;
-use crate::cluster::Simulation;
-use crate::cluster::config::RunConfig;
-use crate::cluster::critical_path::CriticalPaths;
-use crate::cluster::known_keys::InitialValue;
-use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer, ResendKind};
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::pluralize;
-use crate::protocol::admin::Admin;
-use crate::protocol::operation::Outcome;
-use crate::protocol::policy::ConsistencyLevel;
-use crate::ring::View;
-use crate::staleness::Staleness;
-use crate::version::Version;
-use crate::workload::OpKind;
+use dynamo_sim_campaign::runs::simulate::EVENTS_PER_POLL;
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::critical_path::CriticalPaths;
+use dynamo_sim_core::cluster::known_keys::InitialValue;
+use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer, ResendKind};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::policy::ConsistencyLevel;
+use dynamo_sim_core::ring::View;
+use dynamo_sim_core::staleness::Staleness;
+use dynamo_sim_core::version::Version;
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::formatting::{format_duration, format_outcome};
 use dynamo_sim_data::narration::key_filter::KeyFilter;
 use dynamo_sim_data::narration::names::TraceFormatter;
 use explain::WriteTracker;
+pub use filter::{Kind, TraceFilter};
 use filter::{LineTags, ResolvedFilter};
 use line::{ColumnWidths, Line};
+pub use line::{Lines, Style};
+pub use losses::Loss;
 use messages::MessageKey;
 use recent_ops::RecentOps;
+pub use selection::HighlightFilter;
+use serde_json::{Value as Json, json};
 
 /// An observer that turns the events of a run into lines.
 #[derive(Debug)]
@@ -101,7 +92,7 @@ pub struct Trace<'a> {
     active_cuts: u32,
     /// The scheduled arrival time of each in-flight message, by message number. Used only if the network has
     /// connections.
-    arrival_times: crate::kernel::map::Map<u32, SimTime>,
+    arrival_times: dynamo_sim_core::kernel::map::Map<u32, SimTime>,
     paused: Vec<bool>,
     /// Each node's view of the membership.
     views: Vec<View>,

@@ -4,11 +4,11 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_data::narration::formatting::format_trace_line;
 use serde_json::{Value as Json, to_writer};
 
 use super::filter::Kind;
-use crate::kernel::time::SimTime;
-use dynamo_sim_data::narration::formatting::format_trace_line;
 
 /// A queue of lines to print. The trace appends lines during the run, and the caller that drives the run takes them.
 #[derive(Clone, Debug, Default)]

@@ -5,16 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::version::Version;
+use dynamo_sim_data::narration::names::TraceFormatter;
 use serde_json::json;
 
 use super::Trace;
 use super::filter::{Kind, LineTags};
 use super::recording::{Highlight, HighlightKind, Recording};
-use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
-use crate::version::Version;
-use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The loss of an acknowledged write, or of one of its copies.
 #[derive(Clone, Debug)]

@@ -1,19 +1,18 @@
 //! Trace lines about messages: one when a message is sent, and one when it arrives if that adds information.
 
+use dynamo_sim_core::cluster::observation::{Header, Reception};
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::{Leg, MessageFate, TrafficClass};
+use dynamo_sim_core::node::anti_entropy::ExchangeMessage;
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::node::transfer::{LeftoverMessage, TransferMessage};
+use dynamo_sim_data::narration::formatting::{drop_reason_keyword, drop_reason_label, format_instant};
 use serde_json::{Value as Json, json};
 use smallvec::SmallVec;
 
-use super::Style;
-use super::Trace;
 use super::filter::{Kind, LineTags};
-use crate::cluster::observation::{Header, Reception};
-use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::time::SimTime;
-use crate::network::{Leg, MessageFate, TrafficClass};
-use crate::node::anti_entropy::ExchangeMessage;
-use crate::node::message::Message;
-use crate::node::transfer::{LeftoverMessage, TransferMessage};
-use dynamo_sim_data::narration::formatting::{drop_reason_keyword, drop_reason_label, format_instant};
+use super::{Style, Trace};
 
 /// Identifies an in-flight message by receiver, sender, operation, attempt, leg and send time.
 pub(super) type MessageKey = (u32, u32, OpId, u16, Leg, SimTime);

@@ -1,18 +1,18 @@
 //! Trace lines about node events: storage, hints, failure detection and membership.
 
+use dynamo_sim_core::cluster::inspector::{Inspector, NodeInspector};
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
+use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::version::Version;
+use dynamo_sim_data::narration::formatting::{format_duration, format_outcome, join_truncated};
 use serde_json::{Value as Json, json};
 
 use super::filter::{Kind, LineTags};
 use super::line::Line;
 use super::{EventSite, SuspicionBatch, Trace};
-use crate::cluster::inspector::{Inspector, NodeInspector};
-use crate::kernel::ids::{KeyId, NodeId, OpId};
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
-use crate::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
-use crate::protocol::operation::operation_of;
-use crate::version::Version;
-use dynamo_sim_data::narration::formatting::{format_duration, format_outcome, join_truncated};
 
 /// Returns the operation that created a version, or `None` for an initial value.
 pub(super) fn writing_operation(version: &Version) -> Option<OpId> {

@@ -2,11 +2,10 @@
 
 use std::collections::VecDeque;
 
-use smallvec::SmallVec;
-
-use crate::kernel::ids::{KeyId, NodeId, OpId};
-use crate::kernel::map::Map;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::map::Map;
 use dynamo_sim_data::narration::names::parent_op;
+use smallvec::SmallVec;
 
 /// The number of operations to remember, so that memory does not grow with the run.
 const CAPACITY: usize = 1 << 16;
@@ -82,8 +81,9 @@ impl RecentOps {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::kernel::ids::SessionId;
+
     use super::*;
-    use crate::kernel::ids::SessionId;
 
     #[test]
     fn oldest_operations_are_evicted() {

@@ -2,20 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::narration::formatting::join_truncated;
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::notable_keys::{NotableCriteria, find_notable_keys};
+
 use super::filter::{Kind, LineTags, ResolvedFilter, TraceFilter};
 use super::losses::{Loss, collect_losses};
 use super::messages::event_kind;
 use super::node_events::writing_operation;
 use super::recent_ops::RecentOps;
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::time::SimTime;
-use crate::measure::humanize::pluralize;
 use crate::recording::{Highlight, HighlightKind, Message, Operation, Recording, record_highlights};
-use crate::scenario::input_error::InputError;
-use dynamo_sim_data::narration::formatting::join_truncated;
-use dynamo_sim_data::narration::names::TraceFormatter;
-use dynamo_sim_data::narration::notable_keys::{NotableCriteria, find_notable_keys};
 
 impl TraceFilter {
     /// Returns the indices of the messages that the filter selects. Hints and repairs belong to the operation that

@@ -1,13 +1,13 @@
 //! Trace lines about the script: its steps, its faults, and the nodes that these faults stop.
 
+use dynamo_sim_core::cluster::config::Action;
+use dynamo_sim_core::cluster::inspector::Inspector;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::humanize::pluralize;
 use serde_json::json;
 
 use super::filter::{Kind, LineTags};
 use super::{EventSite, Trace};
-use crate::cluster::config::Action;
-use crate::cluster::inspector::Inspector;
-use crate::kernel::time::SimTime;
-use crate::measure::humanize::pluralize;
 
 impl Trace<'_> {
     pub(super) fn on_step(&mut self, now: SimTime, step: u32) {

@@ -3,13 +3,13 @@
 mod headline;
 mod notes;
 
+use dynamo_sim_core::measure::humanize::{pluralize, round_significant, with_commas};
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::cases::{CaseRow, CaseTable, StaleReads};
+use dynamo_sim_results::summary::SweepSummary;
 pub(super) use headline::headline;
 
-use crate::measure::humanize::{pluralize, round_significant, with_commas};
 use crate::numbers::format_bytes;
-use crate::results::cases::{CaseRow, CaseTable, StaleReads};
-use crate::results::summary::SweepSummary;
-use crate::scenario::text::escape_control_chars;
 
 /// A rate based on fewer failures or stale reads than this is mostly noise.
 const MIN_RELIABLE_EVENTS: u64 = 100;

@@ -1,14 +1,12 @@
 //! Groups the notices and assumptions of a run or a sweep by how much they affect its conclusions.
 
+use dynamo_sim_campaign::harms::total::few_seeds_warning;
+use dynamo_sim_campaign::runs::notices::kind::{busy_resource, saturated_windows};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+
 use super::omissions::describe_omissions;
 use super::{ONE_WORKER_NOTICE, assumed_delays_notice};
-use crate::campaign::harms::total::few_seeds_warning;
-
-use crate::campaign::runs::notices::kind::{
-    Notice, NoticeKind, NoticeSeverity, NoticeSubject, busy_resource, saturated_windows,
-};
-
-use crate::results::summary::{SingleRunSummary, SweepSummary};
 
 /// The maximum number of assumed delays to list.
 const MAX_LISTED_DELAYS: usize = 2;

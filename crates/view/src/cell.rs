@@ -1,8 +1,8 @@
 //! Formats a statistics [`Cell`] consistently in all views. Each view only supplies its number format.
 
-use crate::campaign::harms::total::unseen_upper_limit;
-use crate::measure::humanize::{UNFINISHED, pluralize, precise_percent};
-use crate::results::lookup::{Cell, MissingReason, ZeroMeaning};
+use dynamo_sim_campaign::harms::total::unseen_upper_limit;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ZeroMeaning};
+use dynamo_sim_core::measure::humanize::{UNFINISHED, pluralize, precise_percent};
 
 pub(super) const NO_DATA: &str = "–";
 /// The cell of a setting whose runs all ended with an error.

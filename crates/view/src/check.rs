@@ -5,11 +5,25 @@ mod fixes;
 mod scope;
 mod summary;
 
-use super::wrap::wrap_words;
-use crate::campaign::nines::refers_to_nines;
-use crate::search::diagnosis::Diagnosis;
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::harms::refutation::wrong_rule_message;
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::nines::refers_to_nines;
+use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::check::{Property, Verdict};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::{capitalize, pluralize, precise_percent, truncated_list, with_commas};
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::generate::swarm::{FaultKind, PinnedField, Remedy};
+use dynamo_sim_search::check::{
+    CheckHarm, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
+};
+use dynamo_sim_search::diagnosis::Diagnosis;
+use fixes::{effect_to_json, fix_line};
+pub(super) use scope::describe_pinned_fields;
 use serde_json::{Value as Json, json};
 use textwrap::core::display_width;
 
@@ -17,21 +31,7 @@ use super::check_format::{
     coverage_line, decision_line, inconclusive_line, property_table, totals_line, violation_line,
 };
 use super::outcome_tables::DetailLevel;
-use crate::campaign::Status;
-use crate::campaign::harms::Denominator;
-use crate::campaign::harms::refutation::wrong_rule_message;
-use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
-use crate::kernel::time::Span;
-use crate::measure::humanize::{capitalize, pluralize, precise_percent, truncated_list, with_commas};
-use crate::scenario::decode::Decode;
-use crate::scenario::generate::swarm::{FaultKind, PinnedField, Remedy};
-use crate::search::check::{
-    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
-};
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
-use dynamo_sim_core::check::{Property, Verdict};
-use fixes::{effect_to_json, fix_line};
-pub(super) use scope::describe_pinned_fields;
+use super::wrap::wrap_words;
 
 /// The width of the text output, in columns.
 pub(super) const WIDTH: usize = 100;

@@ -2,13 +2,12 @@
 
 use std::fmt::Write;
 
-use serde_json::{Value as Json, json};
-
-use crate::campaign::verdicts::decision::ExpectationDecision;
-use crate::measure::humanize::{occurrences, pluralize};
-use crate::scenario::syntax::json::Node;
-use crate::search::check::{Failure, Outcome, Row, Seeds, Violation};
+use dynamo_sim_campaign::verdicts::decision::ExpectationDecision;
 use dynamo_sim_core::check::Property;
+use dynamo_sim_core::measure::humanize::{occurrences, pluralize};
+use dynamo_sim_scenario::syntax::json::Node;
+use dynamo_sim_search::check::{Failure, Outcome, Row, Seeds, Violation};
+use serde_json::{Value as Json, json};
 
 /// Formats one line for each failing run of the most recently added seed. `replay` is the command to reproduce it.
 pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {

@@ -1,13 +1,16 @@
 //! Formats a comparison of two sets of results, for the terminal and the CI reports.
 
+use dynamo_sim_campaign::statistics::cell::{Statistic, ZeroMeaning};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{
+    compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas,
+};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_results::settings_table::StoredCell;
+
 use super::cell::{NO_DATA, ZERO_LABELS, cell_text, remarks_suffix, zero_label_index};
 use crate::compare::{Change, ChangeVerdict, Changes};
-use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas};
-use crate::measure::metrics::Unit;
-use crate::results::lookup::{Statistic, ZeroMeaning};
-use crate::results::settings_table::StoredCell;
-use dynamo_sim_core::check::Property;
 
 /// Formats the overall verdict of a comparison.
 pub(super) fn comparison_verdict(changes: &Changes) -> String {

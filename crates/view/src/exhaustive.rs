@@ -6,21 +6,20 @@ mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value as Json, json};
-
-use crate::campaign::Status;
-use crate::campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, OmissionKind};
-use crate::measure::humanize::pluralize;
-use crate::scenario::defaults::version_1::converted_json;
-use crate::scenario::generate::swarm::{FaultKind, PinnedField};
-use crate::scenario::spec::{CrashScope, Routing, Spec};
-use crate::scenario::sweep::combinations::axis_labels;
-use crate::scenario::sweep::describe;
-use crate::scenario::{Loaded, Setting};
-use crate::search::diagnosis::Narration;
-use crate::search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Scope, SearchOutcome};
-use crate::search::shrink::regression::with_control_operations;
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, OmissionKind};
 use dynamo_sim_core::check::Expectation;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_scenario::defaults::version_1::converted_json;
+use dynamo_sim_scenario::generate::swarm::{FaultKind, PinnedField};
+use dynamo_sim_scenario::spec::{CrashScope, Routing, Spec};
+use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_scenario::sweep::describe;
+use dynamo_sim_scenario::{Loaded, Setting};
+use dynamo_sim_search::diagnosis::Narration;
+use dynamo_sim_search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Scope, SearchOutcome};
+use dynamo_sim_search::shrink::regression::with_control_operations;
+use serde_json::{Value as Json, json};
 
 /// The result of an exhaustive check for one property in one setting. A story is one execution that the check explores.
 #[doc(alias = "ExhaustiveFinding")]

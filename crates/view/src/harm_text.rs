@@ -1,10 +1,10 @@
 //! Text about harms that is shared by the terminal, pages and figures: causes of lost writes, and per-run counts.
 
-use crate::campaign::harms::CheckHarmKind;
-use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, pluralize, round_significant, with_commas};
-use crate::measure::metrics::LossCause;
-use crate::results::summary::SettingSummary;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{compact_number, pluralize, round_significant, with_commas};
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_results::summary::SettingSummary;
 
 /// Formats the causes of lost writes as a phrase to follow "lost", such as ` due to hint expiry`. The most frequent
 /// cause comes first. `count` returns the value of a metric.

@@ -40,19 +40,10 @@ pub mod tidy_table;
 mod topics;
 mod wrap;
 
-use dynamo_sim_campaign as campaign;
-use dynamo_sim_core::{cluster, kernel, measure, network, node, protocol, ring, version, workload};
-use dynamo_sim_data::encoding;
-use dynamo_sim_plot as plot;
-use dynamo_sim_results as results;
-use dynamo_sim_scenario as scenario;
-use dynamo_sim_search as search;
-use dynamo_sim_trace as trace;
-
 /// Formats a notice that latencies depend on the assumed delays in `paths`, naming at most `max_listed` of them.
 /// Returns `None` if there are none.
 fn assumed_delays_notice(paths: &[String], max_listed: usize) -> Option<String> {
-    let list = crate::measure::humanize::truncated_list(paths.iter().map(String::as_str), max_listed);
+    let list = dynamo_sim_core::measure::humanize::truncated_list(paths.iter().map(String::as_str), max_listed);
     if paths.is_empty() {
         return None;
     }

@@ -1,14 +1,15 @@
 //! Selects the metrics that accompany a sweep's client outcomes, in its second table and in its figures.
 
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
+use dynamo_sim_results::settings_table::{Average, Column, is_seen_by_clients};
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::cell::{are_close, cells_agree};
 use super::percentile::Percentile;
 use super::replicas::load_ends_in_fault;
-use crate::measure::Metric;
-use crate::measure::metrics::MetricOp;
-use crate::results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
-use crate::results::settings_table::{Average, Column, is_seen_by_clients};
-use crate::results::summary::SweepSummary;
-use dynamo_sim_core::check::expectation::Query;
 
 /// The maximum number of metrics that get a column although nobody named them.
 const UNNAMED_MAX: usize = 3;

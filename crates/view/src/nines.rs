@@ -1,13 +1,12 @@
 //! Formats the results of `nines` as JSON and CSV.
 
-use serde_json::{Value as Json, json};
-
-use crate::campaign::Status;
-use crate::campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
-use crate::encoding::round_for_storage;
-use crate::measure::metrics::RiskKind;
-use crate::results::tables::{self, to_strings};
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
 use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_data::csv_writer::{to_csv, to_strings};
+use dynamo_sim_data::encoding::round_for_storage;
+use serde_json::{Value as Json, json};
 
 /// Returns the name of the scenario file that shows a setting's most likely data loss.
 pub fn loss_scenario_file_name(row: &SettingRisks) -> String {
@@ -100,7 +99,7 @@ pub fn json(
         setting
     };
     json!({
-        "format": 4, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
+        "format": 4, "scenario": name, "scenario_hash": hash, "program": dynamo_sim_results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
         "status": SettingRisks::worst_status(rows, limits).key(),
         "expect": limits.iter().map(limit_json).collect::<Vec<_>>(),
@@ -145,5 +144,5 @@ pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
             write(metric.into(), [value, None, None], None);
         }
     }
-    tables::to_csv(lines)
+    to_csv(lines)
 }

@@ -1,7 +1,7 @@
 //! Describes omissions, which are requested checks that got no verdict. All reports share this text.
 
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::measure::humanize::{pluralize, truncated_list, with_commas};
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 
 /// The maximum number of settings listed in one sentence.
 const MAX_LISTED_SETTINGS: usize = 6;

@@ -2,13 +2,14 @@
 //!
 //! A plain `P99` covers successful operations, pooled over all runs. Every other variant says so in its label.
 
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
+use dynamo_sim_results::outcomes::{Outcome, sample_size};
+use dynamo_sim_results::settings_table::{Average, Column};
+use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+
 use super::numbers::percentile_from_digits;
-use crate::measure::metrics::{OpClass, Stat};
-use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{Outcome, sample_size};
-use crate::results::settings_table::{Average, Column};
-use crate::results::summary::SweepSummary;
-use crate::results::tables::POOLED_PREFIX;
 
 pub(super) const WITH_FAILURES: &str = "with failures";
 pub(super) const WRITE_FAILS_WITH_READ: &str = "failed puts include updates whose get failed";

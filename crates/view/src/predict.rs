@@ -3,21 +3,20 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
+use dynamo_sim_core::measure::models::scene::Question;
+use dynamo_sim_core::measure::models::wars::Estimate;
+use dynamo_sim_core::measure::number::{decimal, plain};
+use dynamo_sim_core::measure::{Metric, humanize};
+use dynamo_sim_data::csv_writer::{to_csv, to_strings};
+use dynamo_sim_results::summary::run_summary::number;
+use dynamo_sim_scenario::sweep::disambiguate_name;
+use dynamo_sim_search::predict::{Numbers, PredictionOptions, Row};
 use serde_json::{Value as Json, json};
 
 use super::numbers::percentile_from_digits;
 use super::terminal::{self, DIM, RESET, Title, new_table, render_table, write_paragraph};
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::measure::humanize;
-use crate::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
-use crate::measure::models::scene::Question;
-use crate::measure::models::wars::Estimate;
-use crate::measure::number::{decimal, plain};
-use crate::results::summary::run_summary::number;
-use crate::results::tables::{self, to_strings};
-use crate::scenario::sweep::disambiguate_name;
-use crate::search::predict::{Numbers, PredictionOptions, Row};
 
 /// Returns the four metrics shown for each step of the ladder.
 fn headline_metrics() -> [Metric; 4] {
@@ -284,7 +283,7 @@ pub fn csv(axes: &[String], rows: &[Row], options: &PredictionOptions) -> Vec<u8
             }
         }
     }
-    tables::to_csv(lines)
+    to_csv(lines)
 }
 
 /// Returns all sets of values in a row, each with its R and W and the name of its source.

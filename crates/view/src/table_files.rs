@@ -2,13 +2,13 @@
 
 mod latex;
 
+use dynamo_sim_core::measure::humanize::round_significant;
+use dynamo_sim_plot::grids::Cell;
+use dynamo_sim_plot::table::Table;
+use dynamo_sim_results::tables::APPROXIMATE_SUFFIX;
 pub use latex::latex;
 
 use super::ci::markdown::escape_inline;
-use crate::measure::humanize::round_significant;
-use crate::plot::grids::Cell;
-use crate::plot::table::Table;
-use crate::results::tables::APPROXIMATE_SUFFIX;
 
 /// Returns the CSV header and records. Each value takes three columns (value, low, high), and rates are fractions.
 /// At the end, each value with an approximate interval in some row has a column that says in which.

@@ -3,10 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::measure::humanize::{percent, pluralize};
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, TailSummary};
+
 use super::scope_labels::describe_window;
-use crate::measure::humanize::{percent, pluralize};
-use crate::measure::metrics::OpClass;
-use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 
 /// Returns the breakdowns of the selected settings in a window, as one non-empty list per operation type.
 pub(super) fn group_by_operation<'a>(

@@ -22,25 +22,25 @@ mod sweep;
 mod tail;
 mod topic;
 
-use crate::campaign::verdicts::checklist::Omission;
-use crate::scenario::text::escape_control_chars;
 use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
-use textwrap::core::display_width;
-
-use super::wrap::wrap_words;
-use crate::measure::humanize::pluralize;
-use crate::results::summary::script::ScriptLine;
 pub use comparison::render_comparison;
+use dynamo_sim_campaign::verdicts::checklist::Omission;
 use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::summary::script::ScriptLine;
 pub use nines::render_nines;
 pub use reproduction::{Replays, Reproduction};
 pub(super) use run::render_run_outcomes;
 pub use run::{render_replay_verdict, render_run};
 pub use sweep::render_sweep;
 pub(super) use sweep::render_sweep_outcomes;
+use textwrap::core::display_width;
 pub use topic::TopicView;
+
+use super::wrap::wrap_words;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
 pub(super) const DIM: &str = "\u{1b}[2m";

@@ -1,17 +1,19 @@
 //! The terminal's table as data: one row per setting, phase, clients and measure.
 
-use crate::campaign::harms::HarmKind;
-use crate::cell::with_stored_interval;
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::number::plain;
-use crate::metric_columns::second_table;
-use crate::results::lookup::{Cell, MetricReader, MissingReason};
-use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
-use crate::results::reader::Results;
-use crate::results::summary::SweepSummary;
-use crate::results::tables::to_csv;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason};
 use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_data::csv_writer::to_csv;
+use dynamo_sim_results::lookup::MetricReader;
+use dynamo_sim_results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_results::summary::SweepSummary;
+
+use crate::cell::with_stored_interval;
+use crate::metric_columns::second_table;
 
 const COLUMNS: [&str; 9] =
     ["phase", "client", "measure", "value", "low", "high", "approximate", "failure_rate", "operations"];

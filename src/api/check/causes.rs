@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_search::check::{Check, CheckHarm, Failure, Judge, Overrides, Problem, Seeds};
+use dynamo_sim_search::diagnosis::{Diagnosis, Examiner};
+use dynamo_sim_trace::explain::WriteTracker;
+
 use crate::api::{Host, Scenario};
-use crate::campaign::harms::ruled_out_by;
-use crate::campaign::runs::result::Checks;
-use crate::check::Property;
-use crate::check::expectation::Subject;
-use crate::measure::Metric;
-use crate::measure::humanize::precise_percent;
-use crate::search::check::{Check, CheckHarm, CheckHarmKind, Failure, Judge, Overrides, Problem, Seeds};
-use crate::search::diagnosis::{Diagnosis, Examiner};
-use crate::trace::explain::WriteTracker;
 
 /// The number of failing runs whose causes are determined. Each takes up to one more run.
 const MAX_EXAMINED_RUNS: usize = 20;

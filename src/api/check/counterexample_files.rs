@@ -2,18 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_results::command::quoted;
+use dynamo_sim_results::files::{NewFile, output_error, write_batch};
+use dynamo_sim_results::folders::names::numbered_names;
+use dynamo_sim_results::untrusted;
+use dynamo_sim_scenario::defaults::version_1::converted_json;
+use dynamo_sim_scenario::display::pretty_print;
+use dynamo_sim_scenario::extends::regression;
+use dynamo_sim_view::exhaustive::is_counterexample_about;
 use serde_json::Value as Json;
 
 use crate::api::shrink::regression_tests::{mark_as_test, test_caveats};
 use crate::api::{Error, ExhaustiveCheck, Scenario, Status, StoryFinding};
-use crate::results::command::quoted;
-use crate::results::files::{NewFile, output_error, write_batch};
-use crate::results::folders::names::numbered_names;
-use crate::results::untrusted;
-use crate::scenario::defaults::version_1::converted_json;
-use crate::scenario::display::pretty_print;
-use crate::scenario::extends::regression;
-use crate::view::exhaustive::is_counterexample_about;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum OutputKind {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_results::provenance::{DataHashes, Provenance};
+use dynamo_sim_search::check::SeedResult;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::api::{Check, CheckOptions, Error, Host, Scenario};
-use crate::campaign::Campaign;
-use crate::results::provenance::{DataHashes, Provenance};
-use crate::search::check::SeedResult;
 
 /// The runs of a seed, one for each setting, or the reason why the seed gives no valid run.
 type SeedOutcome = Result<Vec<SeedResult>, String>;

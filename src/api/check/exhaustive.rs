@@ -1,17 +1,18 @@
 //! The exhaustive check, which runs every small execution on a scenario's cluster to find the fewest faults that
 //! violate each property.
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_scenario::generate::swarm::{Additions, PinnedField, Swarm};
+use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_search::exhaustive::{Goal, Limits, Scope, Search, SearchOutcome};
+use dynamo_sim_view::ci;
+use dynamo_sim_view::exhaustive::Report;
+pub use dynamo_sim_view::exhaustive::StoryFinding;
+
 use crate::api::host::Abort;
 use crate::api::{Error, Progress, Scenario, Status};
-use crate::campaign::Campaign;
-use crate::results::files::pretty;
-use crate::scenario::generate::swarm::{Additions, PinnedField, Swarm};
-use crate::scenario::input_error::InputError;
-use crate::scenario::sweep::combinations::axis_labels;
-use crate::search::exhaustive::{Goal, Limits, Scope, Search, SearchOutcome};
-use crate::view::ci;
-use crate::view::exhaustive::Report;
-pub use crate::view::exhaustive::StoryFinding;
 
 /// Options for [`Scenario::check_exhaustively_with`].
 #[derive(Clone, Copy, Debug)]

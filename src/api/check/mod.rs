@@ -12,23 +12,25 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use distributed::{Distributor, SeedWork};
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::verdicts::sampled::is_sampled;
+use dynamo_sim_core::check::Expectation;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_results::command;
+use dynamo_sim_scenario::generate::swarm::{Additions, PinnedField, Swarm};
+use dynamo_sim_scenario::syntax::json::Node;
+use dynamo_sim_search::check;
+use dynamo_sim_search::check::{CheckHarm, Depth, Judge, Outcome, SEEDS, SeedResult, Simulator, Trial, UntriedFault};
+use dynamo_sim_search::diagnosis::Diagnosis;
+use dynamo_sim_view::check::Report;
+use dynamo_sim_view::{check_format as report, ci};
+
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
-use crate::campaign::runs::result::Checks;
-use crate::campaign::verdicts::sampled::is_sampled;
-use crate::check::Expectation;
-use crate::cluster::config::RunConfig;
-use crate::kernel::time::Span;
-use crate::results::command;
-use crate::results::files::pretty;
-use crate::scenario::generate::swarm::{Additions, PinnedField, Swarm};
-use crate::scenario::input_error::InputError;
-use crate::scenario::syntax::json::Node;
-use crate::search::check::{self, CheckHarm, Depth, Judge, Outcome, SEEDS, SeedResult, Simulator, Trial, UntriedFault};
-use crate::search::diagnosis::Diagnosis;
-use crate::view::check::Report;
-use crate::view::{check_format as report, ci};
-use distributed::{Distributor, SeedWork};
 
 /// Options for [`Scenario::check_with`].
 #[derive(Clone, Copy, Debug, Default)]
@@ -321,7 +323,7 @@ impl Check {
     #[cfg(feature = "cli")]
     pub(crate) fn notices_beside_text(&self) -> Vec<String> {
         let is_covered = |notice: &str| {
-            self.status() == Status::Passed && notice.contains(crate::scenario::expectations::NOT_GUARANTEED)
+            self.status() == Status::Passed && notice.contains(dynamo_sim_scenario::expectations::NOT_GUARANTEED)
         };
         self.notices.iter().filter(|notice| !is_covered(notice)).cloned().collect()
     }

@@ -1,12 +1,13 @@
 //! Converts one seed of `check` into a standalone scenario that gives the same run.
 
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::display::pretty_print;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_search::shrink::faults::without_chaos;
+
 use crate::api::scenario::derived_source::DerivedSource;
 use crate::api::{Error, Scenario, Status};
-use crate::scenario::build::run_config;
-use crate::scenario::decode::Decode;
-use crate::scenario::display::pretty_print;
-use crate::scenario::spec::Spec;
-use crate::search::shrink::faults::without_chaos;
 
 impl Scenario {
     /// Returns whether `check` runs this scenario with random faults.

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::suggestions::nearest;
+use dynamo_sim_plot::data::DataRecord;
+use dynamo_sim_plot::{Drawing, has_glyph};
+use dynamo_sim_scenario::files::reference_curves::{Reference, read as read_reference};
+use dynamo_sim_scenario::show::options::{AxisOverride, StyleOverride};
+use dynamo_sim_view::figures::edits::{parse_rename_rule, rename, restyle};
+
 use super::reference_curves;
 use crate::api::{Error, Figure, InputFile};
-use crate::measure::humanize::{pluralize, truncated_list};
-use crate::plot::data::DataRecord;
-use crate::plot::{Drawing, has_glyph};
-use crate::scenario::errors::nearest;
-use crate::scenario::files::reference_curves::{Reference, read as read_reference};
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::options::{AxisOverride, StyleOverride};
-use crate::view::figures::edits::{parse_rename_rule, rename, restyle};
 
 /// The maximum number of markers for one setting. A series with more points is treated as a curve.
 const MAX_MARKERS: usize = 100;

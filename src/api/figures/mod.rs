@@ -13,15 +13,15 @@ pub(super) mod selection;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dynamo_sim_plot::table::Table;
+use dynamo_sim_plot::{Caption, Drawing, RenderOptions};
+use dynamo_sim_results::provenance::DataHashes;
+use dynamo_sim_results::summary::SettingSummary;
+pub use dynamo_sim_scenario::show::layout::Layout;
+use dynamo_sim_view::page::render_report;
+use dynamo_sim_view::{figures, table_files};
+
 use super::{Error, Results};
-use crate::plot::table::Table;
-use crate::plot::{Caption, Drawing, RenderOptions};
-use crate::results::provenance::DataHashes;
-use crate::results::summary::SettingSummary;
-pub use crate::scenario::show::layout::Layout;
-use crate::view::figures::{self};
-use crate::view::page::render_report;
-use crate::view::table_files;
 
 /// The font sizes that are tried, in order, if a figure does not fit on a slide at the default size.
 const SMALLER_SLIDE_FONTS_PT: [f64; 2] = [11.0, 10.0];
@@ -188,7 +188,7 @@ impl Figure {
         let rows = self
             .table()
             .map_or_else(|_| figures::data_export::rows(&self.drawing, &self.settings), table_files::csv_records);
-        crate::results::tables::to_csv(rows)
+        dynamo_sim_data::csv_writer::to_csv(rows)
     }
 
     /// Renders a table as Markdown.

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_results::files::sorted_entries;
+use dynamo_sim_results::folders::latest::Versions;
+use dynamo_sim_results::run_dir::StoredResults;
+use dynamo_sim_results::summary::Summary;
+
 use crate::api::Results;
-use crate::results::files::sorted_entries;
-use crate::results::folders::latest::Versions;
-use crate::results::run_dir::StoredResults;
-use crate::results::summary::Summary;
 
 /// Where the figures of one result go.
 pub(in crate::api) struct Location {

@@ -1,8 +1,9 @@
 //! Finds the figures that are too tall for a page, and the `--where` options that make them fit.
 
+use dynamo_sim_results::command::quoted;
+use dynamo_sim_view::figures;
+
 use crate::api::{Figure, FigureChoice, Layout, PlotOptions, Results};
-use crate::results::command::quoted;
-use crate::view::figures;
 
 /// The text height of an A4 or Letter page.
 const PAGE_HEIGHT_MM: f64 = 240.0;

@@ -3,14 +3,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_data::suggestions::nearest;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_results::files::{NewFile, create_directory, output_error, replace_all, write_batch};
+use dynamo_sim_scenario::show::built_in::BuiltIn;
+use dynamo_sim_view::figures;
+
 use super::output_paths::{self, Location};
 use crate::api::files::overwrite_guard::{check_overwrite, check_own_output, check_same_kind};
 use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results};
-use crate::plot::Drawing;
-use crate::results::files::{NewFile, create_directory, output_error, replace_all, write_batch};
-use crate::scenario::errors::nearest;
-use crate::scenario::show::built_in::BuiltIn;
-use crate::view::figures;
 
 /// The file formats of figures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

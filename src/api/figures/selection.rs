@@ -2,18 +2,20 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_results::reader;
+use dynamo_sim_results::summary::{SettingSummary, Summary};
+use dynamo_sim_scenario::show::built_in::BuiltIn;
+use dynamo_sim_scenario::show::custom_figure::{DataSource, PlottedQuantity, parse_topic};
+use dynamo_sim_scenario::show::options::{FigureKind, FigureOptions, StyleOverride, no_window_error, parse_percentile};
+use dynamo_sim_scenario::show::tail;
+use dynamo_sim_view::figures;
+use dynamo_sim_view::figures::Request;
+
 use super::edits::{restyle_all, unknown_line_message};
 use super::group_figures;
 use crate::api::{Error, Figure, FigureChoice, FigureEdits, FigureScope, InputFile, Results};
-use crate::plot::Drawing;
-use crate::results::reader;
-use crate::results::summary::{SettingSummary, Summary};
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::built_in::BuiltIn;
-use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity, parse_topic};
-use crate::scenario::show::options::{FigureKind, FigureOptions, StyleOverride, no_window_error, parse_percentile};
-use crate::scenario::show::tail;
-use crate::view::figures::{self, Request};
 
 #[derive(Default)]
 pub(in crate::api) struct SelectedFigures {
@@ -169,7 +171,7 @@ impl Results {
 
     /// Returns the table in the text summary of a sweep, with intervals.
     #[cfg(feature = "cli")]
-    pub(in crate::api) fn summary_table(&self) -> Option<crate::plot::table::Table> {
+    pub(in crate::api) fn summary_table(&self) -> Option<dynamo_sim_plot::table::Table> {
         let options = FigureOptions { kind: Some("table".into()), ..FigureOptions::default() };
         self.wrap_drawings(vec![self.custom_drawing(&options, &mut Vec::new()).ok()?]).first()?.table().ok().cloned()
     }
@@ -358,7 +360,7 @@ impl Results {
     fn wrap_drawings(&self, mut drawings: Vec<Drawing>) -> Vec<Figure> {
         let has_failures = match &self.summary {
             Summary::Sweep(sweep) => sweep.has_failures(),
-            Summary::Run(run) => run.harm_count(crate::campaign::harms::CheckHarmKind::FailedOperations).is_some(),
+            Summary::Run(run) => run.harm_count(dynamo_sim_campaign::harms::CheckHarmKind::FailedOperations).is_some(),
         };
         if !has_failures {
             for label in drawings.iter_mut().flat_map(Drawing::labels_mut) {

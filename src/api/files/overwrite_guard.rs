@@ -5,15 +5,16 @@ use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_results::folders::names::RESULT_FILES;
+use dynamo_sim_results::folders::replacement::is_result_file;
+use dynamo_sim_results::provenance::{DataHashes, data_hashes};
+use dynamo_sim_results::tables::APPROXIMATE_SUFFIX;
+use dynamo_sim_results::untrusted;
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_view::figures::data_export::LEADING_COLUMNS;
+
 use super::input_file::data_file_hash;
 use crate::api::{Error, Figure, Results, Scenario};
-use crate::results::folders::names::RESULT_FILES;
-use crate::results::folders::replacement::is_result_file;
-use crate::results::provenance::{DataHashes, data_hashes};
-use crate::results::tables::APPROXIMATE_SUFFIX;
-use crate::results::untrusted;
-use crate::scenario::Loaded;
-use crate::view::figures::data_export::LEADING_COLUMNS;
 
 /// Fails if writing `output` would destroy one of the `inputs`, or finished results.
 pub(crate) fn check_overwrite(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {

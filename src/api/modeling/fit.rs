@@ -3,6 +3,25 @@
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_campaign::advice::axes::{BEST_FIT_LABEL, FIT_AXIS, is_fit_axis};
+use dynamo_sim_campaign::runs::abort::Abort;
+use dynamo_sim_core::kernel::math::exp_m1;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::input_error::InputError;
+#[cfg(not(target_family = "wasm"))]
+use dynamo_sim_results::files::{NewFile, mark_provisional, write_batch};
+use dynamo_sim_results::provenance::{DataHashes, data_hashes};
+use dynamo_sim_scenario::analysis::quorums::QuorumOverride;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::files::latencies;
+use dynamo_sim_scenario::files::latencies::{Label, LatencySeries, MeasurementSetup};
+use dynamo_sim_scenario::generate::rewrite::rewrite_with_overrides;
+use dynamo_sim_scenario::spec::{Arrival, Spec, ValueOrigin};
+use dynamo_sim_scenario::values::scalars::parse_rate;
+use dynamo_sim_search::fit::{
+    Batch, Delay, Driver, FitError, FitLimits, FitResult, Latencies, MAX_SERIES, Problem, StopReason,
+    background_stalls, skip_unsent_updates,
+};
 use serde_json::{Map, Value as Json, json};
 
 #[cfg(not(target_family = "wasm"))]
@@ -14,25 +33,6 @@ use crate::api::sweep::plan::check_writable;
 use crate::api::{
     ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Progress, Scenario,
 };
-use crate::campaign::advice::axes::{BEST_FIT_LABEL, FIT_AXIS, is_fit_axis};
-use crate::campaign::runs::abort::Abort;
-use crate::kernel::math::exp_m1;
-use crate::measure::humanize::pluralize;
-#[cfg(not(target_family = "wasm"))]
-use crate::results::files::{NewFile, mark_provisional, write_batch};
-use crate::results::provenance::{DataHashes, data_hashes};
-use crate::scenario::analysis::quorums::QuorumOverride;
-use crate::scenario::decode::Decode;
-use crate::scenario::files::latencies::{self, Label, LatencySeries, MeasurementSetup};
-use crate::scenario::generate::rewrite::rewrite_with_overrides;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Arrival, Spec, ValueOrigin};
-use crate::scenario::values::scalars::parse_rate;
-use crate::search::fit::{
-    Batch, Delay, Driver, FitError, FitLimits, FitResult, Latencies, MAX_SERIES, Problem, StopReason,
-    background_stalls, skip_unsent_updates,
-};
-use crate::view;
 
 /// Measured end-to-end latencies of requests.
 #[derive(Clone, Debug, Default)]
@@ -545,24 +545,24 @@ impl Calibration {
 
     /// Returns the comparison as a figure.
     pub fn figure(&self) -> Figure {
-        let drawing = crate::plot::Drawing::Chart(view::fit::figure(&self.name, &self.fitted));
+        let drawing = dynamo_sim_plot::Drawing::Chart(dynamo_sim_view::fit::figure(&self.name, &self.fitted));
         Figure { inputs: self.inputs.clone(), ..Figure::from_drawing(drawing) }
     }
 
     /// Returns everything except the scenario as one JSON object.
     pub fn json(&self) -> String {
-        crate::results::files::pretty(&view::fit::json(&self.name, &self.fitted))
+        dynamo_sim_data::json_text::pretty(&dynamo_sim_view::fit::json(&self.name, &self.fitted))
     }
 
     /// Returns CSV with a row for each measured quantile.
     pub fn csv(&self) -> String {
-        view::fit::csv(&self.fitted)
+        dynamo_sim_view::fit::csv(&self.fitted)
     }
 
     /// Returns the fit as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        view::fit::text(&self.name, &self.fitted, width)
+        dynamo_sim_view::fit::text(&self.name, &self.fitted, width)
     }
 }
 

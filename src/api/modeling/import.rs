@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use dynamo_sim_import::read::{Contents, FORMATS};
+use dynamo_sim_import::{ImportResult, import};
+use dynamo_sim_results::command::quoted;
+use dynamo_sim_scenario::source::Memory;
+
 use crate::api::sweep::plan::check_writable;
 use crate::api::{Error, Finding, ImportOptions, InputFile, Scenario, write_file};
-use crate::import::read::{Contents, FORMATS};
-use crate::import::{ImportResult, import};
-use crate::results::command::quoted;
-use crate::scenario::source::Memory;
 
 /// A scenario generated from a cluster's files, with a report of what was read, assumed and ignored.
 ///
@@ -122,6 +123,6 @@ impl Import {
     /// Returns the report of the import as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        crate::view::import::text(&self.0.findings, width)
+        dynamo_sim_view::import::text(&self.0.findings, width)
     }
 }

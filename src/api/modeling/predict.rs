@@ -3,12 +3,14 @@
 use core::time::Duration;
 use std::cell::Cell;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_search::predict;
+use dynamo_sim_search::predict::{Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
+
 use crate::api::run::trace::to_sim_time;
 use crate::api::{Error, Scenario};
-use crate::campaign::Campaign;
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::search::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
 
 /// The runs that a prediction is compared with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -151,8 +153,8 @@ impl Prediction {
     /// Returns the prediction as the command line prints it, `width` columns wide, with ANSI styles.
     pub fn text(&self, width: usize) -> String {
         let loaded = &self.campaign.loaded;
-        crate::view::predict::text(
-            &crate::api::run::replay::title(loaded, &crate::cluster::notice::texts(&loaded.notices), width),
+        dynamo_sim_view::predict::text(
+            &crate::api::run::replay::title(loaded, &dynamo_sim_core::cluster::notice::texts(&loaded.notices), width),
             &self.rows,
             &self.options,
         )
@@ -161,17 +163,21 @@ impl Prediction {
     /// Returns the whole prediction as one JSON object.
     pub fn json(&self) -> String {
         let loaded = &self.campaign.loaded;
-        crate::results::files::pretty(&crate::view::predict::json(
+        dynamo_sim_data::json_text::pretty(&dynamo_sim_view::predict::json(
             &loaded.name,
             &self.rows,
             &self.options,
-            &crate::cluster::notice::texts(&loaded.notices),
+            &dynamo_sim_core::cluster::notice::texts(&loaded.notices),
         ))
     }
 
     /// Returns the prediction as CSV, with one number in each row.
     pub fn csv(&self) -> Vec<u8> {
-        crate::view::predict::csv(&crate::results::tables::axes(&self.campaign.loaded), &self.rows, &self.options)
+        dynamo_sim_view::predict::csv(
+            &dynamo_sim_results::tables::axes(&self.campaign.loaded),
+            &self.rows,
+            &self.options,
+        )
     }
 }
 

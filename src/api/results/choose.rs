@@ -1,14 +1,15 @@
 //! Chooses a setting from the results of a finished sweep, without simulating.
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::plan::backfill::MissingData;
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_results::command::quoted;
+use dynamo_sim_results::merge::MergedRuns;
+use dynamo_sim_results::reevaluate::LoadError;
+use dynamo_sim_results::{journal, reevaluate};
+
 use crate::api::sweep::choose::NO_BOUNDS_ERROR;
 use crate::api::{Error, Policies, Results, Scenario, Sweep};
-use crate::campaign::Campaign;
-use crate::campaign::plan::backfill::MissingData;
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::results::command::quoted;
-use crate::results::journal;
-use crate::results::merge::MergedRuns;
-use crate::results::reevaluate::{self, LoadError};
 
 /// Options for [`Results::choose`].
 #[derive(Clone, Debug, Default)]

@@ -1,11 +1,12 @@
 //! Compares two sets of results to find regressions.
 
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_results::journal::FINISHED;
+use dynamo_sim_results::untrusted::FileReader;
+use dynamo_sim_view::compare::ComparisonSide;
+
 use super::stored_source::StoredSource;
 use crate::api::{Changes, Error, Results};
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::results::journal::FINISHED;
-use crate::results::untrusted::FileReader;
-use crate::view::compare::ComparisonSide;
 
 /// Options for [`Results::compare_with`].
 #[derive(Clone, Copy, Debug)]

@@ -1,13 +1,15 @@
 //! The latency breakdown of stored results.
 
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_results::command::quoted;
+use dynamo_sim_results::reader;
+use dynamo_sim_results::summary::Summary;
+use dynamo_sim_results::summary::latency_breakdown::{LatencyBreakdown, TailSummary};
+use dynamo_sim_scenario::show::tail::format_name;
+use dynamo_sim_view::figures;
+use dynamo_sim_view::figures::Request;
+
 use crate::api::{Error, Results};
-use crate::plot::Drawing;
-use crate::results::command::quoted;
-use crate::results::reader;
-use crate::results::summary::Summary;
-use crate::results::summary::latency_breakdown::{LatencyBreakdown, TailSummary};
-use crate::scenario::show::tail::format_name;
-use crate::view::figures::{self, Request};
 
 impl Results {
     /// Returns where operations spent their time, for each setting, window and type of operation. Settings that use

@@ -22,21 +22,21 @@ use std::fmt;
 use std::io::Read;
 use std::path::Path;
 
+use dynamo_sim_results::error::Cause;
+use dynamo_sim_results::file_store::Store;
+use dynamo_sim_results::manifest::ManifestFile;
+use dynamo_sim_results::provenance::Provenance;
+use dynamo_sim_results::run_dir::{MANIFEST, Manifest, RunDir, StoredResults};
+use dynamo_sim_results::summary::{RunExpectation, SUMMARY_FILE, Summary, SweepExpectation, SweepSummary, Value};
+use dynamo_sim_results::{data_copies, journal, ongoing, reader as files, untrusted};
+#[cfg(feature = "cli")]
+use dynamo_sim_view::terminal;
+#[cfg(feature = "cli")]
+use dynamo_sim_view::terminal::Verbosity;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::files::overwrite_guard::{check_no_data_file_in, is_same_path};
 use super::{Answer, CaseTable, Destination, Error, Existing, Frontier, Harm, Plan, Precision, Setting, Status};
-use crate::results::error::Cause;
-use crate::results::file_store::Store;
-use crate::results::manifest::ManifestFile;
-use crate::results::provenance::Provenance;
-use crate::results::reader as files;
-use crate::results::run_dir::{MANIFEST, StoredResults};
-use crate::results::run_dir::{Manifest, RunDir};
-use crate::results::summary::{RunExpectation, SUMMARY_FILE, Summary, SweepExpectation, SweepSummary, Value};
-use crate::results::{data_copies, journal, ongoing, untrusted};
-#[cfg(feature = "cli")]
-use crate::view::terminal::{self, Verbosity};
 
 /// The evaluated results of a run or a sweep, in memory or in a directory.
 ///
@@ -148,7 +148,7 @@ impl Results {
     /// Returns sentences that describe the checks that were requested but not evaluated, such as dropped expectations.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
-        crate::view::omissions::describe_omissions(&self.summary.omissions())
+        dynamo_sim_view::omissions::describe_omissions(&self.summary.omissions())
     }
 
     fn from_tables(tables: files::Results) -> Result<Results, Error> {
@@ -166,7 +166,7 @@ impl Results {
         let summary = if manifest.is_sweep() {
             Summary::Sweep(Box::new(store.read_with(SUMMARY_FILE, SweepSummary::parse)?))
         } else {
-            Summary::Run(Box::new(store.read_with(SUMMARY_FILE, crate::results::summary::SingleRunSummary::parse)?))
+            Summary::Run(Box::new(store.read_with(SUMMARY_FILE, dynamo_sim_results::summary::SingleRunSummary::parse)?))
         };
         Results::new(store, manifest, summary)
     }
@@ -326,16 +326,16 @@ impl Results {
     }
 
     #[cfg(feature = "cli")]
-    pub(crate) fn ci_report(&self) -> crate::view::ci::results::Report<'_> {
+    pub(crate) fn ci_report(&self) -> dynamo_sim_view::ci::results::Report<'_> {
         // The details of a sweep can exceed the size limit of a report.
         let screen = if self.is_sweep() { self.text(100) } else { self.details(100) };
-        crate::view::ci::results::Report {
+        dynamo_sim_view::ci::results::Report {
             name: self.name(),
             status: self.status(),
             summary: &self.summary,
             is_choice: self.is_choice,
             replay: Box::new(|setting, seed| {
-                Some(crate::results::command::replay_command(self.path()?, &self.manifest, Some(setting), seed))
+                Some(dynamo_sim_results::command::replay_command(self.path()?, &self.manifest, Some(setting), seed))
             }),
             replay_commands: self.violation_replay_commands(),
             table: Box::new(|| self.summary_table()),

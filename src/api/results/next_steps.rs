@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use dynamo_sim_core::cluster::notice::NoticeSubject;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_results::command::{assignments, quoted, replay_command};
+use dynamo_sim_results::outcomes::{CLASSES, OPERATIONS_MIN, Outcome, PERCENTILES};
+use dynamo_sim_results::summary::Summary;
+
 use crate::api::{Nines, Policies, Results, Scenario};
-use crate::cluster::notice::NoticeSubject;
-use crate::measure::Metric;
-use crate::results::command::{assignments, quoted, replay_command};
-use crate::results::outcomes::{CLASSES, OPERATIONS_MIN, Outcome, PERCENTILES};
-use crate::results::summary::Summary;
 
 /// The line width of piped output.
 const MAX_LINE_WIDTH: usize = 100;

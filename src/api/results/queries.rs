@@ -2,15 +2,16 @@
 
 use std::fmt::Display;
 
+use dynamo_sim_core::measure::MetricValue;
+use dynamo_sim_results::lookup::tidy_tables::TidyTable;
+use dynamo_sim_results::lookup::{LookupError, MetricReader};
+use dynamo_sim_results::reader;
+use dynamo_sim_results::summary::Summary;
+use dynamo_sim_scenario::metrics::parse_query;
+use dynamo_sim_scenario::show::entry::ShowEntry;
+
 use crate::api::scenario::show_error;
 use crate::api::{Error, Results, SeriesPoint};
-use crate::measure::MetricValue;
-use crate::results::lookup::tidy_tables::TidyTable;
-use crate::results::lookup::{LookupError, MetricReader};
-use crate::results::reader;
-use crate::results::summary::Summary;
-use crate::scenario::metrics::parse_query;
-use crate::scenario::show::entry::ShowEntry;
 
 /// The value of a metric in one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -73,7 +74,7 @@ impl Results {
     ///
     /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn table_csv(&self) -> Result<Vec<u8>, Error> {
-        Ok(crate::view::tidy_table::csv(self.tables()?))
+        Ok(dynamo_sim_view::tidy_table::csv(self.tables()?))
     }
 
     /// Returns all stored metrics as CSV, with a row for each run, window, group or region, and metric.
@@ -145,7 +146,8 @@ impl Results {
             return Ok(None);
         }
         parsed.retain(|name| !matches!(name, ShowEntry::Tail { .. }));
-        let mut view = crate::view::terminal::TopicView { columns: Vec::new(), has_tail: parsed.len() < names.len() };
+        let mut view =
+            dynamo_sim_view::terminal::TopicView { columns: Vec::new(), has_tail: parsed.len() < names.len() };
         for column in self.numbers()?.requested_columns(&parsed).map_err(|error| self.query_error(error))? {
             column.merge_into(&mut view.columns);
         }

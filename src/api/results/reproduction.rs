@@ -1,17 +1,18 @@
 //! Repeats all runs of stored results, and compares their digests and files with the stored ones.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::journal;
+use dynamo_sim_results::legacy_text::rankings_from_legacy_text;
+use dynamo_sim_results::manifest::REEVALUATED_MARKER;
+use dynamo_sim_results::provenance::Build;
+use dynamo_sim_results::summary::Summary;
+use dynamo_sim_scenario::show::entry::ShowEntry;
+use dynamo_sim_view::compare::drift::Drift;
+use dynamo_sim_view::compare::file_diff::FileDiff;
+use dynamo_sim_view::terminal::Reproduction;
+
 use crate::api::{Error, Job, Results, Scenario};
-use crate::measure::Metric;
-use crate::results::journal;
-use crate::results::legacy_text::rankings_from_legacy_text;
-use crate::results::manifest::REEVALUATED_MARKER;
-use crate::results::provenance::Build;
-use crate::results::summary::Summary;
-use crate::scenario::show::entry::ShowEntry;
-use crate::scenario::text::escape_control_chars;
-use crate::view::compare::drift::Drift;
-use crate::view::compare::file_diff::FileDiff;
-use crate::view::terminal::Reproduction;
 
 impl Results {
     /// Repeats all stored runs and compares the outcome. `scenario` must come from [`Results::scenario`].

@@ -1,14 +1,16 @@
 //! All results below a directory, for commands whose verdict must account for every one of them.
 
-use crate::view::terminal::{self, Replays};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_results::folders::finder::FoundResults;
+use dynamo_sim_results::folders::pairing::{Candidate, Pairing, pair_results};
+use dynamo_sim_results::folders::suite::{LIST, ResultStatus, SuiteFolder};
+use dynamo_sim_view::terminal;
+use dynamo_sim_view::terminal::Replays;
+
 use crate::api::{Error, Results};
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::results::folders::finder::FoundResults;
-use crate::results::folders::pairing::{Candidate, Pairing, pair_results};
-use crate::results::folders::suite::{LIST, ResultStatus, SuiteFolder};
 
 /// The finished results below a directory, and the directories that were skipped.
 pub(crate) struct ResultSet {

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_results::reader::Table;
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+use dynamo_sim_results::tables::APPROXIMATE_SUFFIX;
+use dynamo_sim_scenario::metrics;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::sweep::find_axis;
+
 use crate::api::{Error, PropertyGuarantee};
-use crate::measure::Metric;
-use crate::results::reader::Table;
-use crate::results::summary::{SingleRunSummary, SweepSummary};
-use crate::results::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX};
-use crate::scenario::metrics;
-use crate::scenario::sweep::find_axis;
 
 /// One combination of values on the axes of a sweep, with its metrics. It is displayed as `r = 1, w = 2`.
 ///

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::digest::ContextHash;
+use dynamo_sim_results::provenance::Build;
+use dynamo_sim_results::reader::{Results as Tables, Row};
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::generate::swarm;
+#[cfg(feature = "cli")]
+use dynamo_sim_view::compare::drift::main_metrics;
+
 use super::stored_source::StoredSource;
 use crate::api::{Error, Policies, Results, Scenario};
-use crate::kernel::digest::ContextHash;
-use crate::results::provenance::Build;
-use crate::results::reader::{Results as Tables, Row};
-use crate::scenario::Loaded;
-use crate::scenario::generate::swarm;
-#[cfg(feature = "cli")]
-use crate::view::compare::drift::main_metrics;
 
 /// The values of the [`main_metrics`], by setting and seed.
 #[cfg(feature = "cli")]

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use dynamo_sim_data::text::convert_stored;
+use dynamo_sim_results::provenance::DataHashes;
+use dynamo_sim_results::{data_copies, untrusted};
+use dynamo_sim_scenario::files::MAX_COPY_BYTES;
+use dynamo_sim_scenario::source::{Dialect, Source};
+use dynamo_sim_scenario::syntax::hashing;
+
 use crate::api::files::input_file::data_file_hash;
 use crate::api::{Error, Results, Scenario};
-use crate::results::provenance::DataHashes;
-use crate::results::{data_copies, untrusted};
-use crate::scenario::files::MAX_COPY_BYTES;
-use crate::scenario::source::{Dialect, Source};
-use crate::scenario::syntax::hashing;
-use crate::scenario::text::convert_stored;
 
 #[derive(Clone)]
 pub(in crate::api) struct StoredSource {

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use dynamo_sim_results::run_dir::StoredResults;
+use dynamo_sim_results::summary::{SUMMARY_FILE, Summary};
+
 use crate::api::{Error, Results};
-use crate::results::run_dir::StoredResults;
-use crate::results::summary::{SUMMARY_FILE, Summary};
 
 impl Results {
     /// Opens a directory like [`open`](Results::open), but loads its tables only when they are needed, since they may

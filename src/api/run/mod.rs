@@ -8,18 +8,19 @@ use std::fmt;
 use std::io::Write;
 use std::ops::Deref;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::{Aggregate, Record};
+use dynamo_sim_campaign::runs::result::{RunResult, RunSummary};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_results::provenance::Provenance;
+use dynamo_sim_results::single_run::SingleRun;
+use dynamo_sim_results::{ongoing, tables};
+
 use super::host::Abort;
 use super::sweep::stored_extras::StoredExtras;
 use super::{Destination, Error, History, HistoryFormat, Plan, Results, Scenario};
-use crate::campaign::Campaign;
-use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::runs::result::{RunResult, RunSummary};
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Observer;
 use crate::history::log::HistoryLog;
-use crate::results::provenance::Provenance;
-use crate::results::single_run::SingleRun;
-use crate::results::{ongoing, tables};
 
 pub(super) const HISTORY_FILE: &str = "history.jsonl";
 

@@ -2,17 +2,18 @@
 
 use core::time::Duration;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_results::summary::Summary;
+use dynamo_sim_view::playback;
+use dynamo_sim_view::playback::{
+    InitialView, PlaybackPage, SeedRuns, VisibilityProbe, pack_runs, record_run, simulate_seed,
+};
 use serde_json::Value as Json;
 
 use super::trace::time_range;
 use crate::api::{Error, Policies, Results, Scenario};
-use crate::campaign::Campaign;
-use crate::kernel::time::SimTime;
-use crate::results::summary::Summary;
-use crate::scenario::input_error::InputError;
-use crate::view::playback::{
-    self, InitialView, PlaybackPage, SeedRuns, VisibilityProbe, pack_runs, record_run, simulate_seed,
-};
 
 /// The maximum number of settings on an ordinary page.
 const MAX_SETTINGS: usize = 12;
@@ -104,7 +105,7 @@ impl Scenario {
             settings.iter().position(|index| loaded.settings[*index].spec.cluster == loaded.base.cluster).unwrap_or(0);
         let page = PlaybackPage {
             name: &loaded.name,
-            about: crate::results::overrides::display_about(loaded),
+            about: dynamo_sim_results::overrides::display_about(loaded),
             seeds: &seeds,
             settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
             initial_setting: match runs.first() {
@@ -207,7 +208,7 @@ impl Results {
         }
         let page = PlaybackPage {
             name: self.name(),
-            about: crate::results::overrides::display_about(&selection.campaign.loaded),
+            about: dynamo_sim_results::overrides::display_about(&selection.campaign.loaded),
             seeds: &[summary.seed],
             settings: vec![&selection.setting().values[..]],
             initial_setting: 0,

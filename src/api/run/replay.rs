@@ -1,25 +1,26 @@
 //! Repeats one run of a scenario or sweep, and compares it with the stored run if there is one.
 
+use dynamo_sim_campaign::RunSummaries;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_core::check::ExpectationResult;
+#[cfg(feature = "cli")]
+use dynamo_sim_core::cluster::notice::NoticeKind;
+#[cfg(feature = "cli")]
+use dynamo_sim_core::kernel::digest::ContextHash;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_core::protocol::plugin;
+#[cfg(feature = "cli")]
+use dynamo_sim_results::summary::run_summary::build_summary;
+#[cfg(feature = "cli")]
+use dynamo_sim_scenario::Loaded;
+#[cfg(feature = "cli")]
+use dynamo_sim_view::compare::drift::{Drift, main_metrics};
+#[cfg(feature = "cli")]
+use dynamo_sim_view::terminal;
+
 use crate::api::host::Abort;
 use crate::api::scenario::selection::Selection;
 use crate::api::{Error, Scenario, Status};
-use crate::campaign::RunSummaries;
-use crate::campaign::runs::result::RunResult;
-use crate::check::ExpectationResult;
-#[cfg(feature = "cli")]
-use crate::cluster::notice::NoticeKind;
-#[cfg(feature = "cli")]
-use crate::kernel::digest::ContextHash;
-use crate::measure::humanize::truncated_list;
-use crate::protocol::plugin;
-#[cfg(feature = "cli")]
-use crate::results::summary::run_summary::build_summary;
-#[cfg(feature = "cli")]
-use crate::scenario::Loaded;
-#[cfg(feature = "cli")]
-use crate::view::compare::drift::{Drift, main_metrics};
-#[cfg(feature = "cli")]
-use crate::view::terminal;
 
 /// A repeated run.
 ///
@@ -172,5 +173,5 @@ impl Replay {
 
 #[cfg(feature = "cli")]
 pub(in crate::api) fn title<'a>(loaded: &'a Loaded, notices: &'a [String], width: usize) -> terminal::Title<'a> {
-    terminal::Title { name: &loaded.name, about: crate::results::overrides::display_about(loaded), notices, width }
+    terminal::Title { name: &loaded.name, about: dynamo_sim_results::overrides::display_about(loaded), notices, width }
 }

@@ -5,19 +5,20 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_trace::diagram::Diagram;
+use dynamo_sim_trace::exports::{Operations, perfetto_json, record_operations};
+use dynamo_sim_trace::recording::{HighlightKind, Recording, record};
+use dynamo_sim_trace::{HighlightFilter, Lines, Loss, Style, TraceFilter};
+use dynamo_sim_view::playback::is_idle;
+
 use crate::api::scenario::selection::Selection;
 use crate::api::{Error, EventKind, Layout, Scenario};
-use crate::cluster::Simulation;
-use crate::cluster::observation::Observer;
 use crate::history::edn_export::export_edn;
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::SimTime;
-use crate::scenario::input_error::InputError;
-use crate::trace::diagram::Diagram;
-use crate::trace::exports::{Operations, perfetto_json, record_operations};
-use crate::trace::recording::{HighlightKind, Recording, record};
-use crate::trace::{self, HighlightFilter, Lines, Loss, Style, TraceFilter};
-use crate::view::playback::is_idle;
 
 /// One run with a filter for its events. The run is simulated when its events are requested.
 ///
@@ -244,7 +245,7 @@ impl Trace {
     pub fn for_each_line(&self, json: bool, mut on_line: impl FnMut(String) -> ControlFlow<()>) -> Result<(), Error> {
         let Selection { scenario, config, .. } = &self.selection;
         let style = if json { Style::Json } else { Style::Text };
-        let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
+        let trace = dynamo_sim_trace::Trace::new(config, &self.filter, style, &Lines::default());
         let mut trace = trace.map_err(|reason| scenario.input_error(reason))?;
         trace.highlight_keys = self.found_keys.clone();
         trace.losses = self.losses.clone().into();
@@ -378,7 +379,8 @@ impl Trace {
         let config = &self.selection.config;
         let lines = Lines::default();
         let filter = TraceFilter { all: true, ..TraceFilter::default() };
-        let mut trace = trace::Trace::new(config, &filter, Style::Text, &lines).expect("it asks for no name");
+        let mut trace =
+            dynamo_sim_trace::Trace::new(config, &filter, Style::Text, &lines).expect("it asks for no name");
         let mut observers: [&mut dyn Observer; 1] = [&mut trace];
         let mut simulation = Simulation::new(config, &mut observers);
         let mut events = None;

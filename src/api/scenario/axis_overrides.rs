@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::shorthand::short_forms::{axis_name, expand_path, with_omitted_prefix};
+use dynamo_sim_scenario::spec::{Axis, Scalar};
+use dynamo_sim_scenario::sweep::{original_axis_name, points_of};
+use dynamo_sim_scenario::values::quantity::find_label;
+use dynamo_sim_scenario::{Draft, Setting};
 use serde_json::{Value as Json, json};
 
 use super::selection::normalize_filters;
 use crate::api::{Error, Scenario};
-use crate::measure::humanize::pluralize;
-use crate::scenario::decode::Decode;
-use crate::scenario::shorthand::short_forms::{axis_name, expand_path, with_omitted_prefix};
-use crate::scenario::spec::{Axis, Scalar};
-use crate::scenario::sweep::{original_axis_name, points_of};
-use crate::scenario::values::quantity::find_label;
-use crate::scenario::{Draft, Setting};
 
 impl Scenario {
     /// Keeps the settings that match `only` on each of its axes, and the expectations about those settings. Also

@@ -1,6 +1,6 @@
 //! The built-in example scenarios, embedded from `scenarios/`.
 
-use crate::scenario::source::Memory;
+use dynamo_sim_scenario::source::Memory;
 
 /// A file's stem (its name without `.json`) and text.
 type ExampleFile = (&'static str, &'static str);
@@ -80,8 +80,8 @@ pub(crate) fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static s
 
 /// Returns the earlier version of the built-in example `source` whose content is `text`. Returns `None` if `source` is
 /// not an example, or if no release shipped that text for it.
-pub(crate) fn find_earlier_version(source: &dyn crate::scenario::source::Source, text: String) -> Option<Memory> {
-    let hash = crate::scenario::syntax::hashing::hash_data_file;
+pub(crate) fn find_earlier_version(source: &dyn dynamo_sim_scenario::source::Source, text: String) -> Option<Memory> {
+    let hash = dynamo_sim_scenario::syntax::hashing::hash_data_file;
     let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;
     let line = format!("{stem} {:032x}", hash(&text));
     include_str!("earlier_examples.txt").lines().find(|entry| *entry == line)?;
@@ -106,14 +106,15 @@ pub(crate) fn find(name: &str) -> Option<Memory> {
 
 /// Returns the source of the built-in profile.
 pub(crate) fn profile() -> Memory {
-    Memory::new(crate::scenario::generate::swarm::BUILT_IN, include_str!("../../../scenarios/check.json"))
+    Memory::new(dynamo_sim_scenario::generate::swarm::BUILT_IN, include_str!("../../../scenarios/check.json"))
 }
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_scenario::load;
+    use dynamo_sim_scenario::source::Source;
+
     use super::*;
-    use crate::scenario::load;
-    use crate::scenario::source::Source;
 
     #[test]
     fn example_includes_its_data_files() {

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_results::data_copies;
+use dynamo_sim_results::files::NewFile;
+use dynamo_sim_scenario::generate::rewrite::with_files_renamed;
+
 use crate::api::Scenario;
 use crate::api::files::input_file::data_file_hash;
-use crate::results::data_copies;
-use crate::results::files::NewFile;
-use crate::scenario::generate::rewrite::with_files_renamed;
 
 impl Scenario {
     /// Returns the files to write for the scenario `json` at `path`, starting with the scenario itself. The new

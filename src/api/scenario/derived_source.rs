@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::scenario::policies::PolicySet;
-use crate::scenario::source::Source;
+use dynamo_sim_scenario::policies::PolicySet;
+use dynamo_sim_scenario::source::Source;
 
 /// A generated scenario text that shares the data files and policies of the scenario it was derived from.
 pub(in crate::api) struct DerivedSource {
@@ -22,7 +22,7 @@ impl Source for DerivedSource {
     fn policies(&self) -> PolicySet {
         self.parent.policies()
     }
-    fn parsed_files(&self) -> Option<&crate::scenario::source::ParseCache> {
+    fn parsed_files(&self) -> Option<&dynamo_sim_data::files::cache::ParseCache> {
         self.parent.parsed_files()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {

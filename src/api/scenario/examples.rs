@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_data::suggestions::{nearest, suggestion};
+use dynamo_sim_results::files::{NewFile, sorted_entries, write_batch};
+use dynamo_sim_scenario::Draft;
+use dynamo_sim_scenario::generate::swarm::BUILT_IN;
+use dynamo_sim_scenario::source::Memory;
+
 use super::catalog::{categories, find, names, stems};
 use crate::api::sweep::plan::check_writable;
 use crate::api::{Error, Policies, Scenario};
-use crate::results::files::{NewFile, sorted_entries, write_batch};
-use crate::scenario::Draft;
-use crate::scenario::errors::{nearest, suggestion};
-use crate::scenario::generate::swarm::BUILT_IN;
-use crate::scenario::source::Memory;
 
 /// An entry in a list of scenarios, metrics or coverage points.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -126,7 +127,7 @@ fn find_example(name: &str) -> Result<Memory, Error> {
 }
 
 fn listing(name: &str, scenario: Result<Scenario, Error>) -> Listing {
-    let loaded = scenario.ok().and_then(|scenario| crate::scenario::load(scenario.loader(), &[]).ok());
+    let loaded = scenario.ok().and_then(|scenario| dynamo_sim_scenario::load(scenario.loader(), &[]).ok());
     let about = loaded.map_or("(invalid; run `dynamo-sim validate` for details)".into(), |loaded| loaded.about);
     Listing { name: name.into(), about }
 }

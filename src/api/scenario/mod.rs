@@ -12,28 +12,27 @@ pub(super) mod selection;
 pub(super) mod sla;
 pub(super) mod source;
 
-use crate::campaign::verdicts::checklist::Omission;
 use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::verdicts::checklist::Omission;
+use dynamo_sim_data::text::read_stream;
+use dynamo_sim_results::command::{assignments, quoted};
+use dynamo_sim_scenario::generate::swarm;
+use dynamo_sim_scenario::shorthand::short_forms::expand_path;
+use dynamo_sim_scenario::show::entry::ShowEntry;
+use dynamo_sim_scenario::source::dialect::{Dialect, InDialect};
+use dynamo_sim_scenario::source::{CachingSource, Disk};
+use dynamo_sim_scenario::syntax::json::MAX_BYTES;
+use dynamo_sim_scenario::{Draft, Loaded, memory_estimate, source as loader};
 use serde_json::{Value as Json, json};
 
 use self::source::{SharedSource, UserSource};
 use super::results::stored_scenario::StoredRuns;
 use super::sweep::choose::SweepGoal;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
-use crate::campaign::Campaign;
-use crate::results::command::{assignments, quoted};
-use crate::scenario::generate::swarm;
-use crate::scenario::memory_estimate;
-use crate::scenario::shorthand::short_forms::expand_path;
-use crate::scenario::show::entry::ShowEntry;
-use crate::scenario::source::dialect::{Dialect, InDialect};
-use crate::scenario::source::{self as loader, CachingSource, Disk};
-use crate::scenario::syntax::json::MAX_BYTES;
-use crate::scenario::text::read_stream;
-use crate::scenario::{self, Draft, Loaded};
 
 /// The file name of a scenario that was read from standard input.
 const STDIN_NAME: &str = "<stdin>";
@@ -148,7 +147,7 @@ impl Scenario {
 
     pub(super) fn from_loader(source: impl loader::Source + Send + 'static) -> Scenario {
         let policies = source.policies();
-        let merged = scenario::extends::resolve_extends(Arc::new(source));
+        let merged = dynamo_sim_scenario::extends::resolve_extends(Arc::new(source));
         let is_example = catalog::is_example(merged.text());
         Scenario {
             source: SharedSource(Arc::new(CachingSource::new(merged, policies, is_example))),
@@ -336,7 +335,7 @@ impl Scenario {
     /// Returns the name that the results of `file` get unless the scenario sets its own.
     #[cfg(feature = "cli")]
     pub(crate) fn default_name(file: &str) -> String {
-        scenario::source::file_stem(file).into()
+        dynamo_sim_scenario::source::file_stem(file).into()
     }
 
     /// Returns the name that the results would get, even if the scenario is invalid or its text is truncated.
@@ -403,7 +402,7 @@ impl Scenario {
             let (loaded, seed) = swarm.load_seed(seed)?;
             (loaded, Some((seed, seed)))
         } else {
-            let loaded = scenario::load(self.loader(), &self.set)?;
+            let loaded = dynamo_sim_scenario::load(self.loader(), &self.set)?;
             let seeds = self.seed_bounds(loaded.base.seed.0)?;
             (loaded, seeds)
         };
@@ -446,7 +445,7 @@ impl Scenario {
     }
 }
 
-pub(super) fn show_error(name: &str) -> impl Fn(scenario::input_error::InputError) -> Error {
+pub(super) fn show_error(name: &str) -> impl Fn(dynamo_sim_data::input_error::InputError) -> Error {
     move |reason| Error::input(format!("cannot show {name:?}: {reason}"))
 }
 

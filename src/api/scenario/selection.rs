@@ -1,14 +1,14 @@
 //! Selects runs from the settings and seeds of a scenario, for traces, replays, playbacks and shrinking.
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_results::command::choices;
+use dynamo_sim_scenario::sweep::{AxisValue, find_axis, resolve_axis};
+use dynamo_sim_scenario::values::quantity::find_label;
+use dynamo_sim_scenario::{Loaded, Setting};
+
 use crate::api::{Error, Scenario};
-use crate::campaign::Campaign;
-use crate::cluster::config::RunConfig;
-use crate::results::command::choices;
-use crate::scenario::Loaded;
-use crate::scenario::Setting;
-use crate::scenario::input_error::InputError;
-use crate::scenario::sweep::{AxisValue, find_axis, resolve_axis};
-use crate::scenario::values::quantity::find_label;
 
 /// The runs of one seed in the selected settings.
 pub(in crate::api) struct Selection {
@@ -20,7 +20,7 @@ pub(in crate::api) struct Selection {
     /// The configuration of the first selected setting's run, which `notices` refers to.
     pub config: RunConfig,
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text for a terminal has them"))]
-    pub notices: Vec<crate::cluster::notice::Notice>,
+    pub notices: Vec<dynamo_sim_core::cluster::notice::Notice>,
 }
 
 impl Selection {
@@ -123,9 +123,10 @@ fn axis_value<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::kernel::dist::Dist;
+    use dynamo_sim_scenario::source::Memory;
+
     use super::*;
-    use crate::kernel::dist::Dist;
-    use crate::scenario::source::Memory;
 
     #[test]
     fn delay_samples_are_shared_across_legs_and_runs() {

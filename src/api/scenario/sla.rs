@@ -1,14 +1,14 @@
 //! Separates a scenario's SLA limits, which apply only under its own faults, from properties that must hold under any
 //! faults.
 
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::expect::expectations;
+use dynamo_sim_core::check::expectation::Expectation;
+use dynamo_sim_scenario::{Draft, Loaded};
+use dynamo_sim_search::exhaustive::is_sla;
 use serde_json::Value as Json;
 
 use crate::api::{Error, Scenario};
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::campaign::verdicts::expect::expectations;
-use crate::check::expectation::Expectation;
-use crate::scenario::{Draft, Loaded};
-use crate::search::exhaustive::is_sla;
 
 impl Scenario {
     fn parse_expectations(&self, loaded: &Loaded) -> Result<Vec<Expectation>, Error> {

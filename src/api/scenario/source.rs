@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_scenario::policies::PolicySet;
+use dynamo_sim_scenario::source as loader;
+use dynamo_sim_scenario::source::file_stem;
+
 use crate::api::Policies;
-use crate::scenario::policies::PolicySet;
-use crate::scenario::source::{self as loader, file_stem};
 
 /// Supplies the text of a scenario and the data files that it references.
 pub trait Source: Sync {

@@ -1,15 +1,16 @@
 //! Makes `shrink` keep the violation that `check` explains, and tests that the result has the same fix.
 
+use dynamo_sim_campaign::harms::ruled_out_by;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_scenario::source::Edited;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_search::check::Overrides;
+use dynamo_sim_search::diagnosis::Examiner;
+use dynamo_sim_search::shrink::{Case, Target, Verdict};
+use dynamo_sim_trace::explain::WriteTracker;
+
 use crate::api::Scenario;
-use crate::campaign::harms::ruled_out_by;
-use crate::check::Property;
-use crate::measure::Metric;
-use crate::scenario::source::Edited;
-use crate::scenario::spec::Spec;
-use crate::search::check::Overrides;
-use crate::search::diagnosis::Examiner;
-use crate::search::shrink::{Case, Target, Verdict};
-use crate::trace::explain::WriteTracker;
 
 /// The script from which shrinking starts.
 pub(super) struct IsolatedViolation {
@@ -61,7 +62,7 @@ impl Scenario {
         }
         let cure = original.cure.as_ref()?;
         let text = shrunk.to_string();
-        let loaded = crate::scenario::load(&Edited { name: "shrunk.json", text: &text, of: self.loader() }, cure);
+        let loaded = dynamo_sim_scenario::load(&Edited { name: "shrunk.json", text: &text, of: self.loader() }, cure);
         let examiner = Examiner { files: self.loader(), property, is_stopped: &|| self.host.is_stopped() };
         let config = examiner.config(&loaded.ok()?.settings.first()?.spec)?;
         examiner.examine(&config, None)?;

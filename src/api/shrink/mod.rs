@@ -7,26 +7,27 @@ mod stores;
 pub(super) mod suggested_commands;
 
 use core::time::Duration;
-use regression_tests::{RegressionTest, mark_as_test, test_caveats};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_core::check::Expectation;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::files::{NewFile, mark_provisional, write_batch};
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::generate::rewrite::with_files_renamed;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::values::scalars::duration_text;
+use dynamo_sim_search::check::Overrides;
+use dynamo_sim_search::exhaustive::is_sla;
+use dynamo_sim_search::shrink;
+use dynamo_sim_search::shrink::search::{Verdict, judge_by};
+use dynamo_sim_search::shrink::{Case, ShrinkResult, Size, script};
+use regression_tests::{RegressionTest, mark_as_test, test_caveats};
 use serde_json::Value as Json;
 
 use super::scenario::derived_source::DerivedSource;
 use super::sweep::plan::check_writable;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat};
-use crate::check::Expectation;
-use crate::measure::humanize::pluralize;
-use crate::results::files::{NewFile, mark_provisional, write_batch};
-use crate::scenario::decode::Decode;
-use crate::scenario::generate::rewrite::with_files_renamed;
-use crate::scenario::spec::Spec;
-use crate::scenario::values::scalars::duration_text;
-use crate::search::check::Overrides;
-use crate::search::exhaustive::is_sla;
-use crate::search::shrink::search::{Verdict, judge_by};
-use crate::search::shrink::{self, Case, ShrinkResult, Size, script};
 
 /// Options for [`Scenario::shrink_with`].
 #[derive(Clone, Copy, Debug)]
@@ -296,7 +297,7 @@ impl Scenario {
 impl Counterexample {
     /// Returns the scenario as the text of a file.
     pub fn json(&self) -> String {
-        crate::scenario::display::pretty_print::format_pretty(&self.file())
+        dynamo_sim_scenario::display::pretty_print::format_pretty(&self.file())
     }
 
     /// Returns the counterexample as the text of a scenario that finds its data files in `directory`.

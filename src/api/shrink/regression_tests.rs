@@ -4,21 +4,21 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::display::pretty_print;
+use dynamo_sim_scenario::extends::{diff, regression};
+use dynamo_sim_scenario::generate::rewrite::with_files_renamed;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_scenario::{Draft, Setting};
+use dynamo_sim_search::exhaustive::PROBING_CLIENT;
+use dynamo_sim_search::shrink::requests::original_group_name;
 use serde_json::{Value as Json, json};
 
 use crate::api::files::overwrite_guard::is_same_path;
 use crate::api::scenario::derived_source::DerivedSource;
 use crate::api::{Error, Scenario, Status};
-use crate::measure::humanize::truncated_list;
-use crate::scenario::decode::Decode;
-use crate::scenario::display::pretty_print;
-use crate::scenario::extends::{diff, regression};
-use crate::scenario::generate::rewrite::with_files_renamed;
-use crate::scenario::spec::Spec;
-use crate::scenario::sweep::combinations::axis_labels;
-use crate::scenario::{Draft, Setting};
-use crate::search::exhaustive::PROBING_CLIENT;
-use crate::search::shrink::requests::original_group_name;
 
 /// The fields of the user's file that describe the cluster rather than an experiment.
 const CLUSTER_FIELDS: [&str; 5] = ["version", "store", "cluster", "addresses", "untested"];

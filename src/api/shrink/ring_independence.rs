@@ -1,13 +1,13 @@
 //! Prevents a regression test from passing only because the ring of its base scenario has changed.
 
+use dynamo_sim_scenario::build::{current_roles, key_position};
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::extends::regression;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::spec::{Action, Nodes, Spec};
 use serde_json::{Value as Json, json};
 
 use crate::api::{Scenario, Status};
-use crate::scenario::build::{current_roles, key_position};
-use crate::scenario::decode::Decode;
-use crate::scenario::extends::regression;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{Action, Nodes, Spec};
 
 /// The seeds that are tried for each cluster size. They give other tokens and delays.
 const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_011;

@@ -1,12 +1,12 @@
 //! Writes a shrunk scenario in terms of the user's `store`, instead of spelling out the store's settings.
 
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::spec::{FailuresKnown, Routing, Spec};
 use serde_json::{Value as Json, json};
 
 use super::regression_tests::apply_changes;
 use crate::api::Scenario;
-use crate::scenario::Setting;
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::{FailuresKnown, Routing, Spec};
 
 impl Scenario {
     /// Returns the file of `shrunk`, a reduced run of `setting`. Returns `None` if the user's file names no store.

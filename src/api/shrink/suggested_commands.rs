@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
+use dynamo_sim_core::check::Expectation;
+use dynamo_sim_results::command::{assignments, quoted, shrink_command};
+use dynamo_sim_scenario::Draft;
+use dynamo_sim_scenario::extends::regression;
+use dynamo_sim_scenario::generate::swarm::Additions;
+use dynamo_sim_search::check::{Failure, Violation};
 use serde_json::{Value as Json, json};
 
 use crate::api::{Check, ExhaustiveCheck, ExhaustiveOptions, Property, Scenario};
-use crate::check::Expectation;
-use crate::results::command::{assignments, quoted, shrink_command};
-use crate::scenario::Draft;
-use crate::scenario::extends::regression;
-use crate::scenario::generate::swarm::Additions;
-use crate::search::check::{Failure, Violation};
 
 impl Scenario {
     /// Returns whether the scenario is a generated regression test.

@@ -1,29 +1,29 @@
 //! Bounds on metrics, and adaptive sweeps that add seeds until they can choose a setting or reach a precision.
 
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::campaign::verdicts::expect::expectations;
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::advice::axes::{CANDIDATES_AXIS, FIT_AXIS, QUORUM_PATHS, Role, is_fit_axis};
+use dynamo_sim_campaign::advice::precision::FIRST_ANALYSIS_SEEDS;
+use dynamo_sim_campaign::advice::quorum_guarantees::{candidate_levels, candidate_quorums, level_name};
+use dynamo_sim_campaign::advice::ranking::RankBy;
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::expect::expectations;
+use dynamo_sim_campaign::{Campaign, MAX_RUNS, Replication};
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_data::suggestions::nearest;
+use dynamo_sim_scenario::analysis::effects::quorum_overrides;
+use dynamo_sim_scenario::analysis::quorums::encode_level;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::metrics::requirement;
+use dynamo_sim_scenario::show::catalog::FAULT_PHASES;
+use dynamo_sim_scenario::spec::{Axis, ReplicaSource};
+use dynamo_sim_scenario::sweep::{find_axis, original_axis_name, resolve_axis};
+use dynamo_sim_scenario::{Draft, Loaded, load};
 use serde_json::{Value as Json, json};
 
 use crate::api::{Error, Plan, Scenario, Sweep};
-use crate::campaign::advice::axes::{CANDIDATES_AXIS, FIT_AXIS, QUORUM_PATHS, Role, is_fit_axis};
-use crate::campaign::advice::precision::FIRST_ANALYSIS_SEEDS;
-use crate::campaign::advice::quorum_guarantees::{candidate_levels, candidate_quorums, level_name};
-use crate::campaign::advice::ranking::RankBy;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::campaign::{Campaign, MAX_RUNS, Replication};
-use crate::measure::humanize::truncated_list;
-use crate::scenario::analysis::effects::quorum_overrides;
-use crate::scenario::analysis::quorums::encode_level;
-use crate::scenario::decode::Decode;
-use crate::scenario::errors::nearest;
-use crate::scenario::metrics::requirement;
-use crate::scenario::show::catalog::FAULT_PHASES;
-use crate::scenario::spec::{Axis, ReplicaSource};
-use crate::scenario::sweep::{find_axis, original_axis_name, resolve_axis};
-use crate::scenario::{Draft, Loaded, load};
 
 /// The default limits on the seeds per setting: for `choose`, and for a sweep with a target precision.
 const CHOICE_BUDGET: u64 = 80;
@@ -98,7 +98,7 @@ impl Scenario {
         let Some(text) = &self.goal.rank_by else { return Ok(None) };
         let invalid = |reason: &str| Err(Error::input(format!("cannot rank by {text:?}: {reason}")));
         let (direction, name) = RankBy::parse_direction(text);
-        let metric_error = match crate::scenario::metrics::parse_query(name) {
+        let metric_error = match dynamo_sim_scenario::metrics::parse_query(name) {
             Ok(query) => {
                 return Ok(Some(RankBy::Metric {
                     prefers_more: direction.unwrap_or(query.metric.is_more_better()),
@@ -233,7 +233,7 @@ impl Scenario {
         let is_fixed =
             [0, 1, 2].map(|index| unused[index] || self.set.iter().any(|(set, _)| set == QUORUM_PATHS[index]));
         if replication.per_region.is_some() {
-            let regions = crate::scenario::name_table::NameTable::of(&probe.loaded.base).regions.len();
+            let regions = dynamo_sim_scenario::name_table::NameTable::of(&probe.loaded.base).regions.len();
             return Ok(self.with_levels(regions, file_levels, [is_fixed[1], is_fixed[2]], cases));
         }
         let (config, _) = probe.config(0, probe.seeds.0).map_err(|reason| self.input_error(reason))?;
@@ -347,7 +347,7 @@ impl Scenario {
             // The windows `before`, `during`, `after` and `recovery` exist only if there are faults, but are accepted
             // regardless. Without faults they give no ranking, and the recommendation says so.
             let window = query.narrow.window.clone().filter(|name| !FAULT_PHASES.contains(&name.as_str()));
-            let narrow = crate::check::expectation::QueryFilter { window, ..query.narrow.clone() };
+            let narrow = dynamo_sim_core::check::expectation::QueryFilter { window, ..query.narrow.clone() };
             parts
                 .check_query(&crate::api::Query { narrow, ..query.clone() })
                 .map_err(|reason| Error::input(format!("cannot rank by \"{query}\": {reason}")))?;

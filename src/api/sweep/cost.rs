@@ -1,12 +1,13 @@
 //! Estimates the CPU time of a plan on this machine by timing the start of some runs.
 
+use dynamo_sim_campaign::aggregate::Record;
+use dynamo_sim_campaign::runs::simulate::simulate_while;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::spec::{Map, Spec};
+
 use crate::api::{Error, Job, Plan};
-use crate::campaign::aggregate::Record;
-use crate::campaign::runs::simulate::simulate_while;
-use crate::cluster::config::RunConfig;
-use crate::kernel::time::{SimTime, Span};
-use crate::scenario::build::run_config;
-use crate::scenario::spec::{Map, Spec};
 
 /// How long a run is timed after its setup, in seconds.
 const TIMING_SECONDS: f64 = 0.2;

@@ -3,20 +3,21 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::plan::rounds::RoundPlanner;
+use dynamo_sim_core::measure::humanize;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_results::reuse::ReusableRuns;
+use dynamo_sim_results::tables::{axes, of_setting};
+use dynamo_sim_scenario::sweep::describe;
+use dynamo_sim_view::terminal;
 use serde_json::json;
 
 use super::cost::Cost;
 use crate::api::{Destination, Error, Host, Job, Plan, Shard, Threads};
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::plan::rounds::RoundPlanner;
-use crate::measure::humanize::{self, pluralize};
-use crate::protocol::config::Quorum;
-use crate::results::files::pretty;
-use crate::results::reuse::ReusableRuns;
-use crate::results::tables::{axes, of_setting};
-use crate::scenario::sweep::describe;
-use crate::view::terminal;
 
 /// The runs that a sweep or a shard would have, and an estimate of their cost on this machine.
 pub struct DryRun<'a> {

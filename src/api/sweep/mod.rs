@@ -17,23 +17,24 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use dynamo_sim_campaign::MAX_RUNS;
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::plan::rounds::RoundPlanner;
+use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_results::journal::{Codec, Shelf};
+use dynamo_sim_results::merge::{MergedRuns, merge_journals, read_shard_provenance, withdraw_unpaired};
+use dynamo_sim_results::ongoing::{OpenSweep, QUARANTINED_JOURNAL};
+use dynamo_sim_results::provenance::Provenance;
+use dynamo_sim_results::run_dir::{RunDir, StoredResults};
+use dynamo_sim_results::{journal, ongoing, sweep, untrusted};
+use dynamo_sim_scenario::source::dialect::Dialect;
+
 use super::files::overwrite_guard::is_same_path;
 use super::scenario::catalog;
 use super::{Coverage, Destination, Error, Existing, Job, Plan, Results, Scenario, Status, SweepWriter};
 use crate::api::sweep::stored_extras::StoredExtras;
 use crate::api::sweep::writer::Simulator;
-use crate::campaign::MAX_RUNS;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::plan::rounds::RoundPlanner;
-use crate::campaign::runs::result::RunSummary;
-use crate::results::journal::{Codec, Shelf};
-use crate::results::merge::{MergedRuns, merge_journals, read_shard_provenance, withdraw_unpaired};
-use crate::results::ongoing::{self, OpenSweep, QUARANTINED_JOURNAL};
-use crate::results::provenance::Provenance;
-use crate::results::run_dir::{RunDir, StoredResults};
-use crate::results::{journal, sweep, untrusted};
-use crate::scenario::source::dialect::Dialect;
 
 /// A finished sweep. Dereferences to its [`Results`].
 ///

@@ -4,20 +4,21 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::{Campaign, Replication};
+use dynamo_sim_core::cluster::notice::{Notice, texts};
+use dynamo_sim_core::protocol::plugin;
+use dynamo_sim_results::files::is_provisional;
+#[cfg(feature = "cli")]
+use dynamo_sim_results::folders::destination::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
+use dynamo_sim_results::folders::replacement::{FORCE, Permission, replacement_note};
+use dynamo_sim_results::provenance::{DataHashes, Provenance};
+#[cfg(feature = "cli")]
+use dynamo_sim_results::reuse::ReusableRuns;
+use dynamo_sim_results::run_dir::RunDir;
+use dynamo_sim_scenario::sweep::describe;
+
 use crate::api::{Error, Host, OutputError, Scenario};
-use crate::campaign::runs::result::RunSummary;
-use crate::campaign::{Campaign, Replication};
-use crate::cluster::notice::{Notice, texts};
-use crate::protocol::plugin;
-use crate::results::files::is_provisional;
-#[cfg(feature = "cli")]
-use crate::results::folders::destination::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
-use crate::results::folders::replacement::{FORCE, Permission, replacement_note};
-use crate::results::provenance::{DataHashes, Provenance};
-#[cfg(feature = "cli")]
-use crate::results::reuse::ReusableRuns;
-use crate::results::run_dir::RunDir;
-use crate::scenario::sweep::describe;
 
 /// The runs of a validated scenario: each setting with each seed.
 ///
@@ -80,7 +81,7 @@ impl Scenario {
     ///
     /// Returns [`Error::Scenario`] if the text is not JSON, or if the path of an override cannot be followed.
     pub fn expanded(&self) -> Result<String, Error> {
-        Ok(crate::scenario::Draft::read(self.loader(), &self.set)?.to_expanded_text())
+        Ok(dynamo_sim_scenario::Draft::read(self.loader(), &self.set)?.to_expanded_text())
     }
 }
 

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_core::protocol::plugin;
+use dynamo_sim_results::journal;
+use dynamo_sim_results::journal::Codec;
+use dynamo_sim_results::provenance::Provenance;
+use dynamo_sim_results::reuse::read_digests;
+
 use crate::api::{Destination, Error, Existing, Job, Plan, Shard};
-use crate::campaign::runs::result::RunSummary;
-use crate::protocol::plugin;
-use crate::results::journal::{self, Codec};
-use crate::results::provenance::Provenance;
-use crate::results::reuse::read_digests;
 
 /// One in this many runs of a setting is repeated.
 const STRIDE: usize = 50;

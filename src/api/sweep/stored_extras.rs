@@ -4,12 +4,13 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_results::journal;
+use dynamo_sim_results::manifest::ManifestFile;
+use dynamo_sim_results::provenance::Provenance;
+use dynamo_sim_results::run_dir::StoredResults;
+
 use crate::api::run::HISTORY_FILE;
 use crate::api::{Destination, Existing, Plan};
-use crate::results::journal;
-use crate::results::manifest::ManifestFile;
-use crate::results::provenance::Provenance;
-use crate::results::run_dir::StoredResults;
 
 /// The files and metrics that stored results have only because a command requested them.
 #[derive(Default)]

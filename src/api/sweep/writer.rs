@@ -2,21 +2,23 @@
 
 use std::path::Path;
 
+use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::aggregate::{Aggregate, Record};
+use dynamo_sim_campaign::plan::rounds::RoundPlanner;
+use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_core::protocol::plugin;
+use dynamo_sim_results::files::replace;
+use dynamo_sim_results::folders::replacement::{Permission, interrupted_sweep_error};
+use dynamo_sim_results::journal;
+use dynamo_sim_results::journal::{Codec, DamagePolicy};
+use dynamo_sim_results::ongoing::{OpenSweep, REPORT, Refusal, ResumeOptions};
+use dynamo_sim_results::provenance::Provenance;
+use dynamo_sim_results::reuse::ReusableRuns;
+use dynamo_sim_results::sweep::unfinished;
+
 use super::stored_extras::StoredExtras;
 use crate::api::host::Abort;
 use crate::api::{Destination, Error, Existing, Host, Plan, Progress, Shard, Sweep};
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::plan::rounds::RoundPlanner;
-use crate::campaign::runs::result::RunSummary;
-use crate::protocol::plugin;
-use crate::results::files::replace;
-use crate::results::folders::replacement::{Permission, interrupted_sweep_error};
-use crate::results::journal::{self, Codec, DamagePolicy};
-use crate::results::ongoing::{OpenSweep, REPORT, Refusal, ResumeOptions};
-use crate::results::provenance::Provenance;
-use crate::results::reuse::ReusableRuns;
-use crate::results::sweep::unfinished;
 
 /// Identifies one run of a sweep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,6 +5,10 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::{
+    distinct_from_limit, pluralize, precise_percent, truncated_list, with_commas,
+};
+use dynamo_sim_data::encoding::is_default;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -17,9 +21,7 @@ use super::evidence::Evidence;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::sequential_test::SequentialTest;
-use crate::encoding::is_default;
 use crate::harms::total::few_seeds_warning;
-use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, truncated_list, with_commas};
 use crate::runs::status::Status;
 use crate::statistics::estimate::MIN_SEEDS;
 

@@ -1,15 +1,16 @@
 //! Classifies the axes of a sweep to determine which settings compete, and names the settings.
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::analysis::effects::quorum_overrides;
+use dynamo_sim_scenario::analysis::quorums::write_spread::{WriteSpread, write_spreads};
+use dynamo_sim_scenario::spec::{Axis, Spec};
+use dynamo_sim_scenario::sweep::original_axis_name;
+use dynamo_sim_scenario::{Loaded, build};
+
 use super::load_axis::{LoadPoint, load_axis};
 use super::quorum_guarantees::QuorumGuarantees;
 use super::replication::{ClientLevels, Replication};
-use crate::cluster::config::RunConfig;
-use crate::scenario::analysis::effects::quorum_overrides;
-use crate::scenario::analysis::quorums::write_spread::{WriteSpread, write_spreads};
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Axis, Spec};
-use crate::scenario::sweep::original_axis_name;
-use crate::scenario::{Loaded, build};
 
 /// The name of the axis that `choose` adds to a scenario without any.
 pub const CANDIDATES_AXIS: &str = "nrw";

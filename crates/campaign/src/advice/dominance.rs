@@ -6,9 +6,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use crate::aggregate::Numbers;
-use crate::kernel::math::ln;
-use crate::measure::share::student_t_critical;
+use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::measure::share::student_t_critical;
+use dynamo_sim_data::run_columns::Numbers;
+
 use crate::statistics::estimate::{MIN_SEEDS, mean_and_error};
 
 /// The largest ratio between two values that still counts as no difference: 1.05 ignores up to 5 %.

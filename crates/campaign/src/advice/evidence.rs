@@ -2,6 +2,10 @@
 
 use std::io;
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+
 use super::bounds::{Reading, Requirement};
 use super::latency::{self, COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
 use super::ranking::RankBy;
@@ -9,9 +13,6 @@ use super::saturation::CapacityUse;
 use crate::aggregate::{Aggregate, Distributions, Row};
 use crate::harms::total::Harm;
 use crate::harms::{CheckHarmKind, HarmKind};
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, with_commas};
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::runs::notices::recovery;
 use crate::runs::result::RunSummary;
 use crate::statistics::cell::{Cell, MissingReason, Statistic};

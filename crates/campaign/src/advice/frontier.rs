@@ -5,6 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::math::exp;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::name_table::NameTable;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 
@@ -15,15 +22,9 @@ use super::evidence::{
     AdviceRequest, ComparedLatencies, DURING, Evidence, RunMeasurements, fault_latencies, find_pooled, percentile_label,
 };
 use super::ranking::{RankBy, Ranking};
-use crate::aggregate::{Aggregate, Numbers};
+use crate::aggregate::Aggregate;
 use crate::harms::guarantees::guarantees;
 use crate::harms::{CheckHarmKind, HarmKind};
-use crate::kernel::math::exp;
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
-use crate::measure::metrics::OpClass;
-use crate::scenario::Loaded;
-use crate::scenario::name_table::NameTable;
 use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS, TAIL_95};
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.

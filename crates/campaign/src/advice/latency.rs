@@ -2,10 +2,11 @@
 
 use std::io;
 
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+
 use crate::aggregate::{Aggregate, Distributions};
-use crate::check::expectation::Query;
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::statistics::cell::Cell;
 use crate::statistics::estimate::{EventCount, TAIL_95};
 use crate::statistics::latencies::Percentile;

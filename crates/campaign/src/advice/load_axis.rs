@@ -1,9 +1,10 @@
 //! Finds the axis of a sweep that varies the load, and each setting's position on it.
 
+use dynamo_sim_scenario::spec::Axis;
+use dynamo_sim_scenario::sweep::{original_axis_name, points_of};
+use dynamo_sim_scenario::values::quantity::AxisUnit;
+
 use super::axes::Role;
-use crate::scenario::spec::Axis;
-use crate::scenario::sweep::{original_axis_name, points_of};
-use crate::scenario::values::quantity::AxisUnit;
 
 /// The position of a setting on the load axis.
 #[derive(Clone, PartialEq, Debug)]

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::measure::humanize::truncated_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::answer::{Answer, Bound, BoundFit, Fit};
 use super::axes::Contender;
 use super::load_axis::LoadPoint;
-use crate::measure::humanize::truncated_list;
 
 /// The load at which one bound starts to fail, with all other axes fixed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -120,8 +120,9 @@ fn provisional_fit(measured: &BoundFit, bound: &Bound) -> Fit {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use Fit::{Fails, Meets, Undecided};
+
+    use super::*;
 
     /// Returns the text for an upper bound of 20, given its verdicts at loads of 1/s, 2/s and so on.
     fn limit_text(verdicts: &[(Fit, f64)]) -> Option<String> {

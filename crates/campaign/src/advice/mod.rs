@@ -21,7 +21,6 @@ pub mod sampling;
 mod saturation;
 pub mod sequential_test;
 
-use super::harms::total::Harm;
 use answer::Answer;
 use axes::Contender;
 use bounds::Requirement;
@@ -31,6 +30,8 @@ use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
 use sequential_test::SequentialTest;
 
+use super::harms::total::Harm;
+
 /// The conclusions drawn from a sweep.
 #[derive(Clone, Debug)]
 pub struct Advice {
@@ -39,7 +40,7 @@ pub struct Advice {
     /// The latency percentiles by which the settings are compared.
     pub latencies: ComparedLatencies,
     /// The latency percentiles by which they are also compared during faults.
-    pub fault_latencies: Vec<crate::measure::Metric>,
+    pub fault_latencies: Vec<dynamo_sim_core::measure::Metric>,
     /// The percentiles pooled over all runs, by setting.
     pub pooled_latencies: Vec<Vec<PooledLatency>>,
     /// For each setting, whether its runs show no sign of a growing queue.

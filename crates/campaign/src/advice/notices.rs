@@ -3,20 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_scenario::sweep::describe;
+use dynamo_sim_scenario::{Loaded, Setting};
+
 use crate::advice::Advice;
 use crate::advice::answer::{Fit, SettingFit};
 use crate::advice::axes::{CANDIDATES_AXIS, QUORUM_PATHS};
 use crate::advice::cases::group_by_candidate;
 use crate::aggregate::Aggregate;
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, truncated_list};
-use crate::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use crate::runs::notices::load::{
     HIGH_UTILIZATION, RESOURCES, SATURATED_UTILIZATION, describe_saturation, format_whole_percent, format_windows,
     utilization_subject,
 };
-use crate::scenario::sweep::describe;
-use crate::scenario::{Loaded, Setting};
 
 /// The maximum number of settings that a notice names.
 const NAMED_SETTINGS_MAX: usize = 3;

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::MetricOp;
+
 use super::Advice;
 use super::bounds::Requirement;
 use crate::aggregate::Aggregate;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::Metric;
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::MetricOp;
 use crate::runs::names::is_unnamed;
 
 /// The lowest failure rate that counts as an outage. A crash alone fails only the few requests in flight.

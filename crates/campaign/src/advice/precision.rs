@@ -5,14 +5,14 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_data::encoding::{null_as_infinity, rounded, rounded_option};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::bounds::Requirement;
 use super::evidence::{ALL, ComparedLatencies, RunMeasurements, find_pooled};
 use super::latency::{COMPARED_PERCENTILES, PooledLatency};
-use crate::encoding::{null_as_infinity, rounded, rounded_option};
-use crate::measure::metrics::{MetricOp, OpClass};
 
 /// The number of seeds that run before the precision is first checked. With only 10, a third of the sweeps that have a
 /// rare bad run would stop before seeing it.

@@ -2,14 +2,13 @@
 //!
 //! Durability is compared by configuration here, because no affordable number of seeds would measure it.
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
+use dynamo_sim_core::protocol::level::{ReplicaCounts, Scope};
+use dynamo_sim_scenario::analysis::quorums::quotas_intersect;
+use dynamo_sim_scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::cluster::config::RunConfig;
-use crate::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
-use crate::protocol::level::{ReplicaCounts, Scope};
-use crate::scenario::analysis::quorums::quotas_intersect;
-use crate::scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread};
 
 /// Which reads are guaranteed to share a replica with which writes, assuming that only owners respond.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -185,8 +184,9 @@ pub fn candidate_levels(regions: usize) -> Vec<[&'static str; 2]> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::protocol::level::{Count, Level};
+
     use super::*;
-    use crate::protocol::level::{Count, Level};
 
     #[test]
     fn local_quorum_overlaps_locally_and_with_each_quorum() {

@@ -1,15 +1,16 @@
 //! Orders settings that have the same verdict: by cost, by a metric, or along an axis.
 
-use crate::statistics::cell::MissingReason;
 use std::cmp::Ordering;
+
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::sweep::{original_axis_name, points_of};
+use dynamo_sim_scenario::values::quantity::AxisUnit;
 
 use super::axes::Contender;
 use super::bounds::format_query;
 use super::evidence::Evidence;
-use crate::check::expectation::Query;
-use crate::scenario::Loaded;
-use crate::scenario::sweep::{original_axis_name, points_of};
-use crate::scenario::values::quantity::AxisUnit;
+use crate::statistics::cell::MissingReason;
 
 /// The primary sort key of settings. Cost breaks ties.
 #[derive(Clone, PartialEq, Debug)]

@@ -1,12 +1,14 @@
 //! Resolves and labels a setting's N, R, W and consistency levels for tables and advice.
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::protocol::config::{Quorum, QuorumSettings};
+use dynamo_sim_core::protocol::level::Level;
+use dynamo_sim_scenario::analysis::quorums;
+use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors, RequiredResponses};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{ClientGroup, Spec};
+
 use super::quorum_guarantees::Overlap;
-use crate::cluster::config::RunConfig;
-use crate::protocol::config::{Quorum, QuorumSettings};
-use crate::protocol::level::Level;
-use crate::scenario::analysis::quorums::{self, QuorumOverride, ReplicationFactors, RequiredResponses};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{ClientGroup, Spec};
 
 /// The separator between differing client levels in a label, as in `W=1&quorum`.
 pub const LEVEL_SEPARATOR: &str = "&";

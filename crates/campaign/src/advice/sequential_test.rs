@@ -1,12 +1,15 @@
 //! Tests settings against bounds as seeds are added, and explains each verdict.
 
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::{
+    confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas,
+};
+use dynamo_sim_core::measure::metrics::FilterDimension;
+
 use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, format_query, is_guaranteed_zero};
 use super::evidence::RunMeasurements;
 use super::latency::PooledLatency;
 use super::saturation::{high_utilization_note, non_steady_state_reason};
-use crate::check::Verdict;
-use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
-use crate::measure::metrics::FilterDimension;
 use crate::statistics::estimate::{MIN_SEEDS, TAIL_95};
 use crate::verdicts::bound_rule;
 use crate::verdicts::untested::Untested;

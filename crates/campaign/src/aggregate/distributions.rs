@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::measure::buckets::SparseHistogram;
-use crate::measure::freshness::Freshness;
-use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::tail::TailSums;
-use crate::statistics::latencies::{LatencyPool, Percentile, Population, RankedLatencies};
+use dynamo_sim_core::measure::buckets::{RankedLatencies, SparseHistogram};
+use dynamo_sim_core::measure::freshness::Freshness;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::tail::TailSums;
+
+use crate::statistics::latencies::{LatencyPool, Percentile, Population};
 
 /// The latency and freshness distributions of one run, or their sum over the runs of a setting.
 #[derive(Clone, Debug, Default)]

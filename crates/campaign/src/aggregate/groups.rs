@@ -1,11 +1,11 @@
 //! Counts each client group's outcomes in a run, because totals would hide a small group whose operations all fail.
 
+use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::RunMetrics;
+use dynamo_sim_core::measure::metrics::MetricOp;
 use serde::{Deserialize, Serialize};
 
-use crate::check::expectation::QueryFilter;
-use crate::cluster::config::RunConfig;
-use crate::measure::RunMetrics;
-use crate::measure::metrics::MetricOp;
 use crate::runs::names::scope;
 
 /// The operation counts of one client group, not scaled up by `sample`. In a drill they cover the time during

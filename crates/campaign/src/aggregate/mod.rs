@@ -16,19 +16,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
+pub use distributions::Distributions;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_data::packed_run::UnknownValues;
+use dynamo_sim_data::run_columns::{Numbers, RunColumns, add_metrics, metric_values};
+pub use record::{Record, Row, headline, stored_window_metrics};
+
 use super::runs::bound_metrics::percentile_with_failures;
 use super::runs::facts::{Fact, FactValue, RunFacts};
 use super::runs::result::{Checks, RunSummary};
 use super::runs::summaries::RunSummaries;
 use super::statistics::latencies::Percentile;
-use crate::measure::Metric;
-pub use distributions::Distributions;
-pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
-pub use dynamo_sim_data::run_columns::Numbers;
-use dynamo_sim_data::run_columns::{RunColumns, add_metrics, metric_values};
-
-pub use record::Record;
-pub use record::{Row, headline, stored_window_metrics};
 
 /// External storage from which the rows of runs can be read back.
 pub trait Rows: fmt::Debug + Send + Sync {
@@ -392,8 +390,9 @@ fn backfill_facts(run: &RunSummary, latencies: &Distributions) -> RunSummary {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::measure::MetricValue;
+
     use super::*;
-    use crate::measure::MetricValue;
 
     /// Row storage from which every read fails.
     #[derive(Debug)]

@@ -2,27 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::harms::HarmKind;
-use crate::statistics::cell::{MissingReason, find_missing_reason};
-use crate::statistics::estimate::EventCount;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::cluster::config::{Action, RunConfig, WindowSpan};
+use dynamo_sim_core::measure::buckets::SparseHistogram;
+use dynamo_sim_core::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
+use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics, Scope};
 use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
 use dynamo_sim_data::run_columns::{add_missing_values, metric_value, metric_values};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::subsets::{self, OperationSubset};
-use crate::check::expectation::{Query, QueryFilter};
-use crate::cluster::config::{Action, RunConfig, WindowSpan};
-use crate::measure::buckets::SparseHistogram;
-use crate::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
-use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
+use crate::harms::HarmKind;
 use crate::runs::facts::Fact;
-use crate::runs::names::{REGION_PREFIX, scope};
+use crate::runs::names::scope;
 use crate::runs::notices::recovery;
 use crate::runs::region_timeline::RegionTimeline;
 use crate::runs::result::{RunResult, RunSummary};
 use crate::runs::series::{RunSeries, resolve_queries};
 use crate::runs::unfinished::{UnfinishedTime, unfinished_times};
+use crate::statistics::cell::{MissingReason, find_missing_reason};
+use crate::statistics::estimate::EventCount;
 use crate::statistics::latencies::{LatencyPool, Percentile, Population};
 
 /// The metrics of one run.

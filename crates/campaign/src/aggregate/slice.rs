@@ -2,17 +2,17 @@
 
 use std::borrow::Cow;
 
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::metrics::{Distribution, MetricOp};
+use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
+use dynamo_sim_scenario::show::catalog::NameCatalog;
 
 use super::{Distributions, Row};
-use crate::check::expectation::{Query, QueryFilter};
 use crate::harms::HarmKind;
 use crate::harms::total::Harm;
-use crate::measure::metrics::{Distribution, MetricOp};
-use crate::measure::samples::Samples;
-use crate::measure::{Metric, MetricValue};
 use crate::runs::unfinished;
-use crate::scenario::show::catalog::NameCatalog;
 use crate::statistics::cell::{Cell, MissingReason, Statistic};
 use crate::statistics::estimate::{EventCount, TAIL_95};
 use crate::statistics::latencies::{Percentile, Population};

@@ -1,11 +1,14 @@
 //! Records a run's metrics per window, client group and region, so that stored results can be sliced by them.
 
-use super::{Row, Values};
-use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::kernel::ids::GroupId;
-use crate::measure::{Metric, RunMetrics, Scope};
-use crate::runs::names::{REGION_PREFIX, region_group_id};
-use crate::scenario::show::catalog::MAX_STORED_REGIONS;
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_data::packed_run::Values;
+use dynamo_sim_scenario::show::catalog::MAX_STORED_REGIONS;
+
+use super::Row;
+use crate::runs::names::region_group_id;
 
 /// A subset of a run's operations, selected by window and by clients.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]

@@ -1,8 +1,11 @@
 //! Recognises expectations that forbid a harm altogether, such as `stale.reads = 0`.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{
+    Bound, BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject,
+};
+
 use super::{CheckHarmKind, ruled_out_by};
-use crate::check::Property;
-use crate::check::expectation::{Bound, BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 
 /// A harm that an expectation requires to be zero over the whole run.
 pub struct ForbiddenHarm<'a> {

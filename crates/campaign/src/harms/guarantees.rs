@@ -1,12 +1,11 @@
 //! Derives a configuration's guarantees to its clients from the assumptions of the properties.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_scenario::analysis::guarantees::Threats;
+use dynamo_sim_scenario::spec::Spec;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::check::Property;
-use crate::check::assumptions::ViolatedPrecondition;
-use crate::scenario::analysis::guarantees::Threats;
-use crate::scenario::spec::Spec;
 
 /// The properties whose violation clients can observe.
 pub const CLIENT_VISIBLE: [Property; 8] = [

@@ -9,16 +9,17 @@ mod headline;
 pub mod refutation;
 pub mod total;
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::checker_metrics::MIN_SETTLE;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_core::measure::metrics::SessionGuarantee::ReadYourWrites;
+use dynamo_sim_core::measure::metrics::{FailureReason, MetricOp};
+pub use headline::HarmKind;
 use serde::{Deserialize, Serialize};
 
 use super::statistics::estimate::EventCount;
-use crate::check::Property;
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::measure::checker_metrics::MIN_SETTLE;
-use crate::measure::humanize::{pluralize, with_commas};
-use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
-pub use headline::HarmKind;
 
 /// The caveat for a count of zero stale reads. A lost write counts only once, as lost.
 pub const LOST_IS_NOT_STALE: &str = "a read that misses a lost write does not count as stale";

@@ -1,12 +1,13 @@
 //! Withdraws a setting's guarantee of a property if any of its runs violated the property, even though the analysis of
 //! the configuration said that it must hold.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::SessionGuarantee;
+
 use super::guarantees::{Origin, PropertyGuarantee, Reason};
 use super::{CheckHarmKind, ruled_out_by};
-use crate::check::Property;
-use crate::cluster::notice::{Notice, NoticeKind};
-use crate::measure::Metric;
-use crate::measure::metrics::SessionGuarantee;
 
 const VIOLATED_REASON: &str = "a run violated the property";
 

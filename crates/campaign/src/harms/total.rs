@@ -2,14 +2,14 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_commas};
+use dynamo_sim_core::measure::share::clopper_pearson;
+use dynamo_sim_data::encoding::{computed, null_as_infinity, round_for_storage};
 use schemars::JsonSchema;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::HarmKind;
-use crate::encoding::{computed, null_as_infinity, round_for_storage};
-use crate::measure::humanize::{pluralize, precise_percent, with_commas};
-use crate::measure::share::clopper_pearson;
 use crate::statistics::cell::{Cell, Statistic, ZeroMeaning};
 use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, TAIL_95, pooled_fraction};
 

@@ -3,15 +3,16 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::measure::models::cut_sets::{FailureBurst, FailureModel, MinimalCutSets, NodeLocation};
+use dynamo_sim_scenario::build::failures::{FailureClass, YEAR, domain_members};
+use dynamo_sim_scenario::spec::FailureDomain;
+
 use super::episode::mean;
 use super::model::RepairModel;
 use super::quorums::QuorumRequirement;
 use super::repairs::{RepairMilestone, RepairTimes};
 use super::setting_risks::Cause;
-use crate::measure::metrics::RiskKind;
-use crate::measure::models::cut_sets::{FailureBurst, FailureModel, MinimalCutSets, NodeLocation};
-use crate::scenario::build::failures::{FailureClass, YEAR, domain_members};
-use crate::scenario::spec::FailureDomain;
 
 /// A failure class is significant if at least this fraction of a risk would vanish without it.
 pub(super) const SIGNIFICANT_FRACTION: f64 = 0.1;

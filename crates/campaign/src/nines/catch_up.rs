@@ -6,11 +6,12 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::math::pow;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Deliver, Pairs};
+
 use super::episode::mean;
 use super::ranges::RangeTable;
-use crate::kernel::math::pow;
-use crate::kernel::time::Span;
-use crate::protocol::config::{Deliver, Pairs};
 
 /// The maximum number of owner sets to sample.
 const MAX_SAMPLED_SETS: usize = 64;

@@ -1,6 +1,11 @@
 //! Cross-checks the analytic estimate by simulating episodes in which single disks fail during the protocol's repairs.
 //! Each wait for a new disk is fixed at its mean.
 
+use dynamo_sim_core::kernel::dist::VALUE_MAX;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_scenario::build::failures::{FailureClass, YEAR};
+
 use super::analytic::{FaultTree, SLOW_REPAIR};
 use super::failure_sampler::{FailureSampler, MAX_FAILURES, MAX_REPAIR_TIMES};
 use super::model::RepairModel;
@@ -8,11 +13,7 @@ use super::rate_estimator::{MIN_EFFECTIVE_SAMPLES, RateEstimator};
 use super::repairs::RepairTimes;
 use super::runner::{EpisodeOptions, EpisodeRunner, episode_stream};
 use super::setting_risks::{Bias, Risk, RiskOutcome, SettingRisks, sum_to_risk};
-use crate::kernel::dist::VALUE_MAX;
-use crate::kernel::time::Span;
-use crate::measure::metrics::RiskKind;
 use crate::runs::abort::Abort;
-use crate::scenario::build::failures::{FailureClass, YEAR};
 
 /// Time is compressed until a repair takes this many nanoseconds divided by the requested precision, such as 300 s for
 /// 20 %. The protocol's timers, which are not compressed, add a few seconds of error.

@@ -6,11 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::time::Span;
 use smallvec::SmallVec;
 
 use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule};
 use super::ranges::RangeTable;
-use crate::kernel::time::Span;
 
 /// The outcome of an episode.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -3,18 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use dynamo_sim_core::check;
+use dynamo_sim_core::check::expectation::{Query, Subject};
+use dynamo_sim_core::check::{Expectation, ExpectationResult, Property, Runs, Verdict};
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::Loaded;
+
 use super::runner::EpisodeRunner;
 use super::setting_risks::{
     Bias, NEAR_LIMIT_MESSAGE, RiskOutcome, SettingRisks, distinct_messages, independence_note, safety_factor,
 };
 use super::{Episode, RepairTimeCache, RiskAnalysis};
-use crate::check::expectation::{Query, Subject};
-use crate::check::{self, Expectation, ExpectationResult, Property, Runs, Verdict};
-use crate::measure::metrics::RiskKind;
-use crate::measure::{Metric, MetricValue};
 use crate::runs::abort::Abort;
-use crate::scenario::Loaded;
-use crate::scenario::input_error::InputError;
 
 const IGNORES_W_NOTE: &str = "`loss.chance` and `loss.share` cover only data stored on all N owners, but clients write with W < N; set a \
      bound on `loss.write_chance` to cover every acknowledged write";

@@ -8,11 +8,12 @@
 //! Since true failures are never suppressed and forcing stops when all owners of a range have failed, weights stay
 //! moderate even when failures of other nodes are common.
 
+use dynamo_sim_core::kernel::math;
+use dynamo_sim_core::kernel::rng::Stream;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::build::failures::Failure;
+
 use super::ranges::RangeTable;
-use crate::kernel::math;
-use crate::kernel::rng::Stream;
-use crate::kernel::time::Span;
-use crate::scenario::build::failures::Failure;
 
 /// The number of failures after which an episode is cut off.
 pub(super) const MAX_FAILURES: usize = 64;

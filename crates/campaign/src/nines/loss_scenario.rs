@@ -1,10 +1,11 @@
 //! Builds a standalone scenario that demonstrates the most likely data loss.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::build::failures::{Failure, FailureClass, domain_members};
+use dynamo_sim_scenario::spec::{Mechanism, OrNever, Position, Spec};
+
 use super::model::{RepairModel, quiet_detector};
 use super::repairs::{RepairMilestone, RepairTimes};
-use crate::kernel::time::Span;
-use crate::scenario::build::failures::{Failure, FailureClass, domain_members};
-use crate::scenario::spec::{Mechanism, OrNever, Position, Spec};
 
 /// The time of the first disk failure.
 const FIRST_FAILURE: Span = Span::from_secs(1);

@@ -1,6 +1,15 @@
 //! Estimates the probability of losing an acknowledged write: the loss of fully replicated data, plus that of writes
 //! which some owners missed.
 
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::measure::metrics::RiskKind::LostWrite;
+use dynamo_sim_core::protocol::config::{Flush, HintHolder, Quorum};
+use dynamo_sim_core::protocol::level::required_responses;
+use dynamo_sim_scenario::build::failures::{FailureClass, domain_members};
+use dynamo_sim_scenario::build::sample::mean_value_size;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::spec::{Arrival, ClientGroup, FailureDomain, Mix, Spec};
+
 use super::analytic::{
     AnalyticEstimate, FaultTree, OVERLAP_THRESHOLD, SIGNIFICANT_FRACTION, SMALLER_CLIENT_N, mean_neighbours,
 };
@@ -10,13 +19,6 @@ use super::model::RepairModel;
 use super::partial_writes::PartialWriteLoss;
 use super::repairs::{RepairMilestone, RepairTimes};
 use super::setting_risks::{Cause, safety_factor};
-use crate::measure::metrics::RiskKind::{self, LostWrite};
-use crate::protocol::config::{Flush, HintHolder, Quorum};
-use crate::protocol::level::required_responses;
-use crate::scenario::build::failures::{FailureClass, domain_members};
-use crate::scenario::build::sample::mean_value_size;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{Arrival, ClientGroup, FailureDomain, Mix, Spec};
 
 /// Without anti-entropy, the estimate holds only if less than this fraction of outages last too long for hints to cover
 /// them. It is small because writes missed in such an outage stay under-replicated for days.

@@ -25,20 +25,19 @@ mod setting_risks;
 #[cfg(test)]
 mod tests;
 
-use super::runs::abort::Abort;
-use crate::kernel::dist::Dist;
-use crate::kernel::time::Span;
-use crate::measure::metrics::RiskKind;
-use crate::measure::models::cut_sets::{MAX_CUT_SETS, MAX_OWNERS};
-use crate::protocol::config::Quorum;
-use crate::scenario::Setting;
-use crate::scenario::build::failures::{FailureClass, YEAR};
-use crate::scenario::decode::defaults;
-use crate::scenario::files::Files;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{FailureDomain, Failures, Storage};
 use analytic::{AnalyticEstimate, FaultTree};
 pub use cross_check::CrossCheck;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::measure::models::cut_sets::{MAX_CUT_SETS, MAX_OWNERS};
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::build::failures::{FailureClass, YEAR};
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::spec::{FailureDomain, Failures, Storage};
 pub use episode::Episode;
 pub use expectations::{Risks, evaluate_limits, refers_to_nines};
 use lost_writes::WriteLossModel;
@@ -47,9 +46,12 @@ use quorums::QuorumRequirement;
 pub use repairs::RepairTimeCache;
 use repairs::RepairTimes;
 pub use runner::{EpisodeOptions, EpisodeRunner, MAX_EPISODES};
-pub use setting_risks::{Bias, Cause, Risk, RiskOutcome, SettingRisks};
-pub use setting_risks::{NEAR_LIMIT_MESSAGE, safety_factor};
-pub use setting_risks::{distinct_messages, independence_note};
+pub use setting_risks::{
+    Bias, Cause, NEAR_LIMIT_MESSAGE, Risk, RiskOutcome, SettingRisks, distinct_messages, independence_note,
+    safety_factor,
+};
+
+use super::runs::abort::Abort;
 
 /// A setting prepared for estimating its risks, with its cut sets enumerated.
 pub struct RiskAnalysis<'a> {

@@ -8,31 +8,32 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::cluster::precomputed::Precomputed;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::Config as Network;
+use dynamo_sim_core::protocol::config::Pairs;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::build::failures::{ExpandedFailures, script_failures};
+use dynamo_sim_scenario::build::{build_run_config, run_config};
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{
+    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, ReplicaSource, Ring, Select, Spec,
+    TokenChoice,
+};
+
 use super::episode::{Episode, EpisodeTracker};
 use super::failure_sampler::FailureSchedule;
 use super::quorums::QuorumRequirements;
 use super::ranges::RangeTable;
-use crate::cluster::Simulation;
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::cluster::precomputed::Precomputed;
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::{SimTime, Span};
-use crate::network::Config as Network;
-use crate::protocol::config::Pairs;
-use crate::protocol::disk::DiskFate;
-use crate::protocol::node_event::NodeEvent;
-use crate::scenario::build::failures::{ExpandedFailures, script_failures};
-use crate::scenario::build::{build_run_config, run_config};
-use crate::scenario::decode::defaults;
-use crate::scenario::files::Files;
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{
-    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, ReplicaSource, Ring, Select, Spec,
-    TokenChoice,
-};
 
 /// Periods are not shortened below this, since that would cost events and gain no accuracy.
 const MIN_PERIOD: Span = Span::from_secs(1);

@@ -6,16 +6,17 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::math;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_core::protocol::level::Quota;
+use dynamo_sim_scenario::build::failures::{FailureClass, YEAR, domain_members};
+use dynamo_sim_scenario::spec::FailureDomain;
+
 use super::covers::{CoverCounts, CoverShape, DomainId, DomainLevel, binomial};
 use super::episode::mean;
 use super::model::RepairModel;
 use super::repairs::{RepairMilestone, RepairTimes};
-use crate::kernel::math;
-use crate::measure::metrics::RiskKind;
-use crate::protocol::config::Quorum;
-use crate::protocol::level::Quota;
-use crate::scenario::build::failures::{FailureClass, YEAR, domain_members};
-use crate::scenario::spec::FailureDomain;
 
 /// The maximum number of ways to split covers into the three steps, which limits the running time.
 const MAX_SPLITS: usize = 1 << 20;

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_core::protocol::level::{Count, Level, Quota, Scope};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::analysis::quorums::coordinators::coordinator_regions;
+use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{ClientGroup, Spec};
+
 use super::ranges::RangeTable;
-use crate::cluster::config::RunConfig;
-use crate::measure::metrics::RiskKind;
-use crate::protocol::config::Quorum;
-use crate::protocol::level::{Count, Level, Quota, Scope};
-use crate::scenario::analysis::quorums::coordinators::coordinator_regions;
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{ClientGroup, Spec};
 
 /// The quorum requirement of some clients' reads or writes.
 #[derive(Clone, Debug)]

@@ -7,10 +7,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::known_keys::{InitialValue, KeyPosition, KnownKeys, Literal};
-use crate::kernel::ids::{KeyId, SegmentId};
-use crate::kernel::map::Map;
-use crate::ring::Layout;
+use dynamo_sim_core::cluster::known_keys::{InitialValue, KeyPosition, KnownKeys, Literal};
+use dynamo_sim_core::kernel::ids::{KeyId, SegmentId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::ring::Layout;
 
 /// The ring's data is split into at least this many pieces per member. Each piece is represented by one key.
 const PIECES_PER_MEMBER: f64 = 4.0;

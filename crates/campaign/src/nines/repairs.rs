@@ -1,14 +1,15 @@
 //! Computes how long a failure lasts: the wait for a replacement plus the copy time. Copy times are measured in pilots,
 //! which are simulations with one lost disk each.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::build::failures::{Failure, FailureClass, domain_members};
+use dynamo_sim_scenario::spec::{FailureDomain, Spec};
+
 use super::episode::{CopyTimes, mean};
 use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule, MAX_REPAIR_TIMES};
 use super::model::{self, RepairModel};
 use super::runner::{EpisodeRunner, episode_stream};
-use crate::kernel::time::Span;
 use crate::runs::abort::Abort;
-use crate::scenario::build::failures::{Failure, FailureClass, domain_members};
-use crate::scenario::spec::{FailureDomain, Spec};
 
 /// Time is compressed only so far that a repair, including the wait for a new disk, still takes this many nanoseconds.
 /// That keeps it long compared with the few seconds that the protocol's timers add. A shorter real repair is not

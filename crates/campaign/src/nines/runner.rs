@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
+use dynamo_sim_core::cluster::chaos::FaultStream;
+use dynamo_sim_core::kernel::rng::Stream;
+
 use super::episode::Episode;
-use crate::cluster::chaos::FaultStream;
-use crate::kernel::rng::Stream;
 use crate::runs::abort::Abort;
 
 /// The maximum number of episodes per setting.

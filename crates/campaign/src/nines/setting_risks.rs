@@ -1,13 +1,14 @@
 //! The estimated risks of a setting, with their biases and caveats.
 
+use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::kernel::math;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::analytic::AnalyticEstimate;
 use super::cross_check::CrossCheck;
-use crate::check::ExpectationResult;
-use crate::kernel::math;
-use crate::kernel::time::Span;
-use crate::measure::metrics::RiskKind;
 use crate::runs::status::Status;
-use crate::scenario::spec::Spec;
 
 /// A small probability or fraction, or a number of outages per year.
 #[derive(Clone, Copy, PartialEq, Debug)]

@@ -1,13 +1,15 @@
 //! Tests the episode estimator on a synthetic model, in which a node has its data as soon as it restarts.
 
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::ring;
+use dynamo_sim_core::ring::{Assignment, Boundary, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
+
 use super::episode::EpisodeTracker;
 use super::failure_sampler::{FailureSampler, FailureSchedule};
 use super::ranges::RangeTable;
 use super::rate_estimator::RateEstimator;
 use super::runner::episode_stream;
 use super::*;
-use crate::kernel::ids::NodeId;
-use crate::ring::{self, Assignment, Boundary, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
 
 /// Builds a ring with one range per node.
 fn striped_ranges(copies: u32, nodes: u32) -> RangeTable {

@@ -5,25 +5,26 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::measure::metrics::{Distribution, Kind, MetricOp};
+use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_scenario::show::catalog::NameCatalog;
+use dynamo_sim_scenario::spec::Arrival;
+
 use super::Campaign;
 use crate::advice::ranking::RankBy;
 use crate::aggregate::slice::stored_samples;
 use crate::aggregate::{Record, Row};
-use crate::check::Property;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::metrics::{Distribution, Kind, MetricOp};
-use crate::measure::samples::Samples;
-use crate::measure::{Metric, MetricValue};
 use crate::runs::backlog::Backlog;
 use crate::runs::bound_metrics::{adjust, percentile_with_failures};
 use crate::runs::facts::{Fact, FactValue};
-use crate::runs::notices::kind::NoticeKind;
 use crate::runs::opportunity::{Activity, LimitOpportunity, Need, is_about_faults};
 use crate::runs::region_timeline::RegionTimeline;
 use crate::runs::result::RunSummary;
 use crate::runs::unfinished;
-use crate::scenario::show::catalog::NameCatalog;
-use crate::scenario::spec::Arrival;
 use crate::statistics::latencies::{LatencyPool, Percentile};
 use crate::statistics::reduction::RunContribution;
 use crate::verdicts::bound_rule::counted_op;

@@ -3,22 +3,23 @@
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be different random draws rather than a
 //! fix.
 
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::check::{ExpectationResult, Verdict};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_scenario::spec::{DistSpec, Spec};
+
+use super::Campaign;
 use crate::advice::answer::build_answer;
 use crate::advice::axes::Contender;
 use crate::advice::evidence::Evidence;
 use crate::advice::sampling::Sampling;
-use crate::check::expectation::Subject;
-use crate::verdicts::checklist::{Checklist, CommandScope, Handling, handling_from_judgements};
-use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
-
-use super::Campaign;
-use crate::check::{ExpectationResult, Verdict};
-use crate::cluster::outcome::RunOutcome;
-use crate::measure::humanize::truncated_list;
 use crate::runs::facts::{Fact, RunRef};
 use crate::runs::summaries::RunSummaries;
-use crate::scenario::spec::{DistSpec, Spec};
+use crate::verdicts::checklist::{Checklist, CommandScope, Handling, handling_from_judgements};
 use crate::verdicts::decision::Decision;
 use crate::verdicts::missing_values::is_excluded;
 use crate::verdicts::untested::OpportunityCheck;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::sweep::axis_paths;
+
 use super::Campaign;
-use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use crate::scenario::Loaded;
-use crate::scenario::sweep::axis_paths;
 
 impl Campaign {
     /// Returns the notice of each swept field that has no effect, whatever the values of the other axes.

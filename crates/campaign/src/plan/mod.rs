@@ -6,13 +6,21 @@ mod idle_axes;
 pub mod rounds;
 mod sample_counts;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use super::verdicts::checklist::{Checklist, Omission};
-use crate::kernel::digest::ContextHash;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::check::{Expectation, ExpectationResult, Property};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::cluster::precomputed::Precomputed;
+use dynamo_sim_core::kernel::digest::ContextHash;
+use dynamo_sim_core::kernel::mutant;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::{Loaded, build};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use super::advice::Advice;
 use super::advice::axes::Contender;
@@ -26,21 +34,13 @@ use super::advice::sequential_test::SequentialTest;
 use super::aggregate::Aggregate;
 use super::nines::Risks;
 use super::runs::facts::Fact;
-use super::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use super::runs::notices::load::predict_overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
 use super::runs::summaries::RunSummaries;
+use super::verdicts::checklist::{Checklist, Omission};
 use super::verdicts::{bound_rule, expect, in_flight, sampling_caveats};
 use super::{advice, aggregate};
-use crate::check::expectation::Subject;
-use crate::check::{Expectation, ExpectationResult, Property};
-use crate::cluster::config::RunConfig;
-use crate::cluster::precomputed::Precomputed;
-use crate::kernel::mutant;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::Spec;
-use crate::scenario::{Loaded, build};
 
 /// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;

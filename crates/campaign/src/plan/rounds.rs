@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use dynamo_sim_core::check::expectation::Subject;
+
 use super::Campaign;
 use crate::advice::axes::Contender;
 use crate::advice::bounds::Fit;
@@ -12,7 +14,6 @@ use crate::advice::precision::SettingPrecision;
 use crate::advice::ranking::Ranking;
 use crate::advice::sampling::{PRECISION_STEP, Sampling};
 use crate::aggregate::Aggregate;
-use crate::check::expectation::Subject;
 
 /// Plans the rounds of a sweep. It caches the measurements of runs, so that each run is read only once.
 #[derive(Debug, Default)]

@@ -1,13 +1,14 @@
 //! Warns before a run if its load cannot give a percentile the samples that an expectation needs.
 
+use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
+use dynamo_sim_core::cluster::config::{RunConfig, StepTrigger, WindowSpan};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::{round_significant, with_commas};
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::workload::config::{Arrival, OperationKind};
+
 use super::Campaign;
-use crate::check::expectation::{Expectation, Query, Subject};
-use crate::cluster::config::{RunConfig, StepTrigger, WindowSpan};
-use crate::kernel::dist::Dist;
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::{round_significant, with_commas};
-use crate::measure::metrics::{MetricOp, OpClass};
-use crate::workload::config::{Arrival, OperationKind};
 
 impl Campaign {
     /// Returns a warning for each percentile that is expected to have too few samples in the runs of some setting.

@@ -1,15 +1,17 @@
 //! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest, and making the
 //! adjustments that `verdicts::adjusted_values` describes.
 
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_core::measure::metrics::Distribution;
+use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
+
 use super::names::scope;
 use super::unfinished;
-use crate::check::expectation::Query;
-use crate::cluster::config::RunConfig;
 use crate::harms::CheckHarmKind;
-use crate::measure::metrics::Distribution;
-use crate::measure::{Metric, MetricValue, RunMetrics};
 use crate::statistics::cell::falls_among_failures;
-use crate::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
+use crate::statistics::latencies::{LatencyPool, Percentile};
 
 /// Returns the value to compare with a bound, or `None` if the run lacks the query's window or clients.
 pub(super) fn compute(config: &RunConfig, measured: &RunMetrics, query: &Query) -> Option<MetricValue> {

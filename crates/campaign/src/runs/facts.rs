@@ -1,5 +1,11 @@
 //! Facts: information about a run, beyond its metrics, that is needed to evaluate expectations.
 
+use dynamo_sim_core::check::Runs;
+use dynamo_sim_core::check::checker::Violations;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
 use serde::{Deserialize, Serialize};
 
 use super::backlog::{self, Backlog};
@@ -7,12 +13,6 @@ use super::late_writes::LateWrite;
 use super::names::scope;
 use super::opportunity::{self, LimitOpportunity};
 use super::{bound_metrics, sampling_error};
-use crate::check::Runs;
-use crate::check::checker::Violations;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::check::opportunities::Opportunities;
-use crate::cluster::config::RunConfig;
-use crate::measure::{Metric, MetricValue, RunMetrics};
 
 /// A fact that runs can be asked to record. The corresponding method of `RunFacts` describes each one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

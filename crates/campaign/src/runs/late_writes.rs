@@ -4,13 +4,12 @@
 //! write can time out, so these properties are not guaranteed. But most runs have no late write, and `"all"` still
 //! asserts the properties in those runs.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::check::checker::Violations;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::version::Scheme;
 use serde::{Deserialize, Serialize};
-
-use crate::check::Property;
-use crate::check::assumptions::ViolatedPrecondition;
-use crate::check::checker::Violations;
-use crate::cluster::config::RunConfig;
-use crate::version::Scheme;
 
 /// Whether a run had a late write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -1,15 +1,12 @@
 //! Converts between the names of windows, clients, nodes and steps and their indices in a run.
 
-pub use dynamo_sim_data::narration::names::{group_names, step_name};
-
-use crate::check::expectation::QueryFilter;
-use crate::cluster::config::{Action, RunConfig, StepTrigger};
-use crate::kernel::ids::{GroupId, NodeId};
-use crate::measure::Scope;
-use crate::measure::humanize::timestamp;
-use dynamo_sim_data::narration::names::TraceFormatter;
-
-pub use crate::check::query::REGION_PREFIX;
+use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
+use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
+use dynamo_sim_core::measure::Scope;
+use dynamo_sim_core::measure::humanize::timestamp;
+use dynamo_sim_data::narration::names::{TraceFormatter, group_names, step_name};
 
 /// Returns the group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects
 /// the clients without a region.

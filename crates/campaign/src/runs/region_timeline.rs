@@ -3,18 +3,19 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
+use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::RunMetrics;
+use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::measure::regions::RegionBucket;
+use dynamo_sim_data::encoding::is_default;
 use serde::{Deserialize, Serialize};
 
 use super::names::region_group_id;
 use super::notices::ineffective_faults;
-use super::notices::kind::{Notice, NoticeKinds};
+use super::notices::kind::NoticeKinds;
 use super::result::RunResult;
-use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::encoding::is_default;
-use crate::kernel::time::SimTime;
-use crate::measure::RunMetrics;
-use crate::measure::metrics::MetricOp;
-use crate::measure::regions::RegionBucket;
 
 /// A timeline bucket belongs to an outage if its failure rate is at least this fraction of the worst bucket's.
 const OUTAGE_THRESHOLD: f64 = 0.1;

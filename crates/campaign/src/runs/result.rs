@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::facts::{Fact, FactValue, RunFacts};
-use crate::measure::tail::TailSums;
+use dynamo_sim_core::check::checker::Loss;
+use dynamo_sim_core::check::expectation::{Expectation, Query, QueryFilter, Subject};
+use dynamo_sim_core::check::properties::{Property, PropertyResult};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::measure::freshness::Freshness;
+use dynamo_sim_core::measure::tail::TailSums;
+use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
+use dynamo_sim_core::protocol::coverage::Coverage;
 
-use crate::check::checker::Loss;
-use crate::check::expectation::{Expectation, Query, QueryFilter, Subject};
-use crate::check::properties::{Property, PropertyResult};
-use crate::cluster::outcome::RunOutcome;
-use crate::measure::freshness::Freshness;
-use crate::measure::{Metric, MetricValue, RunMetrics};
-use crate::protocol::coverage::Coverage;
+use super::facts::{Fact, FactValue, RunFacts};
 
 /// The queries, facts and properties that each run must evaluate for the expectations.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -5,19 +5,18 @@
 
 use std::collections::BTreeMap;
 
-use super::notices::kind::{Notice, NoticeKind, NoticeSubject};
-use crate::cluster::config::{Action, RunConfig, WindowSpan};
-use crate::kernel::ids::GroupId;
-use crate::kernel::math::{exp, sqrt};
-use crate::kernel::weights::Stratum;
-pub use crate::measure::metrics::SamplingErrorGroup;
-use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
-use crate::measure::{Metric, RunMetrics, Scope};
-use crate::protocol::config::{Deliver, HintHolder, HintRetention};
-use crate::protocol::stats::Stats;
-use crate::scenario::build::sample::has_keys_with_too_few_writes;
-use crate::version::Scheme;
-use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyDistribution, OperationKind};
+use dynamo_sim_core::cluster::config::{Action, RunConfig, WindowSpan};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::kernel::math::{exp, sqrt};
+use dynamo_sim_core::kernel::weights::Stratum;
+use dynamo_sim_core::measure::metrics::{HintCount, MetricOp, SamplingError, SamplingErrorGroup, Stat};
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::protocol::config::{Deliver, HintHolder, HintRetention};
+use dynamo_sim_core::protocol::stats::Stats;
+use dynamo_sim_core::version::Scheme;
+use dynamo_sim_core::workload::config::{Arrival, ContextRule, GroupConfig, KeyDistribution, OperationKind};
+use dynamo_sim_scenario::build::sample::has_keys_with_too_few_writes;
 
 const TOLERANCE: f64 = 0.15;
 /// The error, in simulated keys, that each source node adds to a transfer. It arises because the throttle does not

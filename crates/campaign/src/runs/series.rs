@@ -1,14 +1,15 @@
 //! The time series of one run, and the fault intervals that figures shade.
 
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::series::BucketValue;
+use dynamo_sim_core::measure::{RunMetrics, Scope};
+use dynamo_sim_data::narration::names::step_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::names::{scope, step_name};
-use crate::check::expectation::Query;
-use crate::cluster::config::RunConfig;
-use crate::kernel::time::SimTime;
-use crate::measure::series::BucketValue;
-use crate::measure::{RunMetrics, Scope};
+use super::names::scope;
 
 /// The time interval of a fault or a membership change.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]

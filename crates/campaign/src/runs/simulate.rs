@@ -2,24 +2,26 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::check::audit::Auditor;
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::check::properties::Property;
+use dynamo_sim_core::check::{CoverageTracker, properties};
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::tail::TailRecorder;
+use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, Scope};
+use dynamo_sim_data::narration::names::step_name;
+
 use super::facts::Fact;
-use super::names::{scope, step_name};
-use super::notices::kind::{Notice, NoticeKind};
+use super::names::scope;
 use super::notices::{load, recovery, throttles};
 use super::result::{Checks, RunResult};
 use super::sampling_error;
 use super::series::resolve_queries;
-use crate::check::CoverageTracker;
-use crate::check::audit::Auditor;
-use crate::check::checker::{Checker, CheckerOptions};
-use crate::check::expectation::Query;
-use crate::check::properties::{self, Property};
-use crate::cluster::Simulation;
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Observer;
-use crate::kernel::time::SimTime;
-use crate::measure::tail::TailRecorder;
-use crate::measure::{Metric, MetricValue, Recorder, Scope};
 
 /// Simulates and measures a run. The result includes all measurements only if `keep_measurements` is set.
 pub fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keep_measurements: bool) -> RunResult {

@@ -2,10 +2,9 @@
 
 use std::fmt;
 
+use dynamo_sim_core::check::{ExpectationResult, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::check::{ExpectationResult, Verdict};
 
 /// The overall verdict on the expectations.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]

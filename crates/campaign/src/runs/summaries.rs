@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::check::properties::{Property, PropertyResult};
+use dynamo_sim_core::check::{ExpectationResult, Runs, Verdict};
+use dynamo_sim_core::measure::MetricValue;
+
 use super::facts::{Fact, FactValue, RunsWithFacts};
 use super::result::{Checks, RunSummary};
 use super::status::Status;
-use crate::check::expectation::Query;
-use crate::check::properties::{Property, PropertyResult};
-use crate::check::{ExpectationResult, Runs, Verdict};
-use crate::measure::MetricValue;
 
 /// The run summaries of one campaign, ordered by setting and then by seed.
 #[derive(Clone, Debug, Default)]

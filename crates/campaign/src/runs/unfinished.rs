@@ -2,6 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::checker_metrics::Converged;
+use dynamo_sim_core::measure::sync::SyncState;
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_data::encoding::{is_default, null_as_infinity};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,12 +15,6 @@ use super::names::scope;
 use super::notices::recovery::ended_during_recovery;
 use super::result::RunResult;
 use super::series::resolve_queries;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::cluster::config::RunConfig;
-use crate::encoding::{is_default, null_as_infinity};
-use crate::measure::checker_metrics::Converged;
-use crate::measure::sync::SyncState;
-use crate::measure::{Metric, RunMetrics, Scope};
 use crate::statistics::cell::UnfinishedDuration;
 
 /// A duration that was still running when its run ended.

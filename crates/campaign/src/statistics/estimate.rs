@@ -3,9 +3,10 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use dynamo_sim_core::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
+use dynamo_sim_core::measure::share::{design_effect, student_t_critical};
+
 use super::medians::rank_for_tail;
-use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
-use crate::measure::share::{design_effect, student_t_critical};
 
 /// The tail probability of a 95 % interval.
 pub const TAIL_95: f64 = 0.025;
@@ -81,13 +82,13 @@ pub fn median(values: &[f64], tail: f64) -> Estimate {
         Some((below, _)) => (sorted[below], sorted[values.len() - 1 - below]),
         None => (0.0, f64::INFINITY),
     };
-    Estimate { value: crate::check::evaluate::median(values), interval: Some(interval) }
+    Estimate { value: dynamo_sim_core::check::evaluate::median(values), interval: Some(interval) }
 }
 
 /// Returns the effective sample size of these runs, in independent operations. The operations of one run are
 /// correlated, so the size is derived from the variance between runs. Returns `None` for fewer than two runs.
 ///
-/// Source: Korn and Graubard 1998, as in [`crate::measure::share::of_clusters`], but for any confidence level.
+/// Source: Korn and Graubard 1998, as in [`dynamo_sim_core::measure::share::of_clusters`], but for any confidence level.
 pub fn effective_sample_size(runs: &[EventCount], tail: f64) -> Option<f64> {
     let parts: Vec<[u64; 2]> =
         runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();

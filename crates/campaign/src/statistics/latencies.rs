@@ -2,12 +2,11 @@
 //!
 //! Averaging per-run percentiles would hide the bad runs, and an operation that fails immediately would count as fast.
 
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::Metric;
-pub use crate::measure::buckets::RankedLatencies;
-use crate::measure::buckets::SparseHistogram;
-use crate::measure::metrics::{Distribution, MetricOp, OpClass};
-use crate::measure::tally::Tally;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::buckets::{RankedLatencies, SparseHistogram};
+use dynamo_sim_core::measure::metrics::{Distribution, MetricOp, OpClass};
+use dynamo_sim_core::measure::tally::Tally;
 
 /// A set of operations whose latencies are pooled, and the instant from which their latency is measured.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -103,8 +102,9 @@ impl Percentile {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::measure::tally::DurationStats;
+
     use super::*;
-    use crate::measure::tally::DurationStats;
 
     #[test]
     fn failures_rank_behind_the_slowest_success() {

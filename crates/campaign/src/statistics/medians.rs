@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::evaluate::median;
+use dynamo_sim_scenario::Loaded;
+
 use super::estimate::TAIL_95;
-use crate::check::evaluate::median;
-use crate::scenario::Loaded;
 
 /// A median over seeds with a distribution-free confidence interval from order statistics: the narrowest with at least
 /// 95 % confidence. With fewer than six values no interval reaches that level, and the minimum and maximum are used.
@@ -107,8 +108,9 @@ pub fn neighbours(loaded: &Loaded) -> Vec<(u32, u32, usize)> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::measure::share::percent;
+
     use super::*;
-    use crate::measure::share::percent;
 
     #[test]
     fn median_interval_matches_published_tables() {

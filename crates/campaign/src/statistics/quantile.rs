@@ -3,13 +3,14 @@
 //! Sources: Woodruff, "Confidence intervals for medians and other position measures", 1952; for sectioning, Nakayama,
 //! "Confidence intervals for quantiles using sectioning when applying variance-reduction techniques", 2014.
 
+use dynamo_sim_core::kernel::math::{exp, ln, pow, sqrt};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_core::measure::metrics::Distribution;
+use dynamo_sim_core::measure::share::student_t_critical;
+
 use super::cell::{Cell, MissingReason, Statistic};
 use super::estimate::{EventCount, TAIL_95, effective_sample_size, lower_limit, pooled_fraction, upper_limit};
-use super::latencies::RankedLatencies;
-use crate::kernel::math::{exp, ln, pow, sqrt};
-use crate::measure::Metric;
-use crate::measure::metrics::Distribution;
-use crate::measure::share::student_t_critical;
 
 /// A run whose quantile is this many times the pooled one is an outlier that pooling would hide.
 const OUTLIER_FACTOR: u64 = 3;
@@ -167,9 +168,10 @@ impl<'a> PooledQuantile<'a> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::measure::buckets::SparseHistogram;
+    use dynamo_sim_core::measure::tally::DurationStats;
+
     use super::*;
-    use crate::measure::buckets::SparseHistogram;
-    use crate::measure::tally::DurationStats;
 
     /// Returns the cautious and the displayed cell of P99 for runs of 100 operations. Each run is given by the latency of
     /// 99 of them and that of the slowest, in nanoseconds.

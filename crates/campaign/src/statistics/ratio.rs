@@ -9,11 +9,12 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::measure::Metric;
+
 use super::cell::{Cell, MissingReason, Statistic};
 use super::medians::median_interval;
 use super::reduction::RunContribution;
-use crate::kernel::math::sqrt;
-use crate::measure::Metric;
 
 /// The maximum number of seed groups in the jackknife, since each replicate pools all histograms again.
 const MAX_JACKKNIFE_GROUPS: usize = 20;
@@ -124,9 +125,10 @@ fn fieller_lower_limit([a, b]: [f64; 2], [down, up]: [f64; 2], correlation: f64)
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::measure::MetricValue;
+
     use super::super::reduction::{ReduceOptions, reduce};
     use super::*;
-    use crate::measure::MetricValue;
 
     fn ratio_cell(name: &str, subject: &[f64], baseline: &[f64]) -> Cell {
         let metric = Metric::from_path(name).unwrap();

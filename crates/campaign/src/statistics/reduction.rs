@@ -1,15 +1,16 @@
 //! Reduces the runs of a setting to one value, according to the kind of metric. Tables, figures, reports, bounds and
 //! rankings all use this rule.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_core::measure::metrics::{Distribution, Kind, Unit};
+use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
 use super::cell::{Cell, MissingReason, Statistic, UnfinishedDuration, falls_among_failures};
 use super::estimate::{EventCount, TAIL_95, clopper_pearson, effective_sample_size, mean, pooled_fraction};
 use super::medians::median_interval;
 use super::quantile::PooledQuantile;
-use crate::kernel::time::Span;
-use crate::measure::buckets::RankedLatencies;
-use crate::measure::metrics::{Distribution, Kind, Unit};
-use crate::measure::samples::Samples;
-use crate::measure::{Metric, MetricValue};
 
 /// One run's contribution to the value of a metric.
 #[derive(Clone, Debug)]
@@ -330,8 +331,9 @@ fn quantile_lower_bound(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use MetricValue::{AtLeast, Never, NothingToMeasure, Number, TooFewSamples};
+
+    use super::*;
 
     fn reduce_runs(name: &str, runs: &[(MetricValue, f64)]) -> Cell {
         let run = |&(value, weight)| RunContribution {

@@ -4,10 +4,11 @@
 //! - The count of keys that are not linearizable is a lower bound if the check of other keys gave up.
 //! - The lost writes of the final state omit those that a later write hides. A limit on lost writes counts them too.
 
+use dynamo_sim_core::check::expectation::{Expectation, Query, SeedAggregation, Subject};
+use dynamo_sim_core::check::{Property, PropertyResult, Runs};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
 use super::untested::limited_query;
-use crate::check::expectation::{Expectation, Query, SeedAggregation, Subject};
-use crate::check::{Property, PropertyResult, Runs};
-use crate::measure::{Metric, MetricValue};
 use crate::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 
 fn counts_lost_writes(metric: &Metric) -> bool {

@@ -9,20 +9,22 @@
 //!
 //! A run's metrics are not enough for these rules, so each run also records some [facts](crate::runs::facts).
 
+use dynamo_sim_core::check;
+use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
+use dynamo_sim_core::measure::freshness::TARGET_READS_PER_ESTIMATE;
+use dynamo_sim_core::measure::humanize::{distinct_from_limit, pluralize, precise_percent, with_commas};
+use dynamo_sim_core::measure::metrics::{FilterDimension, MetricOp, OpClass, Unit};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::name_table::NameTable;
+
 use super::adjusted_values::{self, AdjustedRuns};
 use super::missing_values::{self, RelevantRuns};
 use super::{exemptions, in_flight, sampling_caveats, unsettled, untested};
-use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
-use crate::check::{self, ExpectationResult, Property, PropertyResult, Runs, Verdict};
-use crate::measure::freshness::TARGET_READS_PER_ESTIMATE;
-use crate::measure::humanize::{distinct_from_limit, pluralize, precise_percent, with_commas};
-use crate::measure::metrics::{FilterDimension, MetricOp, OpClass, Unit};
-use crate::measure::{Metric, MetricValue};
 use crate::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
-use crate::runs::names::REGION_PREFIX;
 use crate::runs::result::Checks;
-use crate::scenario::Loaded;
-use crate::scenario::name_table::NameTable;
 use crate::statistics::latencies::Percentile;
 
 /// Returns the query of an expectation that is a plain bound on latency, success or freshness. An expectation with a

@@ -5,19 +5,19 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Property};
+use dynamo_sim_scenario::cases::exemption;
+use dynamo_sim_scenario::expectations::matches;
+use dynamo_sim_scenario::generate::drills::BASELINE;
+use dynamo_sim_scenario::sweep::describe;
+use dynamo_sim_scenario::{Loaded, Setting, spec};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::sampling_caveats::case_name;
-use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{Expectation, Subject};
-use crate::check::{ExpectationResult, Property};
 use crate::runs::status::Status;
-use crate::scenario::cases::exemption;
-use crate::scenario::expectations::matches;
-use crate::scenario::generate::drills::BASELINE;
-use crate::scenario::sweep::describe;
-use crate::scenario::{Loaded, Setting, spec};
 
 /// The cause of an omission, which determines whether it affects the status.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
@@ -283,9 +283,10 @@ impl ExpectationEntries<'_> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_scenario::load;
+    use dynamo_sim_scenario::source::Memory;
+
     use super::*;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
     use crate::verdicts::expect::expectations;
 
     #[test]

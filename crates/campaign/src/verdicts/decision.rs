@@ -1,9 +1,9 @@
 //! The decision on an expectation, which distinguishes a pass from an expectation that was never tested.
 
+use dynamo_sim_core::check::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::check::Verdict;
 use crate::runs::status::Status;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]

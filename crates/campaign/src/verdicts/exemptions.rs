@@ -1,10 +1,11 @@
 //! Evaluates the expectation `"all"`, which asserts every guaranteed property. A run with a [late
 //! write](crate::runs::late_writes) is exempt from the properties that such a write can violate.
 
-use crate::check;
-use crate::check::expectation::{Expectation, Query, Subject};
-use crate::check::{ExpectationResult, Property, PropertyResult, Runs};
-use crate::measure::MetricValue;
+use dynamo_sim_core::check;
+use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs};
+use dynamo_sim_core::measure::MetricValue;
+
 use crate::runs::facts::{RunFacts, RunRef, RunsWithFacts};
 
 pub(super) fn asserts_all_properties(expectation: &Expectation) -> bool {

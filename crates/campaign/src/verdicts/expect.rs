@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{Bound, Expectation, Query, QueryFilter, Subject, Versus};
-use crate::check::properties::{Property, PropertyResult};
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::expectation::{Bound, Expectation, Query, QueryFilter, Subject, Versus};
+use dynamo_sim_core::check::properties::{Property, PropertyResult};
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::cases::exemption;
+use dynamo_sim_scenario::expectations::{Resolved, counterpart, matches};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::sweep::points_of;
+use dynamo_sim_scenario::values::names::{Select, Selector};
+use dynamo_sim_scenario::{Loaded, Setting, expectations as written, spec};
+
 use crate::runs::facts::RunFacts;
-use crate::runs::names::REGION_PREFIX;
 use crate::runs::result::RunResult;
-use crate::scenario::cases::exemption;
-use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::sweep::points_of;
-use crate::scenario::values::names::{Select, Selector};
-use crate::scenario::{Loaded, Setting, spec};
 
 /// Resolves all expectations of a valid scenario, in order.
 ///

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Verdict};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_scenario::Loaded;
+
 use super::bound_rule::{ClientRuns, bounded_query};
-use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
-use crate::check::{ExpectationResult, Verdict};
-use crate::measure::Metric;
 use crate::runs::facts::RunsWithFacts;
-use crate::runs::notices::kind::{Notice, NoticeKind};
-use crate::scenario::Loaded;
 
 /// Returns the equivalent query for the window `during`, if the bound is on the window of the scenario's only fault.
 pub(super) fn query_including_in_flight(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_scenario::Loaded;
+
 use super::sampled::is_sampled;
-use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
-use crate::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
-use crate::measure::{Metric, MetricValue};
 use crate::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
-use crate::scenario::Loaded;
 
 pub const NO_FAULT_REASON: &str = "no data, because no run had a fault to measure; add a fault to `script` or `chaos`";
 const ENDLESS_FAULTS_REASON: &str =

@@ -3,16 +3,16 @@
 //! A sampled run can show that a bound is violated. It cannot show that a bound is met if it does not measure the
 //! metric, if the value is imprecise, or if it merely saw none of an event that the configuration allows.
 
-use crate::check::Property;
-use crate::check::expectation::{BoundKind, Query};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{BoundKind, Query};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::SamplingError;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::spec::{Detector, DistSpec, Spec};
+
 use crate::harms::zero_guarantees;
-use crate::kernel::time::Span;
-use crate::measure::metrics::SamplingError;
-use crate::measure::{Metric, MetricValue};
 use crate::runs::facts::RunFacts;
-use crate::scenario::Loaded;
-use crate::scenario::spec::Detector;
-use crate::scenario::spec::{DistSpec, Spec};
 
 /// The statistical rule of three: if no event was seen, the expected number of events may still be as high as three, at
 /// 95 % confidence.

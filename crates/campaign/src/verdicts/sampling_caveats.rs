@@ -1,15 +1,16 @@
 //! Applies the [rule for sampled runs](super::sampled) to the verdicts on expectations.
 
+use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, Subject};
+use dynamo_sim_core::check::{ExpectationResult, PropertyResult, Verdict};
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_scenario::generate::drills::BASELINE;
+use dynamo_sim_scenario::{Loaded, Setting};
+
 use super::exemptions::asserts_all_properties;
 use super::expect::asserted_properties;
 use super::sampled::{SampleBasis, SampledQuery, SamplingCaveat, caveats_affect_verdict, is_sampled};
-use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
-use crate::check::{ExpectationResult, PropertyResult, Verdict};
-use crate::measure::humanize::truncated_list;
 use crate::runs::facts::{Fact, RunRef, RunsWithFacts};
 use crate::runs::result::RunResult;
-use crate::scenario::generate::drills::BASELINE;
-use crate::scenario::{Loaded, Setting};
 
 /// The maximum number of cases listed in a notice.
 const MAX_LISTED_CASES: usize = 6;

@@ -1,12 +1,14 @@
 //! Makes a violation of an eventual property inconclusive if the run ended before the cluster had settled.
 
-use crate::check::assumptions::Guarantee;
-use crate::check::expectation::{Expectation, Query, QueryFilter, Subject};
-use crate::check::{self, ExpectationResult, Property, PropertyResult, Runs};
-use crate::measure::{Metric, MetricValue};
+use dynamo_sim_core::check;
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::expectation::{Expectation, Query, QueryFilter, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::spec::Spec;
+
 use crate::runs::facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
-use crate::scenario::Loaded;
-use crate::scenario::spec::Spec;
 
 pub const UNSETTLED_REASON: &str = "the cluster had not settled by the end of the run; raise `settle`";
 

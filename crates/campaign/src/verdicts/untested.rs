@@ -3,13 +3,14 @@
 //! If the operations that could have violated it all failed, the verdict is inconclusive. If the workload has no such
 //! operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
 
+use dynamo_sim_core::check::expectation::{Bound, BoundKind, Expectation, Query, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Property, Verdict};
+use dynamo_sim_scenario::spec::{Action, Spec, UntestedVerdict};
+use dynamo_sim_scenario::{Loaded, Setting};
+
 use super::decision::Decision;
-use crate::check::expectation::{Bound, BoundKind, Expectation, Query, Subject};
-use crate::check::{ExpectationResult, Property, Verdict};
 use crate::runs::facts::{Fact, FactValue, RunsWithFacts};
 use crate::runs::opportunity::{LimitOpportunity, Need, can_be_untested};
-use crate::scenario::spec::{Action, Spec, UntestedVerdict};
-use crate::scenario::{Loaded, Setting};
 
 /// A user who asks whether deletes return may mean the items of a set, which `no_resurrected_deletes` does not cover.
 const REMOVED_ITEMS_ADVICE: &str = "; to check that removed items do not reappear, expect `resurrected.lasting = 0`";

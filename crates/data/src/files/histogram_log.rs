@@ -9,12 +9,12 @@ use std::io::Read;
 use base64::Engine;
 use base64::alphabet::STANDARD;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
+use dynamo_sim_core::kernel::time::Span;
 use flate2::read::ZlibDecoder;
 
 use super::FileErrors;
 use super::samples::{SampleFile, SampleSet};
 use crate::input_error::InputError;
-use crate::kernel::time::Span;
 
 /// The maximum number of values kept per histogram. Larger histograms are downsampled.
 const MAX_REPRESENTATIVES: u64 = 1 << 16;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::delay_kind::DelayKind;
 use super::heading::Heading;
 use super::samples::likely_value_columns;
@@ -10,7 +12,6 @@ use super::table::TableLine;
 use super::{FileErrors, Parsed};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
-use crate::kernel::time::Span;
 use crate::quantity::{DecimalMark, Dimension, ParsedUnit};
 use crate::suggestions::spelling_hint;
 use crate::text::{escape_control_chars, excerpt};

@@ -5,13 +5,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use dynamo_sim_core::kernel::samples::SortedSamples;
+use dynamo_sim_core::measure::humanize::pluralize;
+
 use super::heading::Heading;
 use super::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, no_rows_error};
 use super::table::TableLine;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::input_error::InputError;
-use crate::kernel::samples::SortedSamples;
-use crate::measure::humanize::pluralize;
 use crate::quantity::{Dimension, ParseContext, ParsedUnit, QuantityError};
 use crate::text::excerpt;
 

@@ -1,12 +1,13 @@
 //! Locates the separator, header and data of a table among titles, comments and totals, and parses columns of
 //! quantities. All table parsers build on this module, and interpret the columns themselves.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+
 use super::FileErrors;
 use super::heading::{Heading, is_unit};
 use super::table::{Separator, Table, TableLine};
 use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
 use crate::quantity::{DecimalMark, Dimension, Numeral, ParseContext, ParsedUnit, QuantityError, normalize_ascii};
 use crate::text::excerpt;
 

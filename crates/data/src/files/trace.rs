@@ -2,6 +2,11 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::name_set::NameSet;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::version::VALUE_BYTES_MAX;
+use dynamo_sim_core::workload::config::{OperationKind, TraceRow};
+
 use super::cell_escape::decode_key_cell;
 use super::dates::{self, DateOrder};
 use super::heading::Heading;
@@ -11,13 +16,9 @@ use super::trace_timing::TraceTiming;
 use super::{FileErrors, Parsed, whole_seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
-use crate::kernel::name_set::NameSet;
-use crate::kernel::time::Span;
 use crate::quantity::{self, DecimalMark, Dimension, ParsedUnit, QuantityError, normalize_ascii};
 use crate::suggestions::spelling_hint;
 use crate::text::{escape_control_chars, excerpt};
-use crate::version::VALUE_BYTES_MAX;
-use crate::workload::config::{OperationKind, TraceRow};
 
 /// A parsed trace of operations.
 #[derive(Clone, Debug, PartialEq, Default)]

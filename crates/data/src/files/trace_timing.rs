@@ -3,10 +3,11 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::config::TraceRow;
+
 use super::trace::Trace;
 use super::whole_seconds;
-use crate::kernel::time::Span;
-use crate::workload::config::TraceRow;
 
 /// How the start times of a trace's rows are chosen.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::linear::Operation;
+
 use super::{Call, Effect, Failure, FieldError, History, Object, OperationRecord, Problems};
-use crate::check::linear::Operation;
 
 /// The outcome of an operation, independent of the file format.
 #[derive(Clone, PartialEq, Eq, Debug)]

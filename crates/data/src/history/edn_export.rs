@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+
 use super::edn::quote_string;
 use super::{Call, Effect, History, OperationRecord};
-use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 /// The start or end of a fault, exported as an event of Jepsen's nemesis.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,9 +4,10 @@
 //! A log describes one register, initially nil. A `cas` that fails without an error observed a different value. Any
 //! other `:fail` had no effect, and an `:info` may take effect at any later time.
 
+use dynamo_sim_core::check::linear::models::RegisterCall;
+
 use super::builder::{Completion, EventInfo, HistoryBuilder};
 use super::{Call, FieldError, History, Object, Problems, is_remark, jepsen_log};
-use crate::check::linear::models::RegisterCall;
 
 /// Returns whether a log is like those of the corpus: no time or thread stands before the logger, and there is one
 /// register.

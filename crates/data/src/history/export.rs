@@ -1,11 +1,11 @@
 //! Exports histories as JSON lines (this program's own format) or as Jepsen-style EDN.
 
+use dynamo_sim_core::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use serde_json::json;
 
 pub use super::edn_export::{Nemesis, to_edn, to_edn_with};
 use super::jsonl::{FORMAT, VERSION};
 use super::{Call, History, Object, OperationRecord};
-use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 /// Returns the invocations and completions in order, each as the index of the operation and whether it is the
 /// completion.

@@ -8,11 +8,12 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use dynamo_sim_core::measure::humanize::pluralize;
+
 use super::builder::{Completion, EventInfo, HistoryBuilder};
 use super::edn::{Edn, Node, Reader, quote_string, read, read_json};
 use super::{Call, FieldError, History, Object, Problems, is_remark};
-use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::measure::humanize::pluralize;
 
 pub(crate) fn parse(text: &str, problems: &mut Problems) -> History {
     if text.lines().any(is_row) {
@@ -357,8 +358,9 @@ fn parse_completion(
 
 #[cfg(test)]
 mod tests {
+    use super::super::export::to_edn;
     use super::super::judge::{KeyReport, judge};
-    use super::super::{export::to_edn, parse, show};
+    use super::super::{parse, show};
     use super::*;
 
     fn parse_and_check(text: &str) -> (History, Vec<KeyReport>) {

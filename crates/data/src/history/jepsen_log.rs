@@ -1,8 +1,9 @@
 //! Extracts a history from Jepsen's `jepsen.log`, where the rows of `history.txt` are prefixed with a time, a thread
 //! and a logger, and interleaved with other log output.
 
+use dynamo_sim_core::measure::humanize::pluralize;
+
 use super::{History, Problems, is_remark, jepsen};
-use crate::measure::humanize::pluralize;
 
 /// The loggers that record operations, in older and newer Jepsen versions.
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];

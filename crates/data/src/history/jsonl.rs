@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::check::linear::Operation;
+use dynamo_sim_core::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use serde_json::Value as Json;
 
 use super::export::header;
 use super::{Call, Effect, Failure, FieldError, History, Object, OperationRecord, Problems, is_remark};
-use crate::check::linear::Operation;
-use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use crate::input_error::InputError;
 
 /// The value of `format` in the first line of a file.

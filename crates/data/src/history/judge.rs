@@ -4,11 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::check::linear::models::{
+    MultiValueCall, MultiValueRegister, Register, RegisterCall, Text, TextCall,
+};
+use dynamo_sim_core::check::linear::regular::is_regular;
+use dynamo_sim_core::check::linear::widening::{Widening, least_widening};
+use dynamo_sim_core::check::linear::{HistoryVerdict, Operation, check};
+
 use super::{Call, History, Object, OperationRecord};
-use crate::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text, TextCall};
-use crate::check::linear::regular::is_regular;
-use crate::check::linear::widening::{Widening, least_widening};
-use crate::check::linear::{HistoryVerdict, Operation, check};
 
 /// The verdicts on the operations of one key.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -14,8 +14,9 @@ pub(crate) mod jsonl;
 pub mod judge;
 pub mod show;
 
-use crate::check::linear::Operation;
-use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use dynamo_sim_core::check::linear::Operation;
+use dynamo_sim_core::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+
 use crate::text::{check_line_count, escape_control_chars, normalize_text};
 
 /// The maximum size of a history, in bytes and in lines.

@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
+use dynamo_sim_core::check::linear::HistoryVerdict;
+use dynamo_sim_core::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use dynamo_sim_core::measure::humanize::pluralize;
 use serde_json::{Value as Json, json};
 
 use super::judge::{KeyReport, last_failed_write, observed_value, written_value};
 use super::{Call, History, OperationRecord};
-use crate::check::linear::HistoryVerdict;
-use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::measure::humanize::pluralize;
 use crate::text::escape_control_chars;
 
 /// Up to this number of keys, each key is listed even if it is linearizable.

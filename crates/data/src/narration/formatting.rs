@@ -2,21 +2,22 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_core::cluster::config::{Action, Fault, WipeScope};
+use dynamo_sim_core::kernel::ids::{ActorId, KeyId, NodeId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::network::{DropReason, EndpointSet, PartitionSpec};
+use dynamo_sim_core::node::anti_entropy::{ExchangeMessage, ReconciliationMessage};
+use dynamo_sim_core::node::members::gossip::GossipMessage;
+use dynamo_sim_core::node::message::{Message, ReadPart, RelayedWrite};
+use dynamo_sim_core::node::transfer::{LeftoverMessage, TransferMessage};
+use dynamo_sim_core::protocol::admin::{Admin, Task};
+use dynamo_sim_core::protocol::config::{GossipMode, StampClock};
+use dynamo_sim_core::protocol::disk::{DiskFate, FailingAccess};
+use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::version::{Scheme, Value, Version};
+
 use super::names::{TraceFormatter, quote_if_needed};
-use crate::cluster::config::{Action, Fault, WipeScope};
-use crate::kernel::ids::{ActorId, KeyId, NodeId};
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::pluralize;
-use crate::network::{DropReason, EndpointSet, PartitionSpec};
-use crate::node::anti_entropy::{ExchangeMessage, ReconciliationMessage};
-use crate::node::members::gossip::GossipMessage;
-use crate::node::message::{Message, ReadPart, RelayedWrite};
-use crate::node::transfer::{LeftoverMessage, TransferMessage};
-use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{GossipMode, StampClock};
-use crate::protocol::disk::{DiskFate, FailingAccess};
-use crate::protocol::operation::{Outcome, operation_of};
-use crate::version::{Scheme, Value, Version};
 
 /// The maximum number of items that a list names. Further items are only counted.
 const MAX_LISTED: usize = 6;
@@ -217,7 +218,8 @@ impl TraceFormatter<'_> {
                     Value::Tombstone => format!("delete {}", name(*key)),
                     value => format!("put {} = {}", name(*key), self.value(value)),
                 };
-                let prefix = if *forwarded == crate::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
+                let prefix =
+                    if *forwarded == dynamo_sim_core::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
                 format!("{prefix}{what}{}", self.context(&put.context, "context"))
             }
             Message::Poll { .. } => "poll for a coordinator".into(),
@@ -460,7 +462,7 @@ impl TraceFormatter<'_> {
                 format!(
                     "disk errors on {}: {}% of {on} fail",
                     node_list(nodes),
-                    crate::measure::humanize::round_significant(chance * 100.0, 10)
+                    dynamo_sim_core::measure::humanize::round_significant(chance * 100.0, 10)
                 )
             }
             Fault::Skew { nodes, clients, by } => {
@@ -496,7 +498,7 @@ impl TraceFormatter<'_> {
                 format!("link {}: {effects}", self.cut_endpoints(ends))
             }
             Fault::Load(load) => {
-                let percent = crate::measure::humanize::round_significant(load.hot_key_fraction * 100.0, 10);
+                let percent = dynamo_sim_core::measure::humanize::round_significant(load.hot_key_fraction * 100.0, 10);
                 let hot_key = if percent > 0.0 { format!(", with {percent}% on one key") } else { String::new() };
                 format!("load multiplied by {}{hot_key}", load.factor)
             }

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+
 use super::names::parent_op;
-use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::time::SimTime;
-use crate::protocol::node_event::NodeEvent;
 
 /// An observer that forwards the events that may concern the selected keys. Rare events are always forwarded.
 pub struct KeyFilter<'a> {

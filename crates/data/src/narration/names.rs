@@ -1,9 +1,10 @@
 //! Formats the names of nodes, clients, keys and operations for traces, and parses the names that a user gives.
 
-use crate::cluster::config::{Action, RunConfig};
+use dynamo_sim_core::cluster::config::{Action, RunConfig};
+use dynamo_sim_core::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::workload::config::Routing;
+
 use crate::input_error::InputError;
-use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
-use crate::workload::config::Routing;
 
 /// Formats and parses names, using the configuration of one run.
 #[derive(Clone, Copy, Debug)]

@@ -5,14 +5,15 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
+
 use super::names::parent_op;
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
-use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
-use crate::protocol::operation::Outcome;
-use crate::workload::OpKind;
 
 /// The operations to look for.
 pub struct NotableCriteria {
@@ -32,7 +33,7 @@ pub fn find_notable_keys(config: &RunConfig, criteria: NotableCriteria) -> BTree
         slowest: BTreeSet::new(),
         keys: BTreeSet::new(),
     };
-    crate::cluster::run(config, &mut [&mut finder]);
+    dynamo_sim_core::cluster::run(config, &mut [&mut finder]);
     for (_, _, key) in finder.slowest {
         finder.keys.insert(key);
     }

@@ -1,12 +1,13 @@
 //! Parses Kubernetes manifests: `K8ssandraCluster`, `CassandraDatacenter`, and `ScyllaCluster` or its Helm values.
 
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::parse_unambiguous_count;
+use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+
 use super::Contents;
 use super::nodes::{NodeRow, NodeTable};
 use super::settings::{self, parse_settings};
 use super::yaml::{self, Entry, Node};
-use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::quantity::parse_unambiguous_count;
 
 const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaCluster"];
 

@@ -11,13 +11,13 @@ pub mod settings;
 mod yaml;
 pub mod ycsb;
 
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::files::nodetool;
+use dynamo_sim_scenario::files::nodetool::Histograms;
+use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 use nodes::{NodeTable, NodeTables};
 use schema::Statement;
 use settings::Settings;
-
-use crate::scenario::files::nodetool::{self, Histograms};
-use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
-use crate::scenario::input_error::InputError;
 
 /// The kinds of content that the importer recognises.
 pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of \

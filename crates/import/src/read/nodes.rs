@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::scenario::files::nodetool::parse_localized_number;
-use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::excerpt;
-use crate::scenario::values::quantity::parse_unambiguous_count;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::parse_unambiguous_count;
+use dynamo_sim_data::text::excerpt;
+use dynamo_sim_scenario::files::nodetool::parse_localized_number;
+use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 
 /// The state of a node in the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -4,12 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::parse_unambiguous_count;
+use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+
 use super::Contents;
 use super::yaml::{self, Entry};
-use crate::kernel::time::Span;
-use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
-use crate::scenario::input_error::InputError;
-use crate::scenario::values::quantity::parse_unambiguous_count;
 
 /// The value of a setting.
 #[derive(Clone, Debug, PartialEq)]

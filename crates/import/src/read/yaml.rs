@@ -6,10 +6,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::files::pasted_text::{Line, LineKind, Paste, SourceLine};
 use saphyr_parser::{Event, Parser, ScalarStyle};
-
-use crate::scenario::files::pasted_text::{Line, LineKind, Paste, SourceLine};
-use crate::scenario::input_error::InputError;
 
 const MAX_DEPTH: usize = 100;
 

@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use dynamo_sim_data::files::ycsb_workload::{is_workload_property, split_property};
+use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 
 use super::settings::is_setting;
-use crate::scenario::files::pasted_text::{LineKind, Paste, SourceLine};
 
 #[derive(Clone, Debug)]
 pub struct Property {

@@ -4,17 +4,17 @@
 
 use std::io;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_data::encoding::{is_default, rounded_option};
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::max_over_runs;
-use crate::campaign::aggregate::Aggregate;
-use crate::encoding::{is_default, rounded_option};
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, with_commas};
-use crate::protocol::disk::DiskFate;
-use crate::scenario::Setting;
-use crate::scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};
 
 /// The assumptions about workload and resources that the results of the cases depend on.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]

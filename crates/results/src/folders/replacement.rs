@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_core::measure::humanize::pluralize;
 use serde_json::Value as Json;
 
 use super::backup;
@@ -9,7 +10,6 @@ use crate::command::assignments;
 use crate::files::{OutputError, is_ignorable, output_error, sorted_entries};
 use crate::journal;
 use crate::manifest::{MANIFEST, ManifestFile};
-use crate::measure::humanize::pluralize;
 use crate::provenance::{Build, Provenance, sanitize_for_terminal};
 use crate::unfinished::{self, Leftovers};
 use crate::untrusted::{PARTIAL, is_file_name, read_metadata_file};

@@ -4,10 +4,22 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::aggregate::{Distributions, Record, Row, stored_window_metrics};
+use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
+use dynamo_sim_campaign::runs::result::{Checks, RunSummary};
+use dynamo_sim_campaign::runs::series::RunSeries;
+use dynamo_sim_campaign::statistics::latencies::{LatencyPool, Population};
+use dynamo_sim_core::check::expectation::{Query, Subject};
+use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::measure::freshness::Freshness;
+use dynamo_sim_core::measure::metrics::{Distribution, MetricOp, OpClass};
+use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use dynamo_sim_data::packed_run::{
-    is_plausible_count, pack_freshness, pack_latency, pack_series, tag_freshness_samples, unpack_freshness,
-    unpack_latency, unpack_metric_values, unpack_series, with_parsed_json,
+    UnknownValues, Values, is_plausible_count, pack_freshness, pack_latency, pack_series, tag_freshness_samples,
+    unpack_freshness, unpack_latency, unpack_metric_values, unpack_series, with_parsed_json,
 };
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
@@ -15,18 +27,6 @@ use serde_json::{Map, Value as Json, json};
 use super::header_line::Schema;
 use super::layout::Layout;
 use super::{facts, formats};
-use crate::campaign::Campaign;
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, stored_window_metrics};
-use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::campaign::runs::result::{Checks, RunSummary};
-use crate::campaign::runs::series::RunSeries;
-use crate::campaign::statistics::latencies::{LatencyPool, Population};
-use crate::check::expectation::{Query, Subject};
-use crate::check::{Property, PropertyResult};
-use crate::measure::freshness::Freshness;
-use crate::measure::metrics::{Distribution, MetricOp, OpClass};
-use crate::measure::{Metric, MetricValue};
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]
@@ -395,17 +395,17 @@ fn decode_pool(json: &Json) -> Option<(Population, LatencyPool)> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_campaign::runs::backlog::Backlog;
+    use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
+    use dynamo_sim_campaign::runs::late_writes::LateWrite;
+    use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+    use dynamo_sim_core::check::opportunities::Opportunities;
+    use dynamo_sim_core::kernel::time::{SimTime, Span};
+    use dynamo_sim_core::measure::buckets::SparseHistogram;
+    use dynamo_sim_core::measure::freshness::Threshold;
+    use dynamo_sim_core::measure::tally::DurationStats;
+
     use super::*;
-    use crate::campaign::runs::backlog::Backlog;
-    use crate::campaign::runs::facts::{Fact, FactValue};
-    use crate::campaign::runs::late_writes::LateWrite;
-    use crate::check::expectation::{Query, QueryFilter};
-    use crate::check::opportunities::Opportunities;
-    use crate::kernel::time::SimTime;
-    use crate::kernel::time::Span;
-    use crate::measure::buckets::SparseHistogram;
-    use crate::measure::freshness::Threshold;
-    use crate::measure::tally::DurationStats;
 
     fn extreme_distributions() -> Distributions {
         let mut stats = DurationStats::<11>::default();

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_campaign::aggregate::{Distributions, Record, Row};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
@@ -12,7 +13,6 @@ use super::codec::{Codec, decode_full_row};
 use super::formats::decode_latencies;
 use super::header_line::HeaderLine;
 use super::layout::Layout;
-use crate::campaign::aggregate::{Distributions, Record, Row};
 use crate::error::{Cause, StoredError, io_error};
 use crate::untrusted::FileReader;
 

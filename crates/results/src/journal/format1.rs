@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_data::packed_run::{is_plausible_count, partition_known};
+use dynamo_sim_campaign::aggregate::Distributions;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::MetricValue;
+use dynamo_sim_core::measure::buckets::SparseHistogram;
+use dynamo_sim_core::measure::freshness::{Freshness, Threshold};
+use dynamo_sim_core::measure::histogram::{Histogram, LARGEST};
+use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_data::packed_run::{OUTCOMES, is_plausible_count, partition_known};
 use serde_json::Value as Json;
 
 use super::codec::{StoredRow, StoredValues};
 use super::layout::Layout;
-use crate::campaign::aggregate::{Distributions, OUTCOMES};
-use crate::kernel::time::Span;
-use crate::measure::MetricValue;
-use crate::measure::buckets::SparseHistogram;
-use crate::measure::freshness::{Freshness, Threshold};
-use crate::measure::histogram::{Histogram, LARGEST};
-use crate::measure::metrics::MetricOp;
 
 fn decode_value(json: &Json) -> Option<MetricValue> {
     Some(match json.as_str()? {

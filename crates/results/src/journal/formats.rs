@@ -1,5 +1,9 @@
 //! Decodes the parts of a journal line that differ between formats, and converts them to this build's types.
 
+use dynamo_sim_campaign::aggregate::{Distributions, Row};
+use dynamo_sim_campaign::runs::facts::FactValue;
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::measure::MetricValue;
 use dynamo_sim_data::packed_run::unpack_metric_values;
 use serde_json::{Value as Json, json};
 
@@ -7,11 +11,7 @@ use super::codec::{self, StoredRow};
 use super::header_line::Format;
 use super::layout::Layout;
 use super::{format1, formats_to_13};
-use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::runs::facts::FactValue;
-use crate::campaign::runs::result::Checks;
 use crate::legacy_text::{add_subjects_from_legacy_text, ineffective_faults_from_legacy_text, kinds_from_legacy_text};
-use crate::measure::MetricValue;
 
 pub(super) fn decode_row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     let format = layout.schema.format;

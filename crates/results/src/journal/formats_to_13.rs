@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::MetricValue;
+
 use super::fact_queries::{decode_fact, encode_legacy_fact, from_answer};
 use super::layout::Layout;
-use crate::campaign::aggregate::Row;
-use crate::campaign::runs::facts::{Fact, FactValue};
-use crate::campaign::runs::result::Checks;
-use crate::check::expectation::Query;
-use crate::measure::MetricValue;
 
 pub(super) fn is_fact(stored: &Query) -> bool {
     decode_fact(stored).is_some()

@@ -1,16 +1,16 @@
 //! The first line of a journal: its format, the provenance of its runs, and the names of the values in later lines.
 
+use dynamo_sim_campaign::aggregate::stored_window_metrics;
+use dynamo_sim_campaign::runs::facts::Fact;
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::campaign::aggregate::stored_window_metrics;
-use crate::campaign::runs::facts::Fact;
-use crate::campaign::runs::result::Checks;
-use crate::check::expectation::{Query, QueryFilter};
 use crate::error::Cause;
 use crate::manifest::SamplingRule;
-use crate::measure::Metric;
 use crate::provenance::{DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, sanitize_for_terminal};
 
 /// The released journal formats. A format also fixes how distributions are stored: the histogram cells, and the

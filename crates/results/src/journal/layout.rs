@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::runs::facts::FactValue;
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_data::packed_run::{JournalColumn, JournalColumns};
 use serde_json::Value as Json;
 
 use super::formats_to_13::is_fact;
 use super::header_line::{Schema, fact_name, parse_query_name, query_name};
-use crate::campaign::aggregate::Row;
-use crate::campaign::runs::facts::FactValue;
-use crate::campaign::runs::result::Checks;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::check::{Property, PropertyResult};
-use crate::measure::{Metric, MetricValue};
 
 const NOT_CHECKED: PropertyResult =
     PropertyResult::NotJudged("the build that simulated the run did not check this property");
@@ -185,8 +185,9 @@ fn answer_from_row(query: &Query, row: &Row) -> MetricValue {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::check::PropertyResult::Held;
+
     use super::*;
-    use crate::check::PropertyResult::Held;
 
     #[test]
     fn finding_with_ambiguous_position_is_inconclusive() {

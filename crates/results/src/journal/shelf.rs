@@ -4,14 +4,14 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use dynamo_sim_data::packed_run::{read_line_at, with_parsed_json};
+use dynamo_sim_campaign::aggregate::{Distributions, Record, Row, Rows};
+use dynamo_sim_data::packed_run::{UnknownValues, read_line_at, with_parsed_json};
 use serde_json::Value as Json;
 
 use super::codec::{self, Codec};
 use super::formats::{decode_latencies, decode_row};
 use super::layout::Layout;
 use super::{Checksum, TRAILER_LEN, open};
-use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
 use crate::error::{Cause, StoredError, io_error};
 use crate::files::OutputError;
 use crate::line_endings::restore_line;

@@ -1,10 +1,9 @@
 //! Encodes a run's latency breakdown in a journal line.
 
+use dynamo_sim_core::measure::tail::TailSums;
 use dynamo_sim_data::packed_tail::{pack, unpack};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-
-use crate::measure::tail::TailSums;
 
 /// Returns `null` for a run that did not record the breakdown.
 pub(super) fn encode(sums: &TailSums) -> Json {

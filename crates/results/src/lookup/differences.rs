@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cell, MetricReader, ResultFiles, Statistic};
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+
+use super::{MetricReader, ResultFiles};
 
 /// `(setting, baseline setting, median difference, interval low, interval high)`.
 type PairedDifference = (usize, usize, f64, f64, f64);

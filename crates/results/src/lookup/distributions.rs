@@ -1,16 +1,16 @@
 //! Writes and reads `distributions.csv`, the histograms of a single run. Sweeps store these in their journal.
 
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::aggregate::subsets::stored_client_subsets;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::metrics::{Distribution, Metric, MetricOp, OpClass};
+use dynamo_sim_core::measure::{RunMetrics, Scope};
+use dynamo_sim_data::csv_writer::to_csv;
 use dynamo_sim_data::packed_run::pack_samples;
 
 use super::MetricReader;
-use crate::campaign::aggregate::Row;
-use crate::campaign::aggregate::subsets::stored_client_subsets;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::cluster::config::RunConfig;
 use crate::error::StoredError;
-use crate::measure::metrics::{Distribution, Metric, MetricOp, OpClass};
-use crate::measure::{RunMetrics, Scope};
-use crate::tables::to_csv;
 
 const FILE: &str = "distributions.csv";
 

@@ -1,10 +1,12 @@
 //! Finds the fault window with the highest failure rate.
 
-use crate::settings_table::in_window;
 use std::collections::BTreeSet;
 
-use super::{Cell, MetricReader, ResultFiles};
-use crate::measure::metrics::{Metric, OpClass};
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_core::measure::metrics::{Metric, OpClass};
+
+use super::{MetricReader, ResultFiles};
+use crate::settings_table::in_window;
 
 /// The names of the windows that do not belong to a single fault.
 const BUILT_IN_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];

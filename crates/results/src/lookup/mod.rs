@@ -11,36 +11,34 @@ mod step_labels;
 mod tables;
 pub mod tidy_tables;
 
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use dynamo_sim_campaign::aggregate::slice::{MetricSlice, SettingSlice};
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_campaign::statistics::estimate::TAIL_95;
+use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::Draft;
+use dynamo_sim_scenario::show::catalog::NameCatalog;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::entry::ShowEntry;
+use dynamo_sim_scenario::sweep::axis_paths;
+pub use latency_ccdf::MIN_SLOWER_OPERATIONS;
+use tidy_tables::TidyTable;
+
 use super::command::{assignments, quoted};
 use super::error::{StoredError, io_error};
 use super::file_store::Store;
 use super::journal::FINISHED;
 use super::manifest::ManifestFile;
 use super::reader::{Results, Row, RunFiles, SweepFiles};
-pub use crate::campaign::aggregate::slice::MetricSlice;
-use crate::campaign::aggregate::slice::SettingSlice;
-use crate::campaign::harms::CheckHarmKind;
-pub use crate::campaign::runs::series::FaultSpan;
-pub use crate::campaign::statistics::cell::{
-    Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic, ValueWithInterval, ZeroMeaning,
-};
-use crate::campaign::statistics::estimate::TAIL_95;
-pub use crate::campaign::statistics::reduction::ReduceOptions;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::Metric;
-pub use crate::measure::samples::Samples;
-use crate::scenario::Draft;
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::catalog::NameCatalog;
-use crate::scenario::show::custom_figure::POOLED_PREFIX;
-use crate::scenario::show::entry::ShowEntry;
-use crate::scenario::sweep::axis_paths;
 use crate::settings_table::{Column, requested};
-pub use latency_ccdf::MIN_SLOWER_OPERATIONS;
-use std::cell::{OnceCell, RefCell};
-use std::collections::BTreeMap;
-use std::rc::Rc;
-use tidy_tables::TidyTable;
 
 /// An error from querying stored results.
 #[derive(Debug)]
@@ -370,7 +368,7 @@ impl<'a> MetricReader<'a> {
             .collect();
         // Set the name explicitly, since the stored scenario's file name differs from the original.
         if self.is_self_contained
-            && crate::scenario::values::names::parse_name(name).is_ok()
+            && dynamo_sim_scenario::values::names::parse_name(name).is_ok()
             && overrides.iter().all(|(path, _)| path != "name")
         {
             overrides.push((

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 use std::io::BufReader;
 
-use super::MetricReader;
-use super::ResultFiles;
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::aggregate::{Distributions, Row};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_data::encoding::Named;
+use dynamo_sim_data::packed_run::Values;
+
 use super::tidy_tables::TidyTable;
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::campaign::aggregate::{Distributions, Row, Values};
-use crate::check::expectation::{Query, QueryFilter};
-use crate::check::query::REGION_PREFIX;
-use crate::encoding::Named;
+use super::{MetricReader, ResultFiles};
 use crate::error::{Cause, StoredError};
 use crate::journal::{FINISHED, finished};
-use crate::measure::{Metric, MetricValue};
 use crate::outcomes::{Outcome, builder};
 use crate::reader::SweepFiles;
 use crate::summary::{SingleRunSummary, Value};

@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_campaign::statistics::estimate::EventCount;
+use dynamo_sim_campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::Distribution;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_scenario::show::custom_figure::check_series;
+use dynamo_sim_scenario::values::scalars::duration_text;
+
 use super::runs::parse_query;
 use super::tidy_tables::TidyTable;
 use super::{LookupError, MetricReader};
-use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::EventCount;
-use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use crate::check::expectation::Query;
 use crate::command::assignments;
-use crate::kernel::time::Span;
-use crate::measure::metrics::Distribution;
-use crate::measure::{Metric, MetricValue};
-use crate::scenario::show::custom_figure::check_series;
-use crate::scenario::values::scalars::duration_text;
 
 /// The value of a time series in one bucket of one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -185,6 +186,6 @@ pub fn sparse_buckets_note(series: &SeriesByQuery) -> Option<String> {
     Some(format!(
         "{} needs {} samples per time bucket; {advice}",
         query.metric,
-        crate::measure::humanize::with_commas(*needed)
+        dynamo_sim_core::measure::humanize::with_commas(*needed)
     ))
 }

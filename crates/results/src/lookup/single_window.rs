@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cell, MissingReason, ReduceOptions, Statistic};
-use super::{LookupError, MetricReader, ValueWithInterval};
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, ValueWithInterval};
+use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_data::csv_writer::to_csv;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+
+use super::{LookupError, MetricReader};
 use crate::reader::{SweepFiles, Table};
-use crate::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX, to_csv};
+use crate::tables::APPROXIMATE_SUFFIX;
 
 /// Returns the metrics that the figures need. The first two are the harms.
 fn figure_metrics() -> Vec<Metric> {

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::runs::names::is_unnamed;
+use dynamo_sim_scenario::display::step_descriptions::phase_name;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::{MetricReader, ResultFiles};
-use crate::campaign::runs::names::is_unnamed;
-use crate::scenario::display::step_descriptions::phase_name;
-use crate::scenario::spec::Spec;
 
 #[derive(Default)]
 pub(super) struct StepNames {

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
-use crate::measure::Metric;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+
+use super::{MetricReader, ResultFiles};
 use crate::reader::{Row, Table};
-use crate::tables::{APPROXIMATE_SUFFIX, POOLED_PREFIX};
+use crate::tables::APPROXIMATE_SUFFIX;
 
 /// The name of the window that covers the whole run.
 const WHOLE_RUN: &str = "all";

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use dynamo_sim_campaign::aggregate::{Aggregate, Row};
+use dynamo_sim_campaign::runs::series::FaultSpan;
 use dynamo_sim_data::tidy_csv::{self, TidyCsvWriter};
+use dynamo_sim_scenario::Loaded;
 
-use crate::campaign::aggregate::{Aggregate, Row};
-use crate::campaign::runs::series::FaultSpan;
-use crate::scenario::Loaded;
 use crate::summary::SettingSummary;
 use crate::tables::{axes, of_setting};
 

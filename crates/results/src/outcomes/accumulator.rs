@@ -1,16 +1,18 @@
 //! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
+use dynamo_sim_campaign::aggregate::{Distributions, Row};
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::statistics::estimate::{EventCount, TAIL_95};
+use dynamo_sim_campaign::statistics::latencies::{LatencyPool, Percentile};
+use dynamo_sim_campaign::statistics::quantile::PooledQuantile;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
 use super::{ALL_CLIENTS, GETS, OperationOutcome, Outcome, PERCENTILES, QUORUM_OPS, Window};
-use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
-use crate::campaign::statistics::estimate::{EventCount, TAIL_95};
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile, RankedLatencies};
-use crate::campaign::statistics::quantile::PooledQuantile;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::measure::number::plain;
-use crate::measure::{Metric, MetricValue};
 
 pub(super) const OPERATIONS: OpClass = OpClass::Single(MetricOp::Ops);
 pub(super) const UPDATES: OpClass = OpClass::Single(MetricOp::Update);

@@ -3,18 +3,19 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use dynamo_sim_campaign::advice::Advice;
+use dynamo_sim_campaign::advice::latency::PooledLatency;
+use dynamo_sim_campaign::aggregate::subsets::stored_client_subsets;
+use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row};
+use dynamo_sim_campaign::runs::names::scope;
+use dynamo_sim_campaign::statistics::latencies::Percentile;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::{Metric, RunMetrics};
+
 use super::accumulator::{OPERATIONS, OutcomeAccumulator, RunData, UPDATES, round_bounds, success_latency_metric};
 use super::{ALL_CLIENTS, CLASSES, GETS, Outcome, PERCENTILES, PUTS, Window};
-use crate::campaign::advice::Advice;
-use crate::campaign::advice::latency::PooledLatency;
-use crate::campaign::aggregate::subsets::stored_client_subsets;
-use crate::campaign::aggregate::{Aggregate, Distributions, Row};
-use crate::campaign::runs::names::scope;
-use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::cluster::config::RunConfig;
-use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::{Metric, RunMetrics};
 
 /// The operation classes of a single run, whose details also report updates.
 const SINGLE_RUN_CLASSES: [OpClass; 5] = [GETS, PUTS, UPDATES, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];

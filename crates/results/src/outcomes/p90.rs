@@ -1,8 +1,9 @@
 //! Finds differences between settings that lie between P50 and P99. If a timeout caps P99, for example, it looks the
 //! same whether 2 % or 40 % of the operations wait for it.
 
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+
 use super::Outcome;
-use crate::measure::metrics::{OpClass, Stat};
 
 /// Returns whether P90 differs twofold between two of the `outcomes` whose P50 and P99 do not. Only outcomes of the same
 /// window and clients are compared.

@@ -1,8 +1,9 @@
 //! Determines whether the cluster is back to normal after a fault. Too few samples never count as "unchanged".
 
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+
 use super::{CLASSES, Outcome, Window, find};
-use crate::campaign::statistics::cell::Cell;
-use crate::measure::metrics::{OpClass, Stat};
 
 /// A percentile counts as unchanged if it differs by at most this fraction.
 const TOLERANCE: f64 = 0.1;

@@ -1,9 +1,10 @@
 //! Determines which conclusions the outcome table has enough samples for.
 
+use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+
 use super::{Outcome, PERCENTILES, Window, find, windows};
-use crate::campaign::statistics::cell::MissingReason;
-use crate::kernel::math::sqrt;
-use crate::measure::metrics::{OpClass, Stat};
 
 /// Returns whether only the maximum can show how much a fault slowed down some operations.
 pub fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass) -> bool {

@@ -1,9 +1,8 @@
 //! The time windows that the outcome table distinguishes.
 
+use dynamo_sim_core::check::expectation::QueryFilter;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::check::expectation::QueryFilter;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]

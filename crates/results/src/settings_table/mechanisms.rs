@@ -3,12 +3,13 @@
 
 use std::io;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::MetricFamily;
+use dynamo_sim_scenario::Loaded;
+
 use super::{Column, requested, varying};
-use crate::campaign::aggregate::Aggregate;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::Metric;
-use crate::measure::metrics::MetricFamily;
-use crate::scenario::Loaded;
 
 /// The number of varying metrics that are stored.
 const VARYING_MAX: usize = 3;

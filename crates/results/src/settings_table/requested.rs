@@ -2,13 +2,14 @@
 
 use std::io;
 
+use dynamo_sim_campaign::aggregate::slice::MetricSlice;
+use dynamo_sim_campaign::aggregate::{Aggregate, Record};
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_scenario::Loaded;
+
 use super::{Average, Column, StoredCell, hide_idle, new_column};
-use crate::campaign::aggregate::slice::MetricSlice;
-use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::statistics::cell::{Cell, Statistic};
-use crate::campaign::statistics::reduction::ReduceOptions;
-use crate::check::expectation::Query;
-use crate::scenario::Loaded;
 
 impl Column {
     /// Builds the column for a requested metric, even if it has no data.

@@ -1,24 +1,24 @@
 //! Builds columns for the window, group or region in which the settings differ most, which totals would hide.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use crate::campaign::advice::latency::PooledLatency;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use dynamo_sim_campaign::Results;
+use dynamo_sim_campaign::advice::evidence::ALL;
+use dynamo_sim_campaign::advice::latency::PooledLatency;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::estimate::EventCount;
+use dynamo_sim_campaign::statistics::latencies::Percentile;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MessageClass, MetricOp, Stat};
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::show::catalog::FAULT_PHASES;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::{Average, Column, DISTINCT_RATIO, StoredCell, max_min_ratio, new_column, normalize_window};
-use crate::campaign::Results;
-use crate::campaign::advice::evidence::ALL;
-use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::estimate::EventCount;
-use crate::campaign::statistics::latencies::Percentile;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::measure::Metric;
-use crate::measure::metrics::{MessageClass, MetricOp, Stat};
 use crate::rates::significantly_exceeds;
-use crate::scenario::Loaded;
-use crate::scenario::show::catalog::FAULT_PHASES;
 
 pub(super) const DURING: &str = "during";
 

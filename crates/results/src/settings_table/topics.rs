@@ -2,11 +2,12 @@
 
 use std::io;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_core::measure::metrics::{Kind, LoadKind, Metric, Topic};
+use dynamo_sim_scenario::Loaded;
+
 use super::varying::{MetricVariation, axis_path_segments};
 use super::{Column, StoredCell};
-use crate::campaign::aggregate::Aggregate;
-use crate::measure::metrics::{Kind, LoadKind, Metric, Topic};
-use crate::scenario::Loaded;
 
 /// Indicators that a sweep is about a topic, strongest first.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]

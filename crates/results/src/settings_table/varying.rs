@@ -2,12 +2,14 @@
 
 use std::io;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
+use dynamo_sim_core::measure::metrics::{MetricFamily, Unit};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_scenario::Loaded;
+
 use super::{DISTINCT_RATIO, StoredCell, max_min_ratio};
-use crate::campaign::aggregate::{Aggregate, Numbers};
-use crate::campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use crate::measure::metrics::{MetricFamily, Unit};
-use crate::measure::{Metric, MetricValue};
-use crate::scenario::Loaded;
 
 /// The max/min ratio at which a metric distinguishes the settings, if an axis sets the mechanism that it measures. It
 /// is lower than `DISTINCT_RATIO` because even a small difference is then informative.

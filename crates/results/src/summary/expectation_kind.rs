@@ -1,10 +1,9 @@
 //! The subject of a stored expectation: a metric or a property.
 
+use dynamo_sim_core::check::expectation::{BoundKind, Expectation, QueryFilter, SeedAggregation, Subject};
+use dynamo_sim_data::encoding::is_default;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::check::expectation::{BoundKind, Expectation, QueryFilter, SeedAggregation, Subject};
-use crate::encoding::is_default;
 
 const ALL_PROPERTIES: &str = "all properties";
 

@@ -1,18 +1,17 @@
 //! Formats a metric expectation for display: the measure, its value and the target.
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::advice::bounds::COMPARISONS;
+use dynamo_sim_campaign::runs::facts::RunsWithFacts;
+use dynamo_sim_campaign::verdicts::bound_rule;
+use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::check::expectation::{BoundKind, Comparison, Query, SeedAggregation, Subject, Tolerance};
+use dynamo_sim_core::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::sweep::original_axis_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::campaign::Campaign;
-use crate::campaign::advice::bounds::COMPARISONS;
-use crate::campaign::runs::facts::RunsWithFacts;
-use crate::campaign::verdicts::bound_rule;
-use crate::check::ExpectationResult;
-use crate::check::expectation::{BoundKind, Comparison, Query, SeedAggregation, Subject, Tolerance};
-use crate::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
-use crate::measure::metrics::Unit;
-use crate::scenario::Setting;
-use crate::scenario::sweep::original_axis_name;
 
 /// The formatted parts of an expectation's output line.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::verdicts::sampled::is_sampled;
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_core::measure::tail::{OperationSums, TailSums};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::{Loaded, Setting};
+
 use super::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
 use super::round_to_six_decimals;
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::verdicts::sampled::is_sampled;
-use crate::measure::metrics::OpClass;
-use crate::measure::tail::{OperationSums, TailSums};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::{Loaded, Setting};
 
 /// Each band covers the slowest 1 in N operations.
 const BANDS: [u64; 4] = [1, 10, 100, 1_000];

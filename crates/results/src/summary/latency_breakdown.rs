@@ -1,10 +1,9 @@
 //! The latency breakdown types stored in `summary.json`.
 
-pub use crate::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_data::encoding::null_as_infinity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::encoding::null_as_infinity;
 
 /// The latency breakdowns of a run or a sweep.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]

@@ -11,11 +11,34 @@ pub mod replicas;
 pub mod run_summary;
 pub mod script;
 
-use crate::campaign::verdicts::checklist::Omission;
-use crate::check::query::REGION_PREFIX;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::advice::answer::Answer;
+use dynamo_sim_campaign::advice::frontier::Frontier;
+use dynamo_sim_campaign::advice::precision::Precision;
+use dynamo_sim_campaign::advice::quorum_guarantees::Overlap;
+use dynamo_sim_campaign::harms::guarantees::PropertyGuarantee;
+use dynamo_sim_campaign::harms::refutation::{is_refuted, withdraw};
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
+use dynamo_sim_campaign::runs::notices::kind::NoticeKinds;
+use dynamo_sim_campaign::runs::series::FaultSpan;
+use dynamo_sim_campaign::runs::unfinished::UnfinishedTime;
+use dynamo_sim_campaign::verdicts::checklist::Omission;
+use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::check::{Property, Verdict};
+use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_data::encoding::{Named, is_default, null_as_infinity, null_as_some, schema_of};
+use dynamo_sim_scenario::analysis::quorums::write_spread::WriteSpread;
+use dynamo_sim_scenario::show::options::FigureOptions;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value as Json, json};
@@ -27,29 +50,6 @@ use super::overview::RunOverview;
 use super::phases::Phase;
 use super::settings_table::Column;
 use super::setup::Setup;
-use crate::campaign::Status;
-use crate::campaign::advice::answer::Answer;
-use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::advice::precision::Precision;
-use crate::campaign::advice::quorum_guarantees::Overlap;
-use crate::campaign::harms::guarantees::PropertyGuarantee;
-use crate::campaign::harms::refutation::{is_refuted, withdraw};
-use crate::campaign::harms::total::Harm;
-use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
-use crate::campaign::runs::notices::kind::NoticeKinds;
-use crate::campaign::runs::series::FaultSpan;
-use crate::campaign::runs::unfinished::UnfinishedTime;
-use crate::campaign::verdicts::decision::Decision;
-use crate::check::{Property, Verdict};
-use crate::cluster::notice::Notice;
-use crate::encoding::{Named, is_default, null_as_infinity, null_as_some, schema_of};
-use crate::measure::Metric;
-use crate::measure::humanize::truncated_list;
-use crate::measure::metrics::Unit;
-use crate::measure::number::plain;
-use crate::protocol::config::Quorum;
-use crate::scenario::analysis::quorums::write_spread::WriteSpread;
-use crate::scenario::show::options::FigureOptions;
 
 pub const SUMMARY_FILE: &str = "summary.json";
 
@@ -431,7 +431,7 @@ impl AxisSummary {
     fn label(&self) -> String {
         /// The fields that have only one meaning.
         const CLEAR: [&str; 10] = ["n", "r", "w", "quorum", "rate", "keys", "mix", "value_size", "loss", "threshold"];
-        let name = crate::scenario::sweep::original_axis_name(&self.name);
+        let name = dynamo_sim_scenario::sweep::original_axis_name(&self.name);
         let Some(path) = self.path.as_deref().filter(|_| !CLEAR.contains(&name)) else { return name.into() };
         let segments: Vec<_> = path.trim_start_matches("cluster.").split('.').collect();
         let parent = segments[..segments.len() - 1].iter().rposition(|segment| segment.parse::<u32>().is_err());
@@ -526,7 +526,7 @@ pub struct Levels {
 impl Levels {
     /// The separator between the levels in `r` or `w`, if client groups use different ones.
     #[doc(hidden)]
-    pub const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
+    pub const SEPARATOR: &str = dynamo_sim_campaign::LEVEL_SEPARATOR;
 }
 
 /// A combination of axis values that was not run.
@@ -623,7 +623,7 @@ impl SingleRunSummary {
 impl SettingSummary {
     /// Returns a label such as `N=3` or `N=3 per region`.
     pub fn n_label(&self) -> String {
-        format!("N={}", crate::campaign::replica_count_label(self.n, &self.per_region))
+        format!("N={}", dynamo_sim_campaign::replica_count_label(self.n, &self.per_region))
     }
 
     /// Adds the keys that differed at the end of a run (`divergent_keys.end`) to `keys_in_repair`, unless the run
@@ -679,7 +679,7 @@ impl SkippedSetting {
         Omission::new(
             &values.join(", "),
             &self.because,
-            crate::campaign::verdicts::checklist::OmissionKind::InvalidSetting,
+            dynamo_sim_campaign::verdicts::checklist::OmissionKind::InvalidSetting,
         )
     }
 }

@@ -1,12 +1,11 @@
 //! The stored form of [`SyncStatus`].
 
+use dynamo_sim_core::measure::sync::{SyncState, SyncStatus};
+use dynamo_sim_data::encoding::null_as_infinity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::round_to_six_decimals;
-use crate::encoding::null_as_infinity;
-pub use crate::measure::sync::SyncState;
-use crate::measure::sync::SyncStatus;
 
 /// Whether all owners can serve the writes that were acknowledged before the faults ended.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]

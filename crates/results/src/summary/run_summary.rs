@@ -1,43 +1,43 @@
 //! Builds the `summary.json` of a single run, keeping its metrics flat where possible.
 
-use crate::campaign::runs::summaries::RunSummaries;
-use crate::campaign::verdicts::in_flight;
-use crate::setup::Setup;
+use dynamo_sim_campaign::aggregate::Record;
+use dynamo_sim_campaign::harms::guarantees::guarantees;
+use dynamo_sim_campaign::runs::facts::RunFacts;
+use dynamo_sim_campaign::runs::notices::recovery::ended_during_recovery;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::series::FaultSpan;
+use dynamo_sim_campaign::runs::summaries::RunSummaries;
+use dynamo_sim_campaign::runs::unfinished;
+use dynamo_sim_campaign::runs::unfinished::unfinished_times;
+use dynamo_sim_campaign::verdicts::expect::Inspection;
+use dynamo_sim_campaign::verdicts::untested::OpportunityCheck;
+use dynamo_sim_campaign::verdicts::{expect, in_flight};
+use dynamo_sim_campaign::{Campaign, Status};
+use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::check::{ExpectationResult, PropertyResult};
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
+use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::{FilterDimension, Unit};
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_data::encoding::Named;
+use dynamo_sim_data::narration::names::{group_names, step_name};
+use dynamo_sim_scenario::analysis::quorums::write_spread::write_spreads;
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::spec::Spec;
 use serde_json::Value as Json;
 
 use super::expectation_text::ExpectationText;
 use super::{
     FaultOutcome, PropertyOutcome, RunExpectation, SingleRunSummary, StepOutcome, Value, round_to_six_decimals,
 };
-use crate::campaign::aggregate::Record;
-use crate::campaign::harms::guarantees::guarantees;
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::names::{group_names, step_name};
-use crate::campaign::runs::notices::recovery::ended_during_recovery;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::runs::series::FaultSpan;
-use crate::campaign::runs::unfinished::{self, unfinished_times};
-use crate::campaign::verdicts::expect;
-use crate::campaign::verdicts::expect::Inspection;
-use crate::campaign::verdicts::untested::OpportunityCheck;
-use crate::campaign::{Campaign, Status};
-use crate::check::expectation::Subject;
-use crate::check::{ExpectationResult, PropertyResult};
-use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
-use crate::cluster::notice::{Notice, NoticeKind};
-use crate::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
-use crate::encoding::Named;
-use crate::kernel::ids::{GroupId, NodeId};
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::{FilterDimension, Unit};
-use crate::measure::{Metric, RunMetrics, Scope};
 use crate::outcomes::{self, ALL_CLIENTS, CLASSES, Outcome, Window, builder};
 use crate::overview::RunOverview;
-use crate::protocol::disk::DiskFate;
-use crate::scenario::analysis::quorums::write_spread::write_spreads;
-use crate::scenario::decode::Decode;
-use crate::scenario::spec::Spec;
 use crate::settings_table::requested;
+use crate::setup::Setup;
 use crate::summary::expectation_kind::ExpectationSubject;
 
 /// The contents of a run's summary other than its metrics.

@@ -1,22 +1,23 @@
 //! Builds the transcript of a short script, which lists each step with its result.
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::aggregate::Aggregate;
+use dynamo_sim_core::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedOp};
+use dynamo_sim_core::cluster::known_keys::Literal;
+use dynamo_sim_core::cluster::outcome::{RunOutcome, StepResult};
+use dynamo_sim_core::cluster::transcript;
+use dynamo_sim_core::cluster::transcript::TranscriptEntry;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{span, timestamp};
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_data::encoding::null_as_infinity;
+use dynamo_sim_data::narration::formatting::format_outcome;
+use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
+use dynamo_sim_data::text::escape_control_chars;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::round_to_six_decimals;
-use crate::campaign::Campaign;
-use crate::campaign::aggregate::Aggregate;
-use crate::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedOp};
-use crate::cluster::known_keys::Literal;
-use crate::cluster::outcome::{RunOutcome, StepResult};
-use crate::cluster::transcript::{self, TranscriptEntry};
-use crate::encoding::null_as_infinity;
-use crate::measure::Metric;
-use crate::measure::humanize::{span, timestamp};
-use crate::protocol::operation::Outcome;
-use crate::scenario::text::escape_control_chars;
-use dynamo_sim_data::narration::formatting::format_outcome;
-use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
 
 /// A sweep stores its scripts if it has at most this many settings, each with one run of at most `MAX_EVENTS` events.
 const MAX_SETTINGS: usize = 4;
@@ -91,7 +92,7 @@ fn rerun_for_transcript(campaign: &Campaign, aggregate: &Aggregate, setting: usi
     if !transcript::is_enabled(&config) {
         return None;
     }
-    let end = crate::cluster::run(&config, &mut []);
+    let end = dynamo_sim_core::cluster::run(&config, &mut []);
     (end.digest == run.digest).then(|| run_transcript(&config, &end))
 }
 

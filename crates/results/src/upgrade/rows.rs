@@ -1,12 +1,13 @@
 //! Adds the values that older formats lack to the metrics of one run.
 
-use crate::campaign::aggregate::Row;
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::check::query::REGION_PREFIX;
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::measure::metrics::{HintCount, MetricOp};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
 use crate::manifest::ManifestFile;
-use crate::measure::metrics::{HintCount, MetricOp};
-use crate::measure::{Metric, MetricValue};
 
 /// Returns a run's row as the current format would have stored it.
 pub(crate) fn upgrade_row(row: Row, manifest: &ManifestFile) -> Row {

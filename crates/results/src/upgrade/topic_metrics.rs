@@ -1,7 +1,8 @@
 //! Derives topic metrics for runs stored before format 15, from their windows and counters.
 
-use crate::measure::Metric;
-use crate::measure::metrics::{HintCount, HintTotal, Topic};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{HintCount, HintTotal, Topic};
+
 use crate::summary::{SingleRunSummary, Value};
 
 pub(super) fn add_topic_metrics(run: &mut SingleRunSummary) {

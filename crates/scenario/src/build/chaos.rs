@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::cluster::chaos as to;
+use dynamo_sim_core::cluster::chaos::{Candidates, Class, Domains, FaultStream, Occurrence};
+use dynamo_sim_core::cluster::config::{Action, Fault, Step};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::Degrade;
+use dynamo_sim_core::protocol::config::StampClock;
+use dynamo_sim_core::protocol::disk::DiskFate;
+
 use super::Builder;
 use super::selectors::SelectedEndpoint;
-use crate::cluster::chaos::FaultStream;
-use crate::cluster::chaos::{self as to, Candidates, Class, Domains, Occurrence};
-use crate::cluster::config::{Action, Fault, Step};
 use crate::files::Files;
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::{GroupId, NodeId};
-use crate::kernel::time::{SimTime, Span};
-use crate::network::Degrade;
-use crate::protocol::config::StampClock;
-use crate::protocol::disk::DiskFate;
 use crate::spec::{self as from, CrashScope, DistSpec, FaultSearch};
 use crate::values::names::{Select, Selector};
 

@@ -1,12 +1,13 @@
 //! Builds the client groups from the `clients` section. Each group is a set of identical sessions.
 
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::workload::config as to;
+
 use super::Builder;
 use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::files::TimedTrace;
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::SimTime;
 use crate::spec as from;
-use crate::workload::config as to;
 
 impl Builder<'_> {
     /// Builds all client groups, in file order.

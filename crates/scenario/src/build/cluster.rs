@@ -1,14 +1,15 @@
 //! Builds the protocol and ring configuration from the `cluster` section.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config as to;
+use dynamo_sim_core::protocol::plugin::Plugin;
+use dynamo_sim_core::ring;
+use dynamo_sim_core::version::Scheme;
+
 use super::Builder;
 use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::kernel::time::Span;
 use crate::policies::Registry;
-use crate::protocol::config as to;
-use crate::protocol::plugin::Plugin;
-use crate::ring;
 use crate::spec as from;
-use crate::version::Scheme;
 
 impl Builder<'_> {
     /// Registers the cluster-wide N, R and W as the quorum settings with id 0.

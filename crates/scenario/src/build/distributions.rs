@@ -1,15 +1,15 @@
 //! Builds and validates the distributions of a run, including those loaded from data files.
 
-use crate::distributions::{DistTables, build_dist};
-use crate::files::Files;
-use crate::input_error::InputError;
-use crate::kernel::dist::Dist;
-use crate::kernel::time::Span;
-use crate::network::{Delay, Leg};
-use crate::spec::{DistSpec, Quantity};
-use crate::values::scalars::Size;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::{Delay, Leg};
+use dynamo_sim_data::input_error::InputError;
 
 use super::Builder;
+use crate::distributions::{DistTables, build_dist};
+use crate::files::Files;
+use crate::spec::{DistSpec, Quantity};
+use crate::values::scalars::Size;
 
 /// A quantity whose distributions can be read from data files.
 pub(super) trait FileQuantity: Quantity {

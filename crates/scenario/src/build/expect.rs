@@ -1,11 +1,12 @@
 //! Builds the expected outcome of a scripted step.
 
+use dynamo_sim_core::cluster::config::{ExpectedVersion, StepExpect};
+use dynamo_sim_core::cluster::known_keys::Literal;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::operation::Outcome;
+
 use super::Builder;
-use crate::cluster::config::{ExpectedVersion, StepExpect};
-use crate::cluster::known_keys::Literal;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
-use crate::protocol::operation::Outcome;
 use crate::spec as from;
 
 impl Builder<'_> {

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::chaos::FaultStream;
+use dynamo_sim_core::kernel::dist::{Dist, VALUE_MAX};
+use dynamo_sim_core::kernel::math;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::membership_rules::RuleSet;
+use dynamo_sim_data::input_error::InputError;
+
 use super::distributions::build_checked_dist;
-use crate::cluster::chaos::FaultStream;
 use crate::files::Files;
-use crate::input_error::InputError;
-use crate::kernel::dist::{Dist, VALUE_MAX};
-use crate::kernel::math;
-use crate::kernel::time::Span;
 use crate::name_table::{NameTable, NodeInfo};
-use crate::protocol::disk::DiskFate;
-use crate::protocol::membership_rules::RuleSet;
 use crate::spec::{Action, Crash, FailureDomain, FailureEntry, Failures, Name, Replace, Select, Selector, Spec, Step};
 
 /// The length of a year for annual failure rates and `nines`: 365 days.

@@ -4,9 +4,10 @@
 //! share keys, so each prefix gets one range of ids, large enough for the group with the most keys. An entry with such
 //! a name in the `keys` section refers to the generated key.
 
+use dynamo_sim_core::cluster::known_keys::{InitialValue, KeyPosition};
+use dynamo_sim_core::kernel::ids::{GroupId, KeyId};
+
 use super::Builder;
-use crate::cluster::known_keys::{InitialValue, KeyPosition};
-use crate::kernel::ids::{GroupId, KeyId};
 use crate::spec::{Arrival, ClientGroup, KeyChoice};
 
 /// Returns the number of keys that a group generates from a count, or `None` if it lists its keys, takes them from a

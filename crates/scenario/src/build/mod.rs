@@ -26,6 +26,16 @@ use std::collections::BTreeMap;
 
 pub use chaos::suppresses_faults;
 pub use distributions::representative_dist;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, Step};
+use dynamo_sim_core::cluster::known_keys::{KnownKeys, Literal};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeSubject};
+use dynamo_sim_core::kernel::ids::{ActorId, NodeId, SessionId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::node::request::INCARNATIONS_MAX;
+use dynamo_sim_core::protocol::config::QuorumSettings;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::ring::{Layout, Ring};
+use dynamo_sim_data::input_error::InputError;
 pub(super) use network::slowest_delay;
 pub use operations::DEFAULT_CLIENT_TIMEOUT;
 pub use roles::{current_roles, key_position};
@@ -33,16 +43,6 @@ pub use roles::{current_roles, key_position};
 use super::files::Files;
 use super::name_table::{NameTable, step_indices};
 use super::spec::{self, Spec};
-use crate::cluster::config::{Action, Fault, RunConfig, Step};
-use crate::cluster::known_keys::{KnownKeys, Literal};
-use crate::cluster::notice::{Notice, NoticeSubject};
-use crate::input_error::InputError;
-use crate::kernel::ids::{ActorId, NodeId, SessionId};
-use crate::kernel::time::SimTime;
-use crate::node::request::INCARNATIONS_MAX;
-use crate::protocol::config::QuorumSettings;
-use crate::protocol::disk::DiskFate;
-use crate::ring::{Layout, Ring};
 
 const NO_FAILURES_WITHOUT_DURATION: &str = "failures: no failures are simulated because `duration` is not set; `dynamo-sim nines` computes their risks \
      without a duration";
@@ -102,7 +102,9 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
     builder.register_keys();
     builder.register_cluster_quorums();
     let mut network = match template {
-        Some(template) => crate::network::Config { groups: builder.client_sites(), ..template.network.clone() },
+        Some(template) => {
+            dynamo_sim_core::network::Config { groups: builder.client_sites(), ..template.network.clone() }
+        }
         None => builder.build_network(),
     };
     if template.is_none() {
@@ -132,7 +134,7 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
             .map_err(|error| vec![format!("{}: {error}", super::spec::Placement::REPLICAS_PATH)])?,
     };
     if template.is_none() {
-        builder.errors.extend(crate::network::check(&network));
+        builder.errors.extend(dynamo_sim_core::network::check(&network));
     }
     if !builder.errors.is_empty() {
         return Err(builder.errors);
@@ -414,12 +416,13 @@ impl<'a> Builder<'a> {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::cluster::config::StepTrigger;
+    use dynamo_sim_core::cluster::known_keys::{InitialValue, KeyPosition};
+    use dynamo_sim_core::kernel::ids::{GroupId, KeyId, OpId};
+    use dynamo_sim_core::kernel::time::Span;
+    use dynamo_sim_core::network::ClientSite;
+
     use super::*;
-    use crate::cluster::config::StepTrigger;
-    use crate::cluster::known_keys::{InitialValue, KeyPosition};
-    use crate::kernel::ids::{GroupId, KeyId, OpId};
-    use crate::kernel::time::Span;
-    use crate::network::ClientSite;
     use crate::source::Memory;
 
     /// Builds the run of a scenario's only setting.
@@ -524,7 +527,7 @@ mod tests {
         for seed in 0..30 {
             let config = build_scenario(text, seed).expect("no draw puts a node into two groups").config;
             let Action::Fault(Fault::Cut(cuts)) = &config.steps[0].action else { panic!("a cut") };
-            let crate::network::PartitionSpec::Between(groups) = &cuts[0] else { panic!("between groups") };
+            let dynamo_sim_core::network::PartitionSpec::Between(groups) = &cuts[0] else { panic!("between groups") };
             assert_eq!(groups.iter().map(|group| group.nodes.len()).collect::<Vec<_>>(), [2, 1, 1]);
         }
         let text = r#"{ "version": 1, "duration": "9s", "cluster": { "nodes": 4, "regions": ["e", "w"] }, "network": { "between_regions": "1ms" },
@@ -553,7 +556,7 @@ mod tests {
         );
         assert_eq!(config.keys.first_value(KeyId(0)), Some(&InitialValue::OfGroup(GroupId(1))));
         assert_eq!(config.keys.place(KeyId(1)), KeyPosition::At(1 << 126));
-        let only = crate::workload::config::KeyDistribution::Only(vec![KeyId(2), KeyId(3)]);
+        let only = dynamo_sim_core::workload::config::KeyDistribution::Only(vec![KeyId(2), KeyId(3)]);
         assert_eq!((config.groups[1].first_key, &config.groups[2].keys), (KeyId(0), &only));
     }
 

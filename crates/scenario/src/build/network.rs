@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::{ClientSite, Config, Delay, EndpointSet, LONGEST, LinkRule, NodePlace, Topology};
+use dynamo_sim_core::protocol::config::WriteCoordinator;
+
 use super::Builder;
 use super::cluster::bytes_per_second;
 use crate::files::Files;
-use crate::kernel::dist::Dist;
-use crate::kernel::time::Span;
-use crate::network::{ClientSite, Config, Delay, EndpointSet, LONGEST, LinkRule, NodePlace, Topology};
-use crate::protocol::config::WriteCoordinator;
 use crate::spec::{ClientGroup, Location, Spec};
 use crate::values::scalars::duration_text;
 
@@ -18,7 +19,7 @@ pub(crate) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option
     let mut builder = Builder::new(spec, 1, files);
     let mut network = builder.build_network();
     network.links.extend(builder.build_links());
-    if !builder.errors.is_empty() || !crate::network::check(&network).is_empty() {
+    if !builder.errors.is_empty() || !dynamo_sim_core::network::check(&network).is_empty() {
         return None;
     }
     Some(Topology::new(&network).slowest_between_nodes(&network, quantile))
@@ -209,11 +210,12 @@ fn format_ns(ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, NodeId};
+    use dynamo_sim_core::network::{Leg, Network};
+
     use crate::build::{BuiltRun, run_config};
     use crate::errors::Errors;
-    use crate::kernel::ids::{Endpoint, GroupId, NodeId};
     use crate::load;
-    use crate::network::{Leg, Network};
     use crate::source::Memory;
 
     /// Builds a run with one node in each of `regions` and the given round-trip table.
@@ -264,7 +266,7 @@ mod tests {
         );
         assert!(error_for("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
         let built = build_with_round_trips(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table");
-        let notices = crate::cluster::notice::texts(&built.notices);
+        let notices = dynamo_sim_core::cluster::notice::texts(&built.notices);
         assert_eq!(
             notices,
             [

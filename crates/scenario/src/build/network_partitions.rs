@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::network::{EndpointSet, PartitionSpec};
+
 use super::Builder;
 use super::selectors::SelectedEndpoint;
-use crate::kernel::ids::GroupId;
-use crate::network::{EndpointSet, PartitionSpec};
 use crate::spec::Location;
 use crate::values::names::Selector;
 

@@ -1,13 +1,14 @@
 //! Builds the operations of scripted clients, including their session, coordinator and source of randomness.
 
+use dynamo_sim_core::cluster::config::{ContextSource, MessageOverrides, ScriptedKind, ScriptedOp};
+use dynamo_sim_core::kernel::ids::{OpId, SessionId};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::version::MergeRule;
+
 use super::Builder;
 use crate::analysis::quorums::QuorumOverride;
-use crate::cluster::config::{ContextSource, MessageOverrides, ScriptedKind, ScriptedOp};
-use crate::kernel::ids::{OpId, SessionId};
-use crate::kernel::time::Span;
-use crate::network::Leg;
 use crate::spec as from;
-use crate::version::MergeRule;
 
 /// The default timeout of a scripted client, equal to that of other clients.
 pub const DEFAULT_CLIENT_TIMEOUT: Span = Span::from_secs(2);

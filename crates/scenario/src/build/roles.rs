@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_core::network::EndpointSet;
+
 use super::Builder;
 use crate::files::Files;
-use crate::kernel::ids::NodeId;
-use crate::measure::humanize::truncated_list;
-use crate::network::EndpointSet;
 use crate::spec::{Map, Position, Roles, Spec};
 
 /// Returns a `roles` section that records each member's rank for `key` on the scenario's initial ring. Only members

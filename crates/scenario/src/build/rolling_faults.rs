@@ -1,9 +1,10 @@
 //! Implements `in_turn`, which expands a fault into one step per node or rack.
 
+use dynamo_sim_core::cluster::config::{Action, Fault, RollingTurn, Step, StepTrigger};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::NodeId;
+
 use super::Builder;
-use crate::cluster::config::{Action, Fault, RollingTurn, Step, StepTrigger};
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::NodeId;
 use crate::spec::{InTurn, TurnBy};
 
 impl Builder<'_> {

@@ -9,20 +9,20 @@ mod strata;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::config::{Action, RunConfig, StreamingConfig};
+use dynamo_sim_core::cluster::known_keys::InitialValue;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeSubject};
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Detector, Fanout, Hedge};
+use dynamo_sim_core::workload::config as to;
 use strata::KeySample;
 
 use super::distributions::build_checked_dist;
 use super::{BuiltRun, build_without_sampling};
-use crate::cluster::config::{Action, RunConfig, StreamingConfig};
-use crate::cluster::known_keys::InitialValue;
-use crate::cluster::notice::{Notice, NoticeSubject};
 use crate::files::Files;
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::Span;
-use crate::protocol::config::{Detector, Fanout, Hedge};
 use crate::rules::MAX_KEYS;
 use crate::spec::{Action as Step, Arrival, ClientGroup, KeyChoice, Mechanism, Spec};
-use crate::workload::config as to;
 
 /// The approximate bytes that a key and its version add to a value in a stream.
 const KEY_OVERHEAD_BYTES: f64 = 32.0;

@@ -1,17 +1,18 @@
 //! Builds the steps of the `script` section, including their faults and admin commands.
 
+use dynamo_sim_core::cluster::config as to;
+use dynamo_sim_core::cluster::config::StepTrigger;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::{Degrade, PartitionSpec};
+use dynamo_sim_core::protocol::admin::{Admin, Task};
+use dynamo_sim_core::protocol::config::{AntiEntropy, Pairs};
+use dynamo_sim_core::protocol::membership_rules::Command;
+use dynamo_sim_core::protocol::scripted_choices::ScriptedChoices;
+
 use super::Builder;
-use crate::cluster::config::{self as to, StepTrigger};
 use crate::decode::defaults;
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::SimTime;
-use crate::network::Degrade;
-use crate::network::PartitionSpec;
-use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{AntiEntropy, Pairs};
-use crate::protocol::membership_rules::Command;
-use crate::protocol::scripted_choices::ScriptedChoices;
 use crate::spec as from;
 use crate::values::names::Name;
 
@@ -239,7 +240,7 @@ impl Builder<'_> {
     }
 
     /// Returns the id of a key named in the script. Every such key has one.
-    pub(super) fn key_id(&self, name: &str) -> crate::kernel::ids::KeyId {
+    pub(super) fn key_id(&self, name: &str) -> dynamo_sim_core::kernel::ids::KeyId {
         self.keys.id(name).expect("every key of the script was numbered")
     }
 }

@@ -6,11 +6,12 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::known_keys::KeyPosition;
+use dynamo_sim_core::kernel::ids::{GroupId, NodeId, SegmentId};
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::network::EndpointSet;
+
 use super::Builder;
-use crate::cluster::known_keys::KeyPosition;
-use crate::kernel::ids::{GroupId, NodeId, SegmentId};
-use crate::kernel::rng::{Purpose, Stream};
-use crate::network::EndpointSet;
 use crate::spec::Location;
 use crate::values::names::{Select, Selector};
 

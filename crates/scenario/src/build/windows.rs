@@ -1,8 +1,9 @@
 //! Builds windows: named time intervals to measure in (`docs/reference/expectations.md`).
 
+use dynamo_sim_core::cluster::config::{Action, Step, Window, WindowSpan};
+use dynamo_sim_core::kernel::time::SimTime;
+
 use super::Builder;
-use crate::cluster::config::{Action, Step, Window, WindowSpan};
-use crate::kernel::time::SimTime;
 
 /// The maximum number of windows in a run, because each operation records its windows in a 64-bit mask.
 const MAX_WINDOWS: usize = 64;

@@ -15,12 +15,13 @@ pub(crate) mod unsupported_features;
 
 use std::borrow::Cow;
 
-use serde_json::{Map as JsonMap, Value as Json, json};
-
-use super::errors::{DecodeErrorKind, Errors, nearest, suggestion};
-use super::syntax::json::{Entry, Node, Origin, Value};
+use dynamo_sim_data::suggestions::{nearest, suggestion};
 pub use schema::*;
+use serde_json::{Map as JsonMap, Value as Json, json};
 use unsupported_features::unsupported_feature_message;
+
+use super::errors::{DecodeErrorKind, Errors};
+use super::syntax::json::{Entry, Node, Origin, Value};
 
 /// A type that can be read from and written to a scenario file.
 pub trait Decode: Sized + PartialEq {
@@ -591,7 +592,14 @@ macro_rules! words {
         }
     )+ };
 }
-pub(crate) use {choice, declare_object, default_value, field_name, impl_object, object, words, written_type};
+pub(crate) use choice;
+pub(crate) use declare_object;
+pub(crate) use default_value;
+pub(crate) use field_name;
+pub(crate) use impl_object;
+pub(crate) use object;
+pub(crate) use words;
+pub(crate) use written_type;
 
 /// Decodes a string that must be one of `words`.
 pub fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -> Option<T> {

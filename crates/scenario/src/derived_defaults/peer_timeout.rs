@@ -1,9 +1,10 @@
 //! Derives the default of `peer_timeout`, which is long enough for a healthy replica to respond in time.
 
-use crate::cluster::notice::NoticeKind;
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::kernel::time::Span;
+
 use crate::errors::Errors;
 use crate::files::Files;
-use crate::kernel::time::Span;
 use crate::source::Source;
 use crate::spec::{Coordination, OrNever, Spec};
 use crate::syntax::json::Node;

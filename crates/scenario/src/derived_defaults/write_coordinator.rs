@@ -1,11 +1,12 @@
 //! Derives the default of `write_coordinator`. Writes with a local consistency level, such as `local_quorum`, are valid
 //! only with the value `contacted`.
 
+use dynamo_sim_core::protocol::config::WriteCoordinator;
+use dynamo_sim_core::protocol::level::Scope;
+
 use crate::analysis::quorums::QuorumOverride;
 use crate::errors::Errors;
 use crate::overrides::paths;
-use crate::protocol::config::WriteCoordinator;
-use crate::protocol::level::Scope;
 use crate::rules::{self, WRITE_COORDINATOR};
 use crate::spec::Spec;
 use crate::syntax::json::{Node, Value};

@@ -1,11 +1,12 @@
 //! Warns about values in scenario files that no run uses because of the sweep.
 
-use crate::spec::{Seeds, Sweep};
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::measure::humanize::truncated_list;
+
 use crate::errors::{Errors, SourceMap};
-use crate::measure::humanize::truncated_list;
 use crate::overrides::paths;
+use crate::spec::{Seeds, Sweep};
 use crate::syntax::json::{Node, Origin, Value};
 
 /// The maximum number of paths listed in one notice.

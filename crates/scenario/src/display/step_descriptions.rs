@@ -1,9 +1,10 @@
 //! Describes the faults and commands of a script in English. Descriptions use the file's selectors rather than resolved
 //! nodes, so that they are true for every seed.
 
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
-use crate::protocol::disk::{DiskFate, FailingAccess};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
+use dynamo_sim_core::protocol::disk::{DiskFate, FailingAccess};
+
 use crate::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 
 /// The maximum number of selector terms listed in a description.
@@ -54,7 +55,7 @@ fn describe_selector(selector: &Selector) -> String {
             Select::All => "all nodes".into(),
             Select::Rack(name) => format!("rack {name}"),
             Select::Region(name) => format!("region {name}"),
-            Select::Replicas(key) => format!("the replicas of {}", crate::text::escape_control_chars(key)),
+            Select::Replicas(key) => format!("the replicas of {}", dynamo_sim_data::text::escape_control_chars(key)),
             Select::Client(name) => format!("client {name}"),
             Select::Clients => "all clients".into(),
             Select::Some(count, inner) if **inner == Select::All => pluralize(count, "random node"),

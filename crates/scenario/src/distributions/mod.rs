@@ -8,13 +8,13 @@ pub mod visit;
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
 use dynamo_sim_data::files::samples;
+use dynamo_sim_data::input_error::InputError;
 
-use super::input_error::InputError;
 use super::spec::{DistSpec, Fit, QuantilePoint, Quantity};
-use crate::kernel::dist::Dist;
-use crate::kernel::time::Span;
-use crate::network::Leg;
 
 /// A scenario that scales a log in microseconds by this much or more converts the unit itself.
 const MIN_UNIT_FACTOR: f64 = 100.0;

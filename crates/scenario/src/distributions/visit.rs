@@ -1,6 +1,7 @@
 //! Lists every distribution of a scenario with its path, so that checks common to all distributions are written once.
 
-use crate::kernel::time::Span;
+use dynamo_sim_core::kernel::time::Span;
+
 use crate::spec::{Action, Arrival, Chaos, ChaosLink, DistSpec, LinkFault, Quantity, Spec};
 use crate::values::containers::Mechanism;
 use crate::values::scalars::Size;

@@ -10,17 +10,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use dynamo_sim_data::files::cache::ParseCache;
+use dynamo_sim_data::text;
+
 use super::display::pretty_print;
 use super::errors::{Errors, Problem, SourceMap};
 use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings};
 use super::policies::PolicySet;
+use super::shared_schema;
 use super::shorthand::short_forms;
-use super::source::{Dialect, ParseCache, Source, allows_comments};
+use super::source::{Dialect, Source, allows_comments};
 use super::spec::{invalidate_origins, percentiles};
 use super::syntax::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
 use super::syntax::schema_cursor::SchemaCursor;
-use super::{shared_schema, text};
 
 const FIELD: &str = "extends";
 /// The maximum length of a chain of bases.

@@ -13,8 +13,13 @@ mod trace_replay;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub use dynamo_sim_data::files::{FileErrors, Parsed, cell_escape, column_index, histogram_log, samples};
-use dynamo_sim_data::files::{heading, quantile_labels, round_trips, sheet, table, trace, trace_timing};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::files::{
+    FileErrors, Parsed, heading, quantile_labels, round_trips, samples, sheet, table, trace, trace_timing,
+};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::Dimension;
+use dynamo_sim_data::text;
 use replica_sets::ValidSets;
 use round_trips::RoundTripTable;
 use trace::Trace;
@@ -23,7 +28,6 @@ pub(super) use trace_replay::TimedTrace;
 use super::distributions::DistTables;
 use super::distributions::visit::{DistAt, distributions};
 use super::errors::Errors;
-use super::input_error::InputError;
 use super::name_table::NameTable;
 use super::overrides::paths;
 use super::policies::PolicySet;
@@ -34,11 +38,8 @@ use super::spec::{
     TraceContents,
 };
 use super::syntax::json::{MAX_BYTES, Node};
-use super::text;
 use super::values::names::Name;
-use super::values::quantity::Dimension;
 use super::values::scalars::Size;
-use crate::kernel::time::Span;
 
 /// The maximum size on disk, in bytes, of a data file that is copied into the results.
 pub const MAX_COPY_BYTES: usize = 8 << 20;

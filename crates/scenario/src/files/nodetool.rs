@@ -2,9 +2,10 @@
 //!
 //! Columns are identified by their headers, since their order differs between releases.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+
 use super::pasted_text::{LineKind, Paste, SourceLine};
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
 
 /// What the latencies of a table measure.
 #[derive(Clone, Debug, PartialEq)]

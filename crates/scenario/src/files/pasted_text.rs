@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use crate::input_error::InputError;
-use crate::text::check_line_count;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text::check_line_count;
 
 /// The maximum number of lines: enough for two `nodetool ring` listings of the largest ring that a scenario may have.
 const MAX_LINES: usize = 1 << 21;

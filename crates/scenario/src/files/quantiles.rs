@@ -1,15 +1,17 @@
 //! Parses quantile tables, which have a fraction and a value in each row.
 
+use dynamo_sim_data::decimal::Decimal;
+use dynamo_sim_data::files::samples::likely_value_columns;
+use dynamo_sim_data::files::{FileErrors, Parsed};
+use dynamo_sim_data::quantity;
+use dynamo_sim_data::quantity::{Dimension, ParseContext};
+use dynamo_sim_data::text::excerpt;
+
 use super::quantile_labels::{QUANTILE_HEADINGS, parse_named_quantile, parse_quantile};
-use super::samples::likely_value_columns;
 use super::sheet::{Sheet, is_summary, no_rows_error};
 use super::table::TableLine;
-use super::{FileErrors, Parsed};
-use crate::decimal::Decimal;
 use crate::spec::{QuantilePoint, Quantity, check_points};
-use crate::text::excerpt;
 use crate::values::numbers::Fraction;
-use crate::values::quantity::{self, Dimension, ParseContext};
 
 /// Parses the points of a quantile function.
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {
@@ -104,8 +106,9 @@ fn select_columns(
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::kernel::time::Span;
+
     use super::*;
-    use crate::kernel::time::Span;
 
     fn parse_points(text: &str) -> Result<Vec<(f64, u64)>, FileErrors> {
         let parsed = read::<Span>(text, Dimension::Time)?;

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use super::FileErrors;
-use super::cell_escape::unescape_formula;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::decimal::Decimal;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::files::cell_escape::unescape_formula;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity;
+use dynamo_sim_data::quantity::{Dimension, ParseContext, QuantityError};
+use dynamo_sim_data::text::{escape_control_chars, excerpt, normalize_text};
+
 use super::heading::Heading;
 use super::sheet::{Sheet, is_missing, is_numeric, is_summary};
 use super::table::{Table, TableLine};
-use crate::decimal::Decimal;
-use crate::input_error::InputError;
-use crate::measure::humanize::pluralize;
-use crate::text::{escape_control_chars, excerpt, normalize_text};
-use crate::values::quantity::{self, AxisUnit, Dimension, ParseContext, QuantityError};
+use crate::values::quantity::AxisUnit;
 use crate::values::scalars::parse_duration;
 
 const PREDICTION_HEADINGS: [&str; 3] = ["source", "metric", "value"];

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::workload::config::{OperationKind, Trace as Replayed, TraceRow};
+
 use super::trace::Trace;
 use super::trace_timing::TraceTiming;
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::{SimTime, Span};
 use crate::rules::{MAX_OPERATIONS, MAX_SESSIONS};
 use crate::spec::{Arrival, ClientGroup, Mix, TraceArrival, TraceContents};
 use crate::values::scalars::SignedSpan;
-use crate::workload::config::{OperationKind, Trace as Replayed, TraceRow};
 
 /// The maximum number of keys that the summary of a trace lists. A trace with more keys is assumed to share keys with
 /// all other clients.

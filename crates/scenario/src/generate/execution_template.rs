@@ -1,12 +1,12 @@
 //! Generates the scenario file for an execution of `check --exhaustive`: the user's cluster as written, with short
 //! delays.
 
+use dynamo_sim_core::kernel::time::Span;
 use serde_json::{Value as Json, json};
 
 use crate::Draft;
 use crate::decode::Decode;
 use crate::display::pretty_print;
-use crate::kernel::time::Span;
 use crate::name_table::NameTable;
 use crate::spec::{DistSpec, Spec};
 

@@ -1,10 +1,10 @@
 //! Generates a script that demonstrates data loss: a write, disk failures on the key's owners, and an empty read.
 
+use dynamo_sim_core::kernel::time::Span;
 use serde_json::json;
 
 use crate::build::failures::Failure;
 use crate::decode::{Decode, decoded};
-use crate::kernel::time::Span;
 use crate::name_table::NameTable;
 use crate::spec::{Position, Spec};
 

@@ -1,10 +1,10 @@
 //! Generates a client group that sends one write.
 
+use dynamo_sim_core::workload::OpKind;
 use serde_json::json;
 
 use crate::decode::decoded;
 use crate::spec::ClientGroup;
-use crate::workload::OpKind;
 
 /// Returns a group that writes the first key with `key_prefix`, and contacts `nodes` in turn. `first_request` is the
 /// kind of the operation's first request.

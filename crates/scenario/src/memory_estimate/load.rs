@@ -4,17 +4,19 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Fanout, Hedge};
+use dynamo_sim_core::protocol::level::Scope;
+use dynamo_sim_core::workload::config::{OperationKind, ReplicaOrder};
+
 use crate::analysis::quorums::{QuorumOverride, ReplicationFactors, RequiredResponses};
-use crate::build::{representative_dist, sample::write_fraction};
+use crate::build::representative_dist;
+use crate::build::sample::write_fraction;
 use crate::files::{Files, TimedTrace};
-use crate::kernel::time::Span;
 use crate::name_table::NameTable;
-use crate::protocol::config::{Fanout, Hedge};
-use crate::protocol::level::Scope;
 use crate::spec::{
     Action, Arrival, ClientGroup, DistSpec, Mix, Phase, Reach, Routing, Spec, Step, TraceArrival, WorkersPer,
 };
-use crate::workload::config::{OperationKind, ReplicaOrder};
 
 /// The operation counts of a client group over a whole run. Each get of a multi-get counts separately.
 #[derive(Default)]

@@ -10,16 +10,16 @@ mod popularity;
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::config::Detector;
+use dynamo_sim_core::workload::config::ContextRule;
 use load::{LoadEstimate, LoadModel};
 use popularity::Popularity;
 
 use crate::files::Files;
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
 use crate::name_table::NameTable;
-use crate::protocol::config::Detector;
 use crate::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
-use crate::workload::config::ContextRule;
 
 /// The default memory limit of a run: 4 GiB.
 pub const ALLOWED: u64 = 4 << 30;

@@ -1,6 +1,7 @@
 //! Models how the operations of a client group are distributed over its keys.
 
-use crate::kernel::math;
+use dynamo_sim_core::kernel::math;
+
 use crate::spec::{ClientGroup, KeyChoice};
 
 /// The number of popularity ranks in a Zipf distribution with `scrambled` set. The ranks are hashed onto the keys.

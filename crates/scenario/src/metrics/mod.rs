@@ -1,19 +1,20 @@
 //! Parses metric names, with suggestions for unknown ones, and converts bounds to a metric's unit.
 //!
-//! The metrics themselves are defined in [`crate::measure::metrics`].
+//! The metrics themselves are defined in [`dynamo_sim_core::measure::metrics`].
 
 pub mod requirement;
 pub(crate) mod synonyms;
 
-use crate::check::expectation::Query;
-use crate::check::query::QueryError;
-use crate::errors::{nearest, suggestion};
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::humanize::truncated_list;
-use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::check::query::QueryError;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_core::measure::metrics::{Metric, RiskKind, Topic, Unit};
+use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::suggestions::{nearest, suggestion};
+
 use crate::metrics::synonyms::{nearest_by_words, synonyms};
-use crate::protocol::coverage::CoveragePoint;
 use crate::spec::{Expectation, OneOrMany, Scalar};
 use crate::values::numbers::parse_number;
 use crate::values::scalars::{self, duration_text};

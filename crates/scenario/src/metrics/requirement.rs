@@ -1,13 +1,12 @@
 //! Parses one-line expectations, such as `get.latency.p999 in down < 20ms`.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{BoundKind, Query};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_data::input_error::InputError;
 use serde_json::{Value as Json, json};
 
-use crate::input_error::InputError;
 use crate::metrics;
-
-use crate::check::Property;
-use crate::check::expectation::{BoundKind, Query};
-use crate::measure::metrics::Unit;
 use crate::spec::Scalar;
 
 const SYNTAX_ERROR: &str = "expected METRIC<VALUE, such as 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";

@@ -4,12 +4,12 @@
 //! instead of a line. A path consists of field names and names of list items. Whether a field exists is checked later,
 //! during decoding.
 
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::suggestions::suggestion;
 use serde_json::Value as Json;
 
 use crate::defaults::stores::Store;
 use crate::defaults::{version_1, with_defaults};
-use crate::errors::suggestion;
-use crate::input_error::InputError;
 use crate::shorthand::normalize::normalize_at;
 use crate::shorthand::short_forms::name_sole_client_group;
 use crate::spec::invalidate_origins;

@@ -6,20 +6,21 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::plugin::{Plugin, catch_policy_panic};
+use dynamo_sim_core::protocol::policy::{
+    FailureDetector, Levels, Merge, PeerSelection, Reconciliation, ReplicaPlacement, ReplicaSelection,
+};
+use dynamo_sim_data::suggestions::suggestion;
 pub use parameters::Parameters;
 
 use super::decode::Decode;
-use super::errors::{Errors, suggestion};
+use super::errors::Errors;
 use super::spec::{Action, AntiEntropyPolicies, Membership, NamedPolicy, Placement, Spec};
 use super::syntax::hashing;
 use super::syntax::json::{Node, Value};
 use super::values::containers::member_name;
 use super::values::names::parse_name;
-use crate::kernel::time::Span;
-use crate::protocol::plugin::{Plugin, catch_policy_panic};
-use crate::protocol::policy::{
-    FailureDetector, Levels, Merge, PeerSelection, Reconciliation, ReplicaPlacement, ReplicaSelection,
-};
 
 /// The prefix that distinguishes a policy's hash from the hashes of data files.
 pub const HASH_PREFIX: &str = "policy:";

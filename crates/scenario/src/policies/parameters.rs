@@ -2,9 +2,11 @@
 
 use core::time::Duration;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::suggestions::suggestion;
+
 use crate::decode::Decode;
-use crate::errors::{Errors, suggestion};
-use crate::kernel::time::Span;
+use crate::errors::Errors;
 use crate::spec::{Map, Scalar};
 
 /// The parameters that a scenario passes to a policy: `{"policy:NAME": {"weight": 0.5}}`.

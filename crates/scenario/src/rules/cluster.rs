@@ -1,21 +1,21 @@
 //! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::config::{Counting, CrashVisibility, Deliver, Flush, HintHolder, HintsInFlight};
+use dynamo_sim_core::ring::Spread;
+use dynamo_sim_data::suggestions::suggestion;
+
 use super::RuleChecker;
 use crate::analysis::guarantees::{has_writes, weakest_quorum};
 use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
 use crate::decode::defaults;
 use crate::distributions::visit::{DistAt, distributions, outermost};
-use crate::errors::suggestion;
-use crate::kernel::time::Span;
-use crate::measure::humanize::{self, pluralize};
 use crate::name_table::{MAX_NODES, NameTable, any_action};
-use crate::network::Leg;
-use crate::protocol::config::HintsInFlight;
-use crate::protocol::config::{Counting, CrashVisibility, Deliver, Flush, HintHolder};
-use crate::ring::Spread;
-use crate::spec::WorkersPer;
 use crate::spec::percentiles::{sparse_quantiles_warning, warn_default_max};
-use crate::spec::*;
+use crate::spec::{WorkersPer, *};
 use crate::syntax::path_lookup;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
@@ -381,7 +381,9 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     let zero = DistSpec::Constant(Span::ZERO);
     let has_activity = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
     if cluster.storage.read == zero && cluster.storage.write == zero && has_activity {
-        rules.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Assumption, "disk latency is not modelled");
+        rules
+            .cx
+            .notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Assumption, "disk latency is not modelled");
     }
 }
 

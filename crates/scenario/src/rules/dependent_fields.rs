@@ -1,11 +1,12 @@
 //! Warns about fields that take effect only together with another field, which the scenario does not set.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Detector, HeartbeatMode, Hedge, Hints, RecoveredNode};
+use dynamo_sim_core::workload::config::ContextRule;
+
 use super::RuleChecker;
 use crate::decode::defaults;
-use crate::kernel::time::Span;
-use crate::protocol::config::{Detector, HeartbeatMode, Hedge, Hints, RecoveredNode};
 use crate::spec::{ClientGroup, DistSpec};
-use crate::workload::config::ContextRule;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;

@@ -1,7 +1,8 @@
 //! Validates the `failures` section.
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::RuleChecker;
-use crate::kernel::time::Span;
 use crate::spec::{FailureDomain, Fraction};
 
 /// The maximum number of entries in each of `rack`, `region` and `burst`.

@@ -1,15 +1,16 @@
 //! Validates per-region replication, consistency levels, and the related read and driver settings.
 
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
+use dynamo_sim_core::protocol::level::{Count, Scope};
+use dynamo_sim_data::suggestions::suggestion;
+
 use super::{RuleChecker, WRITE_COORDINATOR};
 use crate::analysis::effects::quorum_overrides;
 use crate::analysis::quorums::{QuorumOverride, QuorumRequirements, ReplicationFactors, max_responses};
-use crate::cluster::notice::NoticeKind;
-use crate::errors::suggestion;
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
 use crate::overrides::paths;
-use crate::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
-use crate::protocol::level::{Count, Scope};
 use crate::spec::*;
 use crate::syntax::json::Origin;
 

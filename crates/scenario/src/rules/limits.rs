@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::network::REGIONS_MAX;
+use dynamo_sim_core::version::VALUE_BYTES_MAX;
+
 use super::RuleChecker;
 use crate::distributions::visit::{DistAt, distributions};
 use crate::errors::Errors;
-use crate::network::REGIONS_MAX;
 use crate::spec::*;
 use crate::syntax::json::Node;
-use crate::version::VALUE_BYTES_MAX;
 
 /// The maximum number of keys that client groups may declare by count.
 pub(crate) const MAX_KEYS: u64 = 1 << 26;

@@ -13,24 +13,24 @@ mod references;
 mod sampling;
 mod timeline;
 
-pub use limits::MAX_PARTITIONS;
-pub use limits::MAX_SESSIONS;
+use std::collections::BTreeMap;
+
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_data::suggestions::suggestion;
 pub(super) use limits::{MAX_KEYS, check_sessions};
+pub use limits::{MAX_PARTITIONS, MAX_SESSIONS};
 pub(super) use operations::MAX_OPERATIONS;
 pub(super) use references::defines_window;
 pub(super) use sampling::key_sampling_error;
 
-use std::collections::BTreeMap;
-
 use super::defaults::spares::ANY_SPARE;
-use super::errors::{Errors, suggestion};
+use super::errors::Errors;
 use super::name_table::{NameTable, step_indices};
 use super::spec::Spec;
 use super::syntax::json::{Node, Origin, Value};
 use super::values::names::{Select, Selector};
-use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use crate::kernel::time::Span;
-use crate::measure::humanize::truncated_list;
 
 pub(super) const WRITE_COORDINATOR: &str = "cluster.coordination.write_coordinator";
 
@@ -131,7 +131,7 @@ impl RuleChecker<'_> {
                 self.fail(path, format!("no spare nodes are left; {}", spare_hint(self.name_table)));
                 return None;
             }
-            let hint = if is_new_member && super::errors::nearest(name, [ANY_SPARE]).is_some() {
+            let hint = if is_new_member && dynamo_sim_data::suggestions::nearest(name, [ANY_SPARE]).is_some() {
                 suggestion(name, [ANY_SPARE])
             } else if is_new_member {
                 format!("; {}", spare_hint(self.name_table))

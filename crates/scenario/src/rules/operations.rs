@@ -1,11 +1,12 @@
 //! Validates clients and their operations (quorums, weights, keys and total count), and the parameters of chaos.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::config::{Fanout, ReadOrder};
+
 use super::RuleChecker;
 use super::cluster::{check_finite_weights, check_quorum};
 use crate::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
-use crate::protocol::config::{Fanout, ReadOrder};
 use crate::spec::*;
 
 /// The maximum number of operations in a run, 2^32. A session could not assign numbers to more.

@@ -1,8 +1,9 @@
 //! Validates that a scenario can use a placement policy or explicit replica sets.
 
+use dynamo_sim_core::ring::Spread;
+
 use super::RuleChecker;
 use crate::name_table::any_action;
-use crate::ring::Spread;
 use crate::spec::{Action, Mechanism, Placement, Ring};
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_data::suggestions::suggestion;
+
 use super::RuleChecker;
-use crate::errors::suggestion;
 use crate::overrides::paths;
 use crate::spec::*;
 use crate::syntax::json::Value;

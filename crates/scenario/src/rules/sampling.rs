@@ -1,7 +1,8 @@
 //! Validates `sample`. Without it, warns that scripted membership changes do not move the full `cluster.data`.
 
+use dynamo_sim_core::protocol::config::HintsInFlight;
+
 use super::RuleChecker;
-use crate::protocol::config::HintsInFlight;
 use crate::spec::*;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {

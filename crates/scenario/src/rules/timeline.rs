@@ -2,10 +2,11 @@
 
 mod ineffective_steps;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::config::AdminCommandPolicy;
+
 use super::RuleChecker;
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
-use crate::protocol::config::AdminCommandPolicy;
 use crate::spec::*;
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {

@@ -3,12 +3,13 @@
 //! Field names and keywords are case-insensitive, while user-defined names keep their case. `false` and `true` mean
 //! `"off"` and `"on"`, and `"off"` and `"never"` are interchangeable. Short forms are expanded.
 
+use dynamo_sim_data::quantity;
+use dynamo_sim_data::quantity::ParseContext;
 use serde_json::Value as Json;
 
 use super::short_forms;
 use crate::syntax::json::{Entry, Node, Origin, Value};
 use crate::syntax::schema_cursor::SchemaCursor;
-use crate::values::quantity::{self, ParseContext};
 
 /// Normalizes a whole scenario.
 pub(crate) fn normalize_tree(tree: &mut Node, schema: &Json) {

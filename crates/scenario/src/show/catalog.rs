@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::expectation::Query;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::measure::metrics::{Distribution, MetricOp};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{Distribution, MetricOp};
+use dynamo_sim_data::input_error::InputError;
+
 use crate::name_table::NameTable;
 use crate::rules::defines_window;
-use crate::spec::Arrival;
-use crate::spec::Spec;
+use crate::spec::{Arrival, Spec};
 
 /// Runs with more regions than this store no per-region metrics by default, since each region adds histograms to every
 /// line of the journal.

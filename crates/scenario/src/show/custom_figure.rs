@@ -2,15 +2,15 @@
 
 use std::ops::Range;
 
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::query::{QueryError, REGION_PREFIX};
+use dynamo_sim_core::measure::metrics;
+use dynamo_sim_core::measure::metrics::{Distribution, Metric, MetricOp, OpClass, Topic};
+use dynamo_sim_data::input_error::InputError;
+
 use super::catalog::NameCatalog;
 use super::entry::{TopicSplit, collect_successes, topic_metric_names};
 use super::options::{FigureKind, FigureOptions};
-use crate::check::expectation::Query;
-use crate::check::expectation::QueryFilter;
-use crate::check::query::QueryError;
-use crate::check::query::REGION_PREFIX;
-use crate::input_error::InputError;
-use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass, Topic};
 use crate::metrics::parse_query;
 use crate::sweep::{find_axis, original_axis_name};
 

@@ -2,11 +2,12 @@
 
 use std::fmt;
 
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::metrics::{Metric, Stat, Topic};
+use dynamo_sim_data::input_error::InputError;
+
 use super::catalog::NameCatalog;
 use super::tail;
-use crate::check::expectation::{Query, QueryFilter};
-use crate::input_error::InputError;
-use crate::measure::metrics::{Metric, Stat, Topic};
 use crate::metrics::parse_query;
 
 /// A parsed entry of a metric list.

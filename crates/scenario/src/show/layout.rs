@@ -1,7 +1,8 @@
 //! Parses and validates the printed size of a figure, for both `plot` and `show`.
 
-use crate::input_error::InputError;
-use crate::plot::Sheet;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_plot::Sheet;
+
 use crate::values::numbers::parse_number;
 
 /// The size and style of a figure or diagram. Lengths are in pixels, 96 to an inch.

@@ -8,24 +8,25 @@ pub mod layout;
 pub mod options;
 pub mod tail;
 
-use super::files::reference_curves;
-use super::input_error::InputError;
-use super::source::Source;
-use super::spec::Spec;
-use super::spec::show::{Show, ShowFigure};
-use super::sweep::{axis_paths, find_axis, original_axis_name, points_of};
-use super::text;
-use super::values::quantity::same_label;
-use super::{Loaded, Setting};
-use crate::check::expectation::Query;
-use crate::measure::humanize::with_commas;
 use built_in::BuiltIn;
 use catalog::NameCatalog;
 use custom_figure::{CustomFigure, OptionError, XAxis, check_series};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::humanize::with_commas;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text;
 use entry::{ShowEntry, collect_successes};
 use options::{
     AxisOverride, FORMATS, FigureKind, FigureOptions, StyleOverride, TABLE_FORMATS, no_window_error, parse_percentile,
 };
+
+use super::files::reference_curves;
+use super::source::Source;
+use super::spec::Spec;
+use super::spec::show::{Show, ShowFigure};
+use super::sweep::{axis_paths, find_axis, original_axis_name, points_of};
+use super::values::quantity::same_label;
+use super::{Loaded, Setting};
 
 /// The maximum number of values in all time series of a run (buckets × series).
 const MAX_SERIES_VALUES: u64 = 100_000;

@@ -1,16 +1,16 @@
 //! Parses the figure options shared by `plot` and `show`.
 
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_data::encoding::is_default;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_plot::figure::{Axis, Scale};
+use dynamo_sim_plot::{STYLE_NAMES, Style};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::built_in::BuiltIn;
 use super::custom_figure::OptionError;
 use super::layout::{Layout, parse_length};
-use crate::encoding::is_default;
-use crate::input_error::InputError;
-use crate::measure::metrics::OpClass;
-use crate::plot::figure::{Axis, Scale};
-use crate::plot::{STYLE_NAMES, Style};
 use crate::spec::Where;
 use crate::spec::show::ShowFigure;
 use crate::sweep::find_axis_by_dotted_path;

@@ -1,9 +1,10 @@
 //! Parses requests for the latency breakdown: `tail` and `tail in WINDOW`.
 
+use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_data::input_error::InputError;
+
 use super::custom_figure::OptionError;
 use super::options::{FigureKind, FigureOptions};
-use crate::check::expectation::QueryFilter;
-use crate::input_error::InputError;
 
 pub(crate) const TAIL: &str = "tail";
 

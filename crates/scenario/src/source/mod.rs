@@ -10,12 +10,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 pub use dialect::Dialect;
-pub use dynamo_sim_data::files::cache::ParseCache;
+use dynamo_sim_data::files::cache::ParseCache;
+use dynamo_sim_data::text::{decode, read_file};
 
 use super::errors::{Errors, SourceMap};
 use super::policies::PolicySet;
 use super::syntax::json::MAX_BYTES;
-use super::text::{decode, read_file};
 
 /// Supplies the text of a scenario and the data files that it references.
 pub trait Source: Sync {

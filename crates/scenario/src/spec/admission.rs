@@ -1,8 +1,9 @@
 //! Admission control at coordinators (see `docs/reference/cluster.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::RequestAdmission;
+
 use super::super::decode::object;
-use crate::kernel::time::Span;
-use crate::protocol::config::RequestAdmission;
 use crate::values::containers::{OrNever, OrUnlimited};
 
 object! {

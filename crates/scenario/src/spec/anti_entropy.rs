@@ -1,12 +1,12 @@
 //! The field `cluster.anti_entropy`, and the policies that it may name (see `docs/reference/mechanisms.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{AntiEntropy, Pairs};
 use serde_json::Value as Json;
 
 use super::super::decode::{Decode, Definitions, object, words};
 use super::super::errors::Errors;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
-use crate::kernel::time::Span;
-use crate::protocol::config::{AntiEntropy, Pairs};
 use crate::syntax::json::Node;
 use crate::values::containers::{Mechanism, OrNever};
 use crate::values::scalars::Throttle;

@@ -1,10 +1,11 @@
 //! The `chaos` section: random faults generated from the seed (see `docs/reference/chaos.md`).
 
+use dynamo_sim_core::cluster::chaos::Class;
+use dynamo_sim_core::kernel::time::Span;
+
 use super::super::decode::{object, words};
 use super::distribution::DistSpec;
-use crate::cluster::chaos::Class;
 use crate::errors::Errors;
-use crate::kernel::time::Span;
 use crate::syntax::json::{Node, Origin, Value};
 use crate::values::containers::{Mechanism, OneOrMany};
 use crate::values::names::Selector;

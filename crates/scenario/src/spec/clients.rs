@@ -2,6 +2,11 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Hedge, Quorum};
+use dynamo_sim_core::version::MergeRule;
+pub use dynamo_sim_core::workload::config::Data;
+use dynamo_sim_core::workload::config::{ContextRule, Failover, LoadBalancingStrategy, ReplicaOrder, Spacing};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{
@@ -16,17 +21,11 @@ use super::levels::{Level, QuorumSizeRepr};
 use super::policy::NamedPolicy;
 use super::script::UpdateMerge;
 use super::trace_contents::{ArrivalRepr, TraceContents};
-use crate::kernel::time::Span;
-use crate::protocol::config::{Hedge, Quorum};
 use crate::syntax::json::Node;
 use crate::values::containers::{OrNever, OrUnlimited};
 use crate::values::names::{Name, Select, Selector, parse_select};
 use crate::values::numbers::Fraction;
 use crate::values::scalars::{Rate, SignedSpan, Size};
-use crate::version::MergeRule;
-pub use crate::workload::config::Data;
-use crate::workload::config::ReplicaOrder;
-use crate::workload::config::{ContextRule, Failover, LoadBalancingStrategy, Spacing};
 
 object! {
     /// A group of identical sessions that issue random operations.

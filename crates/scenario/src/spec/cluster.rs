@@ -2,6 +2,11 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
+use dynamo_sim_core::ring::{Assignment, Boundary, HashKind, Spread};
+use dynamo_sim_core::version::NextCounter;
+
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
 use super::anti_entropy::{AntiEntropyPolicies, AntiEntropyRepr};
@@ -9,15 +14,10 @@ use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use super::reads::{ReadConfig, ReadsRepr};
-use crate::kernel::time::Span;
-use crate::protocol::config::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
-use crate::ring::{Assignment, Boundary, HashKind, Spread};
 use crate::syntax::json::{Node, Value};
-use crate::values::containers::Mechanism;
-use crate::values::containers::{Map, OneOrMany, OrUnlimited};
+use crate::values::containers::{Map, Mechanism, OneOrMany, OrUnlimited};
 use crate::values::names::Name;
 use crate::values::scalars::{Position, Size, Token};
-use crate::version::NextCounter;
 
 object! {
     /// The nodes and their protocol. Most defaults are those of the Dynamo paper.

@@ -2,10 +2,11 @@
 
 use std::fmt::Debug;
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
 use super::percentiles::Percentiles;
-use crate::kernel::time::Span;
 use crate::syntax::json::{Node, Value};
 use crate::values::containers::Map;
 use crate::values::numbers::Fraction;

@@ -1,15 +1,15 @@
 //! Client driver behaviour: retries and failure detection (see `docs/stores.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::operation::Outcome;
+pub use dynamo_sim_core::workload::config::{Backoff, RetryPolicy};
+use dynamo_sim_core::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, choice, object, words};
 use super::super::errors::Errors;
-use crate::kernel::time::Span;
-use crate::protocol::operation::Outcome;
 use crate::syntax::json::{Node, Value};
 use crate::values::containers::Mechanism;
-pub use crate::workload::config::{Backoff, RetryPolicy};
-use crate::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 
 object! {
     /// Which failures a client retries, where and when.

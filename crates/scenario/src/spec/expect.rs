@@ -1,13 +1,13 @@
 //! The `measure`, `expect` and `sweep` sections (see `docs/reference/expectations.md` and `sweep.md`).
 
+use dynamo_sim_core::check::expectation::{Comparison, SeedAggregation};
+// The schema takes its name from the type.
+pub use dynamo_sim_core::cluster::config::MeasurementConfig as Measure;
+use dynamo_sim_core::kernel::time::Span;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, decode_word, decoded, object, words, wrong};
 use super::super::errors::Errors;
-use crate::check::expectation::{Comparison, SeedAggregation};
-// The schema takes its name from the type.
-pub use crate::cluster::config::MeasurementConfig as Measure;
-use crate::kernel::time::Span;
 use crate::syntax::json::{Node, Origin, Value};
 use crate::values::containers::{Map, OneOrMany};
 use crate::values::names::{Name, Selector};

@@ -1,11 +1,12 @@
 //! The `failures` section: failure rates of nodes, racks, regions and bursts (see `docs/reference/failures.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::disk::DiskFate;
+
 use super::super::decode::{object, words};
 use super::distribution::DistSpec;
 use super::faults::{Crash, Replace};
 use super::script::Action;
-use crate::kernel::time::Span;
-use crate::protocol::disk::DiskFate;
 use crate::values::containers::OneOrMany;
 use crate::values::names::{Name, Selector};
 use crate::values::numbers::Fraction;

@@ -1,13 +1,13 @@
 //! The parameters of scripted faults and admin commands (see `docs/reference/script.md`).
 
+use dynamo_sim_core::cluster::config::MessageOverride as Fate;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::admin::Task;
+use dynamo_sim_core::protocol::disk::{DiskFate, FailingAccess};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words};
 use super::super::errors::Errors;
-use crate::cluster::config::MessageOverride as Fate;
-use crate::kernel::time::Span;
-use crate::protocol::admin::Task;
-use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::syntax::json::Node;
 use crate::values::containers::Map;
 use crate::values::names::{Name, Selector};

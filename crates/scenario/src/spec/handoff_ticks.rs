@@ -1,7 +1,8 @@
 //! The field `cluster.membership.handoff_ticks`, which paces partition transfers.
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::super::decode::object;
-use crate::kernel::time::Span;
 
 object! {
     /// The rate at which partition transfers start during a membership change.

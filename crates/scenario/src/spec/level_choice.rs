@@ -1,12 +1,12 @@
 //! The `levels` field of a client group: the consistency levels from which a policy chooses for each request.
 
+use dynamo_sim_core::protocol::policy::ConsistencyLevel;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words_schema, wrong};
 use super::super::errors::Errors;
 use super::levels::{Level, NAMED_LEVELS, QuorumSizeRepr};
 use super::policy::NamedPolicy;
-use crate::protocol::policy::ConsistencyLevel;
 use crate::syntax::json::Node;
 
 object! {

@@ -1,12 +1,12 @@
 //! Per-region replication factors and consistency levels (see `docs/stores.md`).
 
+use dynamo_sim_core::protocol::config::PendingReplicaPolicy;
+pub use dynamo_sim_core::protocol::level::Level;
+use dynamo_sim_core::protocol::level::{Count, Need, Scope};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, decode_word_or, object, words, words_schema, wrong};
 use super::super::errors::Errors;
-use crate::protocol::config::PendingReplicaPolicy;
-pub use crate::protocol::level::Level;
-use crate::protocol::level::{Count, Need, Scope};
 use crate::syntax::json::{Node, Value};
 use crate::values::containers::Map;
 

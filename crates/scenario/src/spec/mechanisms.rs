@@ -1,22 +1,23 @@
 //! Configuration of coordination, repair, gossip and storage (see `docs/reference/mechanisms.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{
+    AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
+    HintRetention, HintsInFlight, Idle, InitialPeerStatus, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs,
+    RemoteWriteMode, RepairMode, ReplacedNodePolicy, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart,
+    Unavailable, WriteCoordinator,
+};
+pub use dynamo_sim_core::protocol::config::{
+    AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
+};
+use dynamo_sim_core::protocol::membership_rules::RuleSet;
+
 use super::super::decode::{Decode, Definitions, choice, decode_word, decode_word_or, object, words, words_schema};
 use super::super::errors::Errors;
 use super::admission::AdmissionLimits;
 use super::distribution::DistSpec;
 use super::handoff_ticks::HandoffTicks;
 use super::policy::{GossipPeers, NamedPolicy, OrPolicy, Pluggable};
-use crate::kernel::time::Span;
-use crate::protocol::config::{
-    AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
-    HintRetention, HintsInFlight, Idle, InitialPeerStatus, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs,
-    RemoteWriteMode, RepairMode, ReplacedNodePolicy, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart,
-    Unavailable, WriteCoordinator,
-};
-pub use crate::protocol::config::{
-    AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
-};
-use crate::protocol::membership_rules::RuleSet;
 use crate::syntax::json::{Node, Value};
 use crate::values::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
 use crate::values::names::Name;

@@ -34,6 +34,7 @@ pub use clients::*;
 pub use cluster::*;
 pub use distribution::*;
 pub use driver::*;
+use dynamo_sim_core::kernel::time::Span;
 pub use expect::*;
 pub use failures::*;
 pub use faults::*;
@@ -58,7 +59,6 @@ pub use super::values::containers::{Map, Mechanism, OneOrMany, OrForever, OrNeve
 pub use super::values::names::{Name, Select, Selector};
 pub use super::values::numbers::{Fraction, Seed, Seeds};
 pub use super::values::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
-use crate::kernel::time::Span;
 
 object! {
     /// A scenario: the complete description of an experiment.

@@ -1,11 +1,11 @@
 //! The `network` section: delays and losses between nodes and clients (see `docs/reference/network.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Connections;
+
 use super::super::decode::object;
 use super::distribution::{DistSpec, FileRef};
-use crate::kernel::time::Span;
-use crate::network::Connections;
-use crate::values::containers::OrNever;
-use crate::values::containers::{Mechanism, OrUnlimited};
+use crate::values::containers::{Mechanism, OrNever, OrUnlimited};
 use crate::values::names::Selector;
 use crate::values::numbers::Fraction;
 use crate::values::scalars::Throughput;

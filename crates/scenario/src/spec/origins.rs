@@ -1,7 +1,9 @@
 //! The `origins` section: the provenance of scenario values (see `docs/reference/file.md`). It does not affect runs.
 
+use dynamo_sim_data::suggestions::suggestion;
+
 use super::super::decode::{Decode, words};
-use super::super::errors::{Errors, suggestion};
+use super::super::errors::Errors;
 use super::super::shared_schema;
 use super::{Map, Spec};
 use crate::syntax::json::{Node, Value};

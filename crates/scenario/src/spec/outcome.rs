@@ -1,13 +1,13 @@
 //! The `expect` field of a script step: its expected result (see `docs/reference/script.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::operation::Outcome;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words, wrong};
 use super::super::errors::Errors;
 use super::cluster::ItemValue;
 use super::script::Action;
-use crate::kernel::time::Span;
-use crate::protocol::operation::Outcome;
 use crate::syntax::json::{Node, Value};
 use crate::values::containers::Map;
 use crate::values::names::{Name, parse_name};

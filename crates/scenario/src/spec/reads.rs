@@ -1,14 +1,14 @@
 //! The field `cluster.reads`: replica selection, hedging and digest reads (see `docs/stores.md`).
 
+use dynamo_sim_core::kernel::time::Span;
+pub use dynamo_sim_core::protocol::config::{
+    Fanout, Hedge, HedgePercentile, HedgeSamples, NotFoundPolicy, ReadConfig, ReadErrorPolicy, ReadOrder,
+};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, choice, decode_word, defaults, object, words, words_schema};
 use super::super::errors::Errors;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
-use crate::kernel::time::Span;
-pub use crate::protocol::config::{
-    Fanout, Hedge, HedgePercentile, HedgeSamples, NotFoundPolicy, ReadConfig, ReadErrorPolicy, ReadOrder,
-};
 use crate::syntax::json::{Node, Value};
 use crate::values::containers::OrUnlimited;
 use crate::values::numbers::Fraction;

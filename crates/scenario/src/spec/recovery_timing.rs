@@ -1,10 +1,10 @@
 //! Timing that depends on cluster recovery: `after`, `in_turn` and `duration` (see `docs/reference/script.md`).
 
+use dynamo_sim_core::kernel::time::Span;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words};
 use super::super::errors::Errors;
-use crate::kernel::time::Span;
 use crate::syntax::json::{Node, Value};
 use crate::values::names::Name;
 use crate::values::scalars::parse_duration;

@@ -1,5 +1,11 @@
 //! The `script` section: scheduled operations, faults and admin commands (see `docs/reference/script.md`).
 
+use dynamo_sim_core::cluster::config::FaultFacts;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::workload::config::ContextRule;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, Field, Fields, decoded, from_text, object, words};
@@ -11,15 +17,9 @@ use super::levels::{Level, PerRegion, QuorumSizeRepr, ReplicationFactorRepr};
 use super::outcome::{StepExpect, check_expect};
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use super::recovery_timing::{AfterRepr, InTurn};
-use crate::cluster::config::FaultFacts;
-use crate::kernel::time::Span;
-use crate::network::Leg;
-use crate::protocol::config::Quorum;
-use crate::protocol::disk::DiskFate;
 use crate::syntax::json::Node;
 use crate::values::containers::{Map, OrNever};
 use crate::values::names::{Name, Selector, parse_name};
-use crate::workload::config::ContextRule;
 
 object! {
     /// A scheduled operation, fault or admin command.
@@ -541,7 +541,7 @@ fn check_legs(legs: &Option<Legs>, node: &Node, cx: &mut Errors) {
     for name in legs.iter().flat_map(Map::names) {
         if Leg::named(name).is_none() {
             let field = node.get("legs").unwrap_or(node);
-            let hint = super::super::errors::suggestion(name, Leg::ALL.iter().map(|leg| leg.name()));
+            let hint = dynamo_sim_data::suggestions::suggestion(name, Leg::ALL.iter().map(|leg| leg.name()));
             cx.within("legs", |cx| cx.within(name, |cx| cx.error(&field.origin, format!("unknown leg{hint}"))));
         }
     }

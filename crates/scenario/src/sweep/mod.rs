@@ -5,6 +5,8 @@ pub(super) mod file_axes;
 
 use std::sync::Arc;
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_data::text::escape_control_chars;
 use serde_json::Value as Json;
 
 use super::errors::Errors;
@@ -13,9 +15,7 @@ use super::overrides::switches::{SwitchRule, kept_settings_at};
 use super::shorthand::short_forms::{MAX_AXES, expand_path, has_other_fields, target_path};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::syntax::json::{Node, Origin, Value};
-use super::text::escape_control_chars;
 use super::{Setting, Skipped};
-use crate::measure::Metric;
 
 /// The maximum number of settings in a sweep.
 pub const MAX_SETTINGS: u64 = 10_000;
@@ -197,7 +197,7 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
                 _ => continue,
             };
             let text = format!("{path}: an axis cannot vary `{field}` because it is shared by all settings; {hint}");
-            cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
+            cx.notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Untested, &text);
         }
         let points = points_of(axis);
         for (point_index, point) in points.iter().enumerate() {

@@ -4,6 +4,7 @@
 //! do not affect runs. For data files only line endings are ignored, so that checkouts on Windows and Linux have the
 //! same hash.
 
+use dynamo_sim_data::text::{MARK, crlf_to_lf, lone_cr_to_lf};
 use jsonc_parser::ast::Value;
 use jsonc_parser::common::Ranged;
 use jsonc_parser::parse_to_ast;
@@ -12,7 +13,6 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::json::{self, Entry, Node};
 use crate::errors::Errors;
-use crate::text::{MARK, crlf_to_lf, lone_cr_to_lf};
 
 /// Hashes the text of a data file.
 pub fn hash_data_file(text: &str) -> u128 {

@@ -7,13 +7,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use dynamo_sim_data::files::ycsb_workload;
-use jsonc_parser::ast;
+use dynamo_sim_data::text::{escape_control_chars, lone_cr_to_lf};
 use jsonc_parser::common::{Range, Ranged};
 use jsonc_parser::errors::ParseErrorKind;
-use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
+use jsonc_parser::{CollectOptions, ParseOptions, ast, parse_to_ast};
 
 use crate::errors::Errors;
-use crate::text::{escape_control_chars, lone_cr_to_lf};
 
 /// The maximum input size in bytes.
 pub const MAX_BYTES: usize = 64 << 20;

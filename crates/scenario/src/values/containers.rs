@@ -1,10 +1,11 @@
 //! `Decode` implementations for container types: options, lists, maps, on/off mechanisms and optional limits.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::suggestions::{nearest, suggestion};
 use serde_json::{Value as Json, json};
 
 use crate::decode::{Decode, Definitions, wrong};
-use crate::errors::{Errors, nearest, suggestion};
-use crate::kernel::time::Span;
+use crate::errors::Errors;
 use crate::syntax::json::{Node, Value};
 
 impl<T: Decode> Decode for Option<T> {

@@ -110,7 +110,7 @@ pub fn parse_select(text: &str) -> Result<Select, String> {
         Some(("client", rest)) => Select::Client(to_name(rest)?),
         Some(("replicas", rest)) if !rest.is_empty() => Select::Replicas(rest.to_string()),
         Some((kind, _)) => {
-            let hint = crate::errors::suggestion(kind, ["rack", "region", "replicas", "client"]);
+            let hint = dynamo_sim_data::suggestions::suggestion(kind, ["rack", "region", "replicas", "client"]);
             return Err(format!("invalid selector {text:?}{hint}"));
         }
         None => match text {

@@ -1,12 +1,14 @@
 //! Parses and decodes unitless numbers: factors, fractions, counts and seeds.
 
-use serde_json::{Value as Json, json};
 use std::ops::{Range, RangeInclusive};
 
-use super::quantity::{self, ParseContext, QuantityError};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity;
+use dynamo_sim_data::quantity::{ParseContext, QuantityError};
+use serde_json::{Value as Json, json};
+
 use crate::decode::{Decode, Definitions, wrong};
 use crate::errors::Errors;
-use crate::input_error::InputError;
 use crate::syntax::json::{Node, Value};
 
 const PERCENTAGE_PATTERN: &str = "^[0-9]+(\\.[0-9]+)? ?%$";

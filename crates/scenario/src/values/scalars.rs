@@ -2,19 +2,20 @@
 //!
 //! Durations, sizes and positions are exact: they use decimal arithmetic on integers, never `f64`.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::decimal::{Decimal, Inexact};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity;
+use dynamo_sim_data::quantity::{
+    DURATION_SYNTAX, Dimension, ParseContext, RATE_SYNTAX, SIZE_SYNTAX, THROUGHPUT_SYNTAX, TIME_UNITS,
+};
+use dynamo_sim_data::text::excerpt;
 use serde_json::{Value as Json, json};
 
 use super::containers::OrUnlimited;
-use super::quantity::{
-    self, DURATION_SYNTAX, Dimension, ParseContext, RATE_SYNTAX, SIZE_SYNTAX, THROUGHPUT_SYNTAX, TIME_UNITS,
-};
-use crate::decimal::{Decimal, Inexact};
 use crate::decode::{Decode, Definitions, from_text, wrong};
 use crate::errors::Errors;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
 use crate::syntax::json::{Node, Value};
-use crate::text::excerpt;
 
 /// The patterns that the schema offers to editors. [`quantity`] accepts more spellings.
 const NUMBER_PATTERN: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";

@@ -7,14 +7,16 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use super::experiments::{RunTrials, Trial, TrialResult, Variation};
-use super::{Check, CheckHarmKind, Failure, Overrides, Seeds};
-use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
-use crate::scenario::Setting;
-use crate::scenario::spec::Spec;
-use crate::scenario::sweep::combinations::axis_labels;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::guarantees::CLIENT_VISIBLE;
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::sweep::combinations::axis_labels;
+
+use super::experiments::{RunTrials, Trial, TrialResult, Variation};
+use super::{Check, Failure, Overrides, Seeds};
 
 /// The maximum number of seeds on which a change is judged.
 const JUDGED_SEEDS: u64 = 20;

@@ -2,18 +2,19 @@
 //!
 //! A candidate is only a hypothesis. It is reported once `experiments` has shown that its overrides remove the harm.
 
-use crate::campaign::harms::CheckHarmKind::{self, *};
-use crate::kernel::time::Span;
-use crate::protocol::config::{Deletes, Flush, JoinMode, Quorum, RepairMode, StampClock};
-use crate::protocol::coverage::CoveragePoint;
-use crate::protocol::operation::Outcome;
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::decode::Decode;
-use crate::scenario::defaults::stores::Store;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{ClientGroup, Data, Mechanism, Spec, Versioning};
-use crate::version::MergeRule;
-use crate::workload::config::ContextRule;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::CheckHarmKind::*;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Deletes, Flush, JoinMode, Quorum, RepairMode, StampClock};
+use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::MergeRule;
+use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::defaults::stores::Store;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{ClientGroup, Data, Mechanism, Spec, Versioning};
 
 /// Pairs of a scenario path and a value, as `--set` takes them.
 pub type Overrides = Vec<(String, String)>;

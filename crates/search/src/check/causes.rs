@@ -3,9 +3,8 @@
 //!
 //! For harms without a recorded cause, `experiments` searches for one.
 
+use dynamo_sim_core::measure::metrics::{FailureReason, LossCause};
 use serde::{Deserialize, Serialize};
-
-use crate::measure::metrics::{FailureReason, LossCause};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Cause {

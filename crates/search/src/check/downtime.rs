@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_scenario::name_table::NameTable;
 use serde::{Deserialize, Serialize};
 
 use super::faults::step_fault;
-use crate::cluster::config::{Action, RunConfig, StepTrigger};
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::SimTime;
-use crate::protocol::admin::Admin;
-use crate::scenario::name_table::NameTable;
 
 /// A failure domain: a set of nodes that can fail together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

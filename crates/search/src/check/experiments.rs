@@ -7,22 +7,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_scenario::sweep::describe;
+use dynamo_sim_scenario::{Loaded, Setting};
+
 use super::advice::{Judge, Problem};
 use super::candidates::{self, CandidateCause, Overrides};
 use super::faults::is_fault;
 use super::harm_amounts::{HarmAmount, HarmAmounts};
 use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::runs::result::Checks;
-use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
-use crate::kernel::dist::Dist;
-use crate::scenario::build::run_config;
-use crate::scenario::generate::swarm::FaultKind;
-use crate::scenario::sweep::combinations::axis_labels;
-use crate::scenario::sweep::describe;
-use crate::scenario::{Loaded, Setting};
-use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.
 const MIN_BUDGET: u64 = 50;

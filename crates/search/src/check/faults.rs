@@ -4,18 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::outcome::{FaultResult, RunOutcome};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::RunMetrics;
+use dynamo_sim_core::measure::humanize::span;
+use dynamo_sim_scenario::generate::swarm::{FaultKind, Remedy, Swarm};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{CrashScope, Spec};
 use serde::{Deserialize, Serialize};
 
 use super::downtime::{Downtime, FailureDomain};
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::{FaultResult, RunOutcome};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::RunMetrics;
-use crate::measure::humanize::span;
-use crate::scenario::generate::swarm::{FaultKind, Remedy, Swarm};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{CrashScope, Spec};
 
 /// The faults tried in one or more runs.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -93,7 +93,7 @@ impl TriedFaults {
             tried.iter().filter(|(kind, fault)| period.is_exposed_to(*kind, fault)).map(|(kind, _)| *kind).collect()
         };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
-        let detection_time = crate::scenario::analysis::effects::detection_time(config.node.detector);
+        let detection_time = dynamo_sim_scenario::analysis::effects::detection_time(config.node.detector);
         let duration = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
         TriedFaults {
             detection_time,

@@ -3,19 +3,19 @@
 use std::iter::Sum;
 use std::ops::Add;
 
+use dynamo_sim_campaign::harms::CheckHarmKind::*;
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::statistics::estimate::EventCount;
+use dynamo_sim_core::cluster::config::{Action as Step, RunConfig};
+use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp};
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::version::MergeRule;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::spec::{Action, Data, Spec};
 use serde::{Deserialize, Serialize};
 
 use super::causes::{Cause, Causes};
-use crate::campaign::harms::CheckHarmKind::{self, *};
-use crate::campaign::harms::Denominator;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::statistics::estimate::EventCount;
-use crate::cluster::config::{Action as Step, RunConfig};
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
-use crate::measure::{Metric, RunMetrics, Scope};
-use crate::scenario::generate::swarm::FaultKind;
-use crate::scenario::spec::{Action, Data, Spec};
-use crate::version::MergeRule;
 
 /// How often a harm occurred, and how many operations it could have affected. `operations` is 0 for a harm that does
 /// not apply to operations.

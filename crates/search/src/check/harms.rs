@@ -5,6 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
 use serde::{Deserialize, Serialize};
 
 use super::advice::Effect;
@@ -12,10 +16,6 @@ use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
 use super::harm_amounts::{HarmAmount, HarmAmounts, MeasuredRun};
-use crate::campaign::harms::CheckHarmKind;
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::LossCause;
-use crate::scenario::generate::swarm::FaultKind;
 
 /// One kind of harm that occurred in the runs of one setting.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -18,37 +18,33 @@ mod setting_verdicts;
 mod survey;
 mod totals;
 
-use crate::cluster::notice::{Notice, NoticeKind};
 use std::sync::Arc;
 
-pub use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::harms::forbidden::ForbiddenHarm;
-use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::Fact;
-use crate::campaign::runs::result::{Checks, RunResult};
-use crate::cluster::config::RunConfig;
-use crate::scenario::Loaded;
-use crate::scenario::generate::swarm::Swarm;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::Spec;
-use crate::scenario::sweep::combinations::axis_labels;
-use crate::scenario::syntax::json::Node;
 pub use advice::{AffectedRuns, Effect, Judge, Problem};
 pub use candidates::Overrides;
+use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_campaign::runs::facts::Fact;
+use dynamo_sim_campaign::runs::result::{Checks, RunResult};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
 use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::Loaded;
+use dynamo_sim_scenario::generate::swarm::Swarm;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_scenario::syntax::json::Node;
 pub use experiments::{Depth, Trial};
 pub use faults::UntriedFault;
-pub use harms::CheckHarm;
-pub use harms::Fix;
+pub use harms::{CheckHarm, Fix};
 use result::evaluate_seed;
-pub use result::{SIMULATOR_BUG, is_cross_seed};
-pub use result::{SeedResult, Sighting, Violation};
+pub use result::{SIMULATOR_BUG, SeedResult, Sighting, Violation, is_cross_seed};
 pub use setting_verdicts::SettingVerdict;
 pub use survey::Survey;
-pub use totals::Failure;
-pub use totals::{Outcome, Row, Seeds};
+pub use totals::{Failure, Outcome, Row, Seeds};
 
 pub const ADDED_FAULTS_NOTICE: &str =
     "the scenario has no faults, so random faults are added; pass --as-is to run it unchanged";
@@ -110,7 +106,7 @@ impl<'a> Check<'a> {
     /// Plans a check of an inclusive range of seeds. `loaded` is the scenario of the first seed.
     ///
     /// # Errors
-    /// Fails if this build cannot evaluate an expectation, or there would be more than [`MAX_RUNS`](crate::campaign::MAX_RUNS)
+    /// Fails if this build cannot evaluate an expectation, or there would be more than [`MAX_RUNS`](dynamo_sim_campaign::MAX_RUNS)
     /// runs.
     pub fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
@@ -157,7 +153,7 @@ impl<'a> Check<'a> {
             .campaign
             .expectations
             .iter()
-            .filter(|expectation| !crate::campaign::nines::refers_to_nines(expectation));
+            .filter(|expectation| !dynamo_sim_campaign::nines::refers_to_nines(expectation));
         judged.count() - usize::from(self.swarm.has_added_properties())
     }
 
@@ -193,7 +189,7 @@ impl<'a> Check<'a> {
         let seed_scenario = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
         let settings = &seed_scenario.as_ref().unwrap_or(&self.campaign.loaded).settings;
         let setting =
-            settings.iter().find(|candidate| crate::scenario::sweep::describe(&candidate.values) == setting)?;
+            settings.iter().find(|candidate| dynamo_sim_scenario::sweep::describe(&candidate.values) == setting)?;
         Some(self.campaign.config_for_spec(&self.swarm.resample(&setting.spec, seed), seed).ok()?.0)
     }
 

@@ -3,34 +3,33 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
+use dynamo_sim_campaign::nines::refers_to_nines;
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_campaign::runs::facts::{Fact, FactValue, RunRef};
+use dynamo_sim_campaign::runs::result::{Checks, RunResult, RunSummary};
+use dynamo_sim_campaign::runs::summaries::RunSummaries;
+use dynamo_sim_campaign::verdicts::expect::asserted_properties;
+use dynamo_sim_campaign::verdicts::missing_values::is_excluded;
+use dynamo_sim_campaign::verdicts::sampling_caveats::unconfirmed_properties;
+use dynamo_sim_campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
+use dynamo_sim_core::check::expectation::{Expectation, Query, SeedAggregation, Subject};
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
+use dynamo_sim_core::cluster::config::{Action, RunConfig};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::MetricValue;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::protocol::coverage::Coverage;
+use dynamo_sim_core::protocol::plugin;
+use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::sweep::describe;
 use serde::{Deserialize, Serialize};
 
 use super::survey::Survey;
-use crate::campaign::harms::forbidden::ForbiddenHarm;
-use crate::campaign::nines::refers_to_nines;
-use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::{Fact, FactValue, RunRef};
-use crate::campaign::runs::names::step_name;
-use crate::campaign::runs::result::{Checks, RunResult, RunSummary};
-use crate::campaign::runs::summaries::RunSummaries;
-use crate::campaign::verdicts::expect::asserted_properties;
-use crate::campaign::verdicts::missing_values::is_excluded;
-use crate::campaign::verdicts::sampling_caveats::unconfirmed_properties;
-use crate::campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
-use dynamo_sim_core::check::expectation::{Expectation, Query, SeedAggregation, Subject};
-
-use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::Span;
-use crate::measure::MetricValue;
-use crate::measure::metrics::LossCause;
-use crate::protocol::coverage::Coverage;
-use crate::protocol::plugin;
-use crate::scenario::Setting;
-use crate::scenario::spec::Spec;
-use crate::scenario::sweep::describe;
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
 
 /// The reason given when liveness properties cannot be checked.
 const NO_QUORUM_REASON: &str = "too few nodes are up at the end of the run to serve a read and a write; add `for` to the faults so that the \
@@ -133,7 +132,7 @@ pub(super) fn evaluate_seed(
         .cloned()
         .collect();
     let mut judgements = evaluate(&metric_expectations, &summaries);
-    crate::campaign::verdicts::bound_rule::apply(loaded, &metric_expectations, &summaries, &mut judgements);
+    dynamo_sim_campaign::verdicts::bound_rule::apply(loaded, &metric_expectations, &summaries, &mut judgements);
     let runs_with_settings = runs.iter().zip(&loaded.settings);
     runs_with_settings
         .map(|((config, run), setting)| {
@@ -148,7 +147,7 @@ pub(super) fn evaluate_seed(
                 setting: describe(&setting.values),
                 digest: run.end.digest,
                 events: run.end.events,
-                lasted: run.end.ended_at.since(crate::kernel::time::SimTime::ZERO),
+                lasted: run.end.ended_at.since(dynamo_sim_core::kernel::time::SimTime::ZERO),
                 broken: Vec::new(),
                 has_failed: false,
                 is_audited: false,

@@ -1,13 +1,14 @@
 //! The verdict of a check on each setting of a sweep.
 
-use super::Seeds;
-use crate::campaign::nines::refers_to_nines;
-use crate::campaign::plan::Campaign;
-use crate::campaign::runs::status::Status;
-use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
-use crate::scenario::sweep::describe;
+use dynamo_sim_campaign::nines::refers_to_nines;
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_campaign::runs::status::Status;
+use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
 use dynamo_sim_core::check::Runs;
 use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_scenario::sweep::describe;
+
+use super::Seeds;
 
 /// The verdict on one setting.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::version::Scheme;
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::sweep::describe;
 use serde::{Deserialize, Serialize};
 
 use super::faults::TriedFaults;
 use super::harm_amounts::MeasuredRun;
 use super::harms::{CheckHarm, HarmTotals, HarmedRun};
 use super::result::{has_quorum_at_end, is_liveness};
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::runs::result::RunResult;
-use crate::cluster::config::RunConfig;
-use crate::scenario::Setting;
-use crate::scenario::sweep::describe;
-use crate::version::Scheme;
-use dynamo_sim_core::check::{Property, PropertyResult};
 
 /// The harms, faults and relevant properties of one or more runs.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]

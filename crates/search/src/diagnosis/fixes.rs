@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_trace::explain::Mechanism;
+
 use super::{Examiner, FirstViolation, Replay, is_same};
-use crate::campaign::harms::CheckHarmKind;
 use crate::check::CheckHarm;
 use crate::check::candidates::{
     CandidateCause, Overrides, configuration_weaknesses, finer_timestamps, joins_with_data, late_read_repair,
     no_retries,
 };
-use crate::scenario::spec::Spec;
-use crate::trace::explain::Mechanism;
-use dynamo_sim_core::check::Property;
 
 /// The number of control runs, which repeat a script with other random delays.
 const CONTROL_RUNS: u64 = 4;

@@ -11,25 +11,26 @@ mod script_events;
 
 use std::sync::Arc;
 
-use crate::campaign::runs::result::Checks;
-use crate::campaign::runs::simulate::{simulate_observed, simulate_while};
-use crate::check::{Effect, Sighting};
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::observation::Observer;
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::timestamp;
-use crate::protocol::coverage::Coverage;
-use crate::scenario::source::Source;
-use crate::scenario::spec::{Expectation, Must, Spec};
-use crate::shrink::case::{Candidate, observe, parse_candidate};
-use crate::trace::explain::{Cause, Explanation, Mechanism, TimedClause, WriteTracker};
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::runs::simulate::{simulate_observed, simulate_while};
 use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::timestamp;
+use dynamo_sim_core::protocol::coverage::Coverage;
+use dynamo_sim_scenario::source::Source;
+use dynamo_sim_scenario::spec::{Expectation, Must, Spec};
+use dynamo_sim_trace::explain::{Cause, Explanation, Mechanism, TimedClause, WriteTracker};
 pub use fixes::Cure;
 use reduction::Reduction;
 pub use replay::Replay;
 use script_events::{ScriptEvent, StepLog};
+
+use crate::check::{Effect, Sighting};
+use crate::shrink::case::{Candidate, observe, parse_candidate};
 
 /// How long a repeated run continues after its violation, so that the requests in flight can end.
 const TIME_AFTER_VIOLATION: Span = Span::from_secs(1);

@@ -7,18 +7,20 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::ops::RangeInclusive;
 
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::DropReason;
+use dynamo_sim_scenario::analysis::effects::Timeline;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec;
+use dynamo_sim_scenario::spec::{Name, Select, Step, Targets};
+use dynamo_sim_trace::explain::Explanation;
+
 use super::Examiner;
 use super::replay::{Recording, Replay};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::{SimTime, Span};
-use crate::network::DropReason;
-use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{self, Name, Select, Step, Targets};
 use crate::shrink::MAX_SCRIPTED_REQUESTS;
 use crate::shrink::record::Request;
 use crate::shrink::search::remove_chunks;
-use crate::trace::explain::Explanation;
 
 /// How much of the budget a script of the whole run takes, beyond the unit that each script takes.
 const FULL_SCRIPT_COST: usize = 6;

@@ -6,15 +6,16 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{KeyId, OpId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_scenario::build::failures::expand_failures;
+use dynamo_sim_scenario::build::{build_run_config, key_position};
+use dynamo_sim_scenario::rules;
+use dynamo_sim_scenario::spec::{Position, Spec};
+
 use super::script_events::{ScriptEvent, StepLog};
 use super::{Examiner, FirstViolation};
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::time::{SimTime, Span};
-use crate::scenario::build::failures::expand_failures;
-use crate::scenario::build::{build_run_config, key_position};
-use crate::scenario::rules;
-use crate::scenario::spec::{Position, Spec};
 use crate::shrink::case::{Candidate, is_seen_on_the_way};
 use crate::shrink::record::Recorder;
 use crate::shrink::{faults, requests, retries, script};

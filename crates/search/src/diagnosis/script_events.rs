@@ -1,13 +1,13 @@
 //! Lists the faults and administrative steps of a run.
 
-use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::observation::{Header, Interest, Observation, Observer};
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::time::SimTime;
-use crate::measure::humanize;
-use crate::network::{DropReason, MessageFate};
-use crate::trace::explain::{TimedClause, Told};
+use dynamo_sim_core::cluster::config::{Action, RunConfig};
+use dynamo_sim_core::cluster::observation::{Header, Interest, Observation, Observer};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::humanize;
+use dynamo_sim_core::network::{DropReason, MessageFate};
 use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_trace::explain::{TimedClause, Told};
 
 /// A step of a run that acts on the cluster.
 #[derive(Clone, Debug)]

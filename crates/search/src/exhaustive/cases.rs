@@ -5,15 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::check::probe::{MAX_PROBED_NODES, NodeMask};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::protocol::config::{Fanout, Quorum, WriteCoordinator};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::spec::{Position, Spec};
+
 use super::clients::Clients;
 use super::faults::{AllowedFaults, FaultKindSet};
 use super::schedules::Session;
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{NodeId, SegmentId};
-use crate::protocol::config::{Fanout, Quorum, WriteCoordinator};
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Position, Spec};
-use dynamo_sim_core::check::probe::{MAX_PROBED_NODES, NodeMask};
 
 /// The maximum number of keys in a search.
 const MAX_KEYS: usize = 32;

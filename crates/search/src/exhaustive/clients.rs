@@ -1,9 +1,10 @@
 //! The clients of an execution, which behave like those of the scenario's client groups.
 
+use dynamo_sim_core::workload::config::{Failover, LoadBalancingStrategy, ReplicaOrder};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{Among, CandidateLevel, ClientGroup, Data, Location, Reach, Routing, Spec};
+
 use super::schedules::Session;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Among, CandidateLevel, ClientGroup, Data, Location, Reach, Routing, Spec};
-use crate::workload::config::{Failover, LoadBalancingStrategy, ReplicaOrder};
 
 /// The sessions of a group that are in one region and use one pair of levels.
 #[derive(Clone, PartialEq, Debug)]

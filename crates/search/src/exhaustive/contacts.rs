@@ -1,11 +1,12 @@
 //! Enumerates the nodes that the client of the next operation may contact.
 
+use dynamo_sim_core::check::probe::NodeMask;
+use dynamo_sim_core::kernel::time::Span;
+
 use super::execution::{Choice, Onset, OutageKind, Phase};
 use super::quorums::{mask_contains, mask_from_indices, mask_indices};
 use super::schedules::Operation;
 use super::successors::Successors;
-use crate::kernel::time::Span;
-use dynamo_sim_core::check::probe::NodeMask;
 
 impl Successors<'_> {
     /// Returns the possible phases for the next operation, one for each node that its client may contact.

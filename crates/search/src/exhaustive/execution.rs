@@ -2,13 +2,14 @@
 //!
 //! Nodes are identified by their index among the participants of the execution's case.
 
-use super::schedules::{NextStart, Operation, Session};
-use crate::kernel::time::Span;
-use crate::network::Leg;
-use crate::protocol::disk::DiskFate;
-use crate::scenario::generate::swarm::FaultKind;
-use crate::workload::OpKind;
 use dynamo_sim_core::check::probe::NodeMask;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+
+use super::schedules::{NextStart, Operation, Session};
 
 /// The reason why a node is unreachable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,10 +1,10 @@
 //! The faults that executions may have: the kinds that `chaos` enables, at the nodes that it selects.
 
-use crate::kernel::ids::NodeId;
-use crate::protocol::disk::DiskFate;
-use crate::scenario::generate::swarm::FaultKind;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
 
 /// A bit set of fault kinds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]

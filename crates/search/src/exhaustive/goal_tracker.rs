@@ -4,14 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dynamo_sim_campaign::runs::facts::Fact;
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_core::workload::OpKind;
+
 use super::execution::Execution;
 use super::goals::Goal;
 use super::job::GoalOutcome;
 use super::schedules::{Operation, Schedule, schedules_for};
 use super::scope::Scope;
-use crate::campaign::runs::facts::Fact;
-use crate::campaign::runs::result::Checks;
-use crate::workload::OpKind;
 
 /// What the open goals need from an execution, given its operations so far (the prefix). Each goal has schedules: the
 /// sequences of operations that could violate it.

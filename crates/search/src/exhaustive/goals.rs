@@ -1,13 +1,13 @@
 //! The goals of a search: the properties that it tries to violate, derived from the scenario's expectations.
 
-use crate::campaign::harms::forbidden::ForbiddenHarm;
-use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::verdicts::checklist::Handling;
-use crate::scenario::spec::Spec;
+use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_campaign::runs::facts::RunFacts;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::verdicts::checklist::Handling;
 use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
 use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_scenario::spec::Spec;
 
 /// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
 const CLIENT_VISIBLE_PROPERTIES: [Property; 12] = [

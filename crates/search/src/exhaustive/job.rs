@@ -2,6 +2,16 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_campaign::runs::facts::RunFacts;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::simulate::simulate_observed;
+use dynamo_sim_core::check::PropertyResult;
+use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_core::check::probe::{Probe, ProbeReport};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::execution::{Choice, Execution, Phase};
 use super::goal_tracker::{CheckSelection, GoalTracker};
 use super::goals::Goal;
@@ -9,16 +19,7 @@ use super::scope::Scope;
 use super::script::{Ending, KEY};
 use super::state::State;
 use super::traffic::{Traffic, TrafficObserver};
-use crate::campaign::runs::facts::RunFacts;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::runs::simulate::simulate_observed;
 use crate::diagnosis::Narration;
-use crate::kernel::time::Span;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::Spec;
-use dynamo_sim_core::check::PropertyResult;
-use dynamo_sim_core::check::opportunities::Opportunities;
-use dynamo_sim_core::check::probe::{Probe, ProbeReport};
 
 /// The result of the search for one goal.
 #[derive(Clone, Debug)]

@@ -3,14 +3,15 @@
 //! Each lost message counts as a fault, and so does a node whose links lose everything. If one fault could lose any
 //! subset of a node's messages, a typical search would need hundreds of times as many executions.
 
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+
 use super::execution::{Choice, OutageKind};
 use super::quorums::mask_contains;
 use super::schedules::Operation;
 use super::state::State;
 use super::successors::{Choices, Successors};
-use crate::network::Leg;
-use crate::scenario::generate::swarm::FaultKind;
-use crate::workload::OpKind;
 
 const LOSSY_LEGS: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadRequest, Leg::ReadRepair, Leg::Forward];
 

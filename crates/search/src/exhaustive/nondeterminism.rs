@@ -4,15 +4,16 @@
 //! more replicas have a write, the fewer reads miss it, so a write reaches either all in time or only as many as its
 //! level requires.
 
+use dynamo_sim_core::check::probe::NodeMask;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::config::{Fanout, NotFoundPolicy};
+use dynamo_sim_core::protocol::level::{required_in_region, required_responses};
+use dynamo_sim_core::workload::OpKind;
+
 use super::execution::Choice;
 use super::quorums::{Quorums, mask_contains, mask_from_indices, mask_indices};
 use super::schedules::{NextStart, Operation};
 use super::successors::{Choices, Successors};
-use crate::network::Leg;
-use crate::protocol::config::{Fanout, NotFoundPolicy};
-use crate::protocol::level::{required_in_region, required_responses};
-use crate::workload::OpKind;
-use dynamo_sim_core::check::probe::NodeMask;
 
 const fn includes_read(operation: Operation) -> bool {
     matches!(operation.kind, OpKind::Get | OpKind::Update)

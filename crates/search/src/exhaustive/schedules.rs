@@ -1,11 +1,12 @@
 //! The sequences of operations that can violate each property.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_scenario::spec::Data;
+
 use super::clients::Clients;
 use super::scope::ClusterTraits;
-use crate::scenario::spec::Data;
-use crate::workload::OpKind;
-use crate::workload::config::ContextRule;
-use dynamo_sim_core::check::Property;
 
 /// The maximum number of operations in an execution.
 pub(super) const MAX_OPERATIONS: usize = 3;

@@ -3,6 +3,29 @@
 
 use std::sync::Arc;
 
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_campaign::verdicts::checklist::Handling;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::precomputed::Precomputed;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{
+    Deletes, Fanout, NotFoundPolicy, Quorum, RemoteWriteMode, StampClock, WriteCoordinator,
+};
+use dynamo_sim_core::protocol::level;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::analysis::quorums::ReplicationFactors;
+use dynamo_sim_scenario::build::{build_run_config, config_from_template};
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::generate::execution_template::ExecutionTemplate;
+use dynamo_sim_scenario::generate::swarm::{CRASH_DISK_WEIGHTS, FaultKind, Swarm};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::source::{Edited, Source};
+use dynamo_sim_scenario::spec::{Chaos, ClientGroup, Mechanism, Spec, Versioning};
+use dynamo_sim_scenario::{Draft, Setting, load};
+
 use super::cases::{CaseBuilder, SearchCase};
 use super::clients::Clients;
 use super::faults::{AllowedFaults, FaultKindSet};
@@ -10,26 +33,6 @@ use super::goals::Goal;
 use super::schedules::{Operation, Session};
 use super::scripted_faults::enable_scripted_faults;
 use super::timing::{MAX_EXPIRY_WAIT, Timing};
-use crate::campaign::plan::Campaign;
-use crate::campaign::verdicts::checklist::Handling;
-use crate::cluster::config::RunConfig;
-use crate::cluster::precomputed::Precomputed;
-use crate::kernel::time::Span;
-use crate::protocol::config::{Deletes, Fanout, NotFoundPolicy, Quorum, RemoteWriteMode, StampClock, WriteCoordinator};
-use crate::protocol::level;
-use crate::scenario::analysis::quorums::ReplicationFactors;
-use crate::scenario::build::{build_run_config, config_from_template};
-use crate::scenario::decode::defaults;
-use crate::scenario::files::Files;
-use crate::scenario::generate::execution_template::ExecutionTemplate;
-use crate::scenario::generate::swarm::{CRASH_DISK_WEIGHTS, FaultKind, Swarm};
-use crate::scenario::input_error::InputError;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::source::{Edited, Source};
-use crate::scenario::spec::{Chaos, ClientGroup, Mechanism, Spec, Versioning};
-use crate::scenario::{Draft, Setting, load};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
 
 /// The default clients for a scenario that has none.
 const DEFAULT_CLIENTS: &str =

@@ -2,6 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::probe::NodeMask;
+use dynamo_sim_core::cluster::config::MessageOverride;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::config::Detector;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::build::DEFAULT_CLIENT_TIMEOUT;
+use dynamo_sim_scenario::generate::execution_template::ExpectedOutcome;
+use dynamo_sim_scenario::spec::*;
+
 use super::cases::SearchCase;
 use super::execution::{Choice, Execution, Onset, OutageKind, Phase};
 use super::goals::Goal;
@@ -9,17 +21,6 @@ use super::quorums::mask_indices;
 use super::schedules::{MAX_OPERATIONS, NextStart, Operation, Session};
 use super::scope::Scope;
 use super::timing::FALLBACK_WAIT;
-use crate::cluster::config::MessageOverride;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
-use crate::network::Leg;
-use crate::protocol::config::Detector;
-use crate::scenario::build::DEFAULT_CLIENT_TIMEOUT;
-use crate::scenario::generate::execution_template::ExpectedOutcome;
-use crate::scenario::spec::*;
-use crate::workload::OpKind;
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::probe::NodeMask;
 
 pub const KEY: &str = "K";
 

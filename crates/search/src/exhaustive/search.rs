@@ -3,9 +3,16 @@
 //! Executions run in fixed-size batches and their results are processed in order, so the outcome does not depend on the
 //! number of threads.
 
-use crate::scenario::generate::swarm::FaultKind;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+
+use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_core::check::probe::hash_ordered;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
 
 use super::execution::{Choice, Execution, OpenOutage, Phase};
 use super::faults::FaultKindSet;
@@ -16,12 +23,6 @@ use super::schedules::NextStart;
 use super::scope::Scope;
 use super::state::{Granularity, State};
 use super::successors::Successors;
-use crate::kernel::time::Span;
-use crate::network::Leg;
-use crate::scenario::input_error::InputError;
-use crate::workload::OpKind;
-use dynamo_sim_core::check::opportunities::Opportunities;
-use dynamo_sim_core::check::probe::hash_ordered;
 
 const BATCH_SIZE: usize = 32;
 

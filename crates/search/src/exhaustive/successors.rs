@@ -4,6 +4,13 @@
 //! nodes that hold data for the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No fault kind substitutes
 //! for another.
 
+use dynamo_sim_core::check::probe::{NodeMask, NodeState, ProbeReport};
+use dynamo_sim_core::protocol::config::StampClock;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::spec::Versioning;
+
 use super::cases::SearchCase;
 use super::execution::{Choice, Execution, Onset, OpenOutage, OutageKind};
 use super::faults::FaultKindSet;
@@ -12,12 +19,6 @@ use super::schedules::Operation;
 use super::scope::Scope;
 use super::state::State;
 use super::traffic::Traffic;
-use crate::protocol::config::StampClock;
-use crate::protocol::disk::DiskFate;
-use crate::scenario::generate::swarm::FaultKind;
-use crate::scenario::spec::Versioning;
-use crate::workload::OpKind;
-use dynamo_sim_core::check::probe::{NodeMask, NodeState, ProbeReport};
 
 /// Choices that are made together.
 pub(super) type Choices = Vec<Choice>;

@@ -12,13 +12,13 @@ mod scopes;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_scenario::source::Memory;
 use rng::TestRng;
 
 use super::{Choice, Execution, GoalOutcome, Limits, Onset, OutageKind, Phase, Scope, Search};
-use crate::campaign::plan::Campaign;
-use crate::kernel::time::Span;
-use crate::scenario::generate::swarm::{Additions, Swarm};
-use crate::scenario::source::Memory;
 
 /// Returns the scope of a file's first setting; `None` if the file is invalid.
 fn scope_of(file: &str) -> Option<Scope> {

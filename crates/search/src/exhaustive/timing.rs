@@ -17,12 +17,12 @@
 //! An acknowledged write may survive only in a late message, for example after a disk loss. No further write starts
 //! until that message arrives, because the checker would mistake the write for lost.
 
-use crate::kernel::time::Span;
-use crate::protocol::config::{Deletes, Detector, StampClock};
-use crate::scenario::analysis::effects;
-use crate::scenario::build::representative_dist;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{Spec, Versioning};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Deletes, Detector, StampClock};
+use dynamo_sim_scenario::analysis::effects;
+use dynamo_sim_scenario::build::representative_dist;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::spec::{Spec, Versioning};
 
 /// Executions wait for tombstones and hints to expire only if they do so within this time.
 pub(super) const MAX_EXPIRY_WAIT: Span = Span::from_secs(300);

@@ -1,16 +1,17 @@
 //! Observes the details of a run that decide whether it is valid, and which faults within an update can follow it.
 
-use super::quorums::mask_from_indices;
-use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer};
-use crate::kernel::ids::{KeyId, NodeId, OpId};
-use crate::kernel::time::{SimTime, Span};
-use crate::network::{DropReason, MessageFate};
-use crate::protocol::node_event::NodeEvent;
-use crate::protocol::operation::Outcome;
-use crate::version::WriteId;
-use crate::workload::OpKind;
 use dynamo_sim_core::check::probe::NodeMask;
+use dynamo_sim_core::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::{DropReason, MessageFate};
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::WriteId;
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::names::parent_op;
+
+use super::quorums::mask_from_indices;
 
 /// The get of an update.
 #[derive(Clone, Copy, Debug)]

@@ -1,11 +1,12 @@
 //! Generates the successors of an execution in which a fault begins or ends between the get and the put of an update.
 
+use dynamo_sim_core::protocol::disk::DiskFate;
+
 use super::execution::{Choice, Execution, Onset, OpenOutage, OutageKind};
 use super::quorums::mask_contains;
 use super::schedules::NextStart;
 use super::state::State;
 use super::successors::{Choices, Successors};
-use crate::protocol::disk::DiskFate;
 
 impl Successors<'_> {
     /// Returns whether sparing the get or the put of an update from an outage could give a new result. If the outage

@@ -3,14 +3,15 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::compact_number;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{Spec, ValueOrigin};
+
 use super::delay::Delay;
 use super::problem::Problem;
 use super::search::SearchResult;
 use super::warnings::{Warning, WarningKind, new_warning};
-use crate::measure::humanize::compact_number;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Spec, ValueOrigin};
-use crate::workload::OpKind;
 
 pub(super) fn assumption_warnings(
     problem: &Problem<'_>,

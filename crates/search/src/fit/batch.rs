@@ -4,22 +4,23 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::OpId;
+use dynamo_sim_core::kernel::math::{exp, ln, sqrt};
+use dynamo_sim_core::kernel::rng::derive;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::{ClientSite, Leg, NodePlace};
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::build::build_run_config;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::files::latencies::MeasurementPoint;
+use dynamo_sim_scenario::spec::{Arrival, Spec};
+
 use super::pauses::script_period;
-use crate::cluster::Simulation;
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
-use crate::kernel::ids::OpId;
-use crate::kernel::math::{exp, ln, sqrt};
-use crate::kernel::rng::derive;
-use crate::kernel::time::{SimTime, Span};
-use crate::network::{ClientSite, Leg, NodePlace};
-use crate::protocol::operation::Outcome;
-use crate::scenario::build::build_run_config;
-use crate::scenario::files::Files;
-use crate::scenario::files::latencies::MeasurementPoint;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Arrival, Spec};
-use crate::workload::OpKind;
 
 /// Selects the simulated requests that correspond to one measured series.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

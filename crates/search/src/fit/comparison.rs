@@ -1,5 +1,13 @@
 //! Compares measured with simulated quantiles, and computes the tolerance of each.
 
+use dynamo_sim_core::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::build::representative_dist;
+use dynamo_sim_scenario::files::latencies::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
+
 use super::batch::Latencies;
 use super::delay::Delay;
 use super::forecast::Forecasts;
@@ -8,13 +16,6 @@ use super::result::{
     ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, min_max, percentile_label, spread_factor,
 };
 use super::{Solution, forecast, warnings};
-use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
-use crate::kernel::time::Span;
-use crate::measure::humanize::pluralize;
-use crate::scenario::build::representative_dist;
-use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
-use crate::scenario::input_error::InputError;
-use crate::workload::OpKind;
 
 impl Problem<'_> {
     /// Simulates the best fit again, with more requests and different random draws than the search, and builds the

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use crate::kernel::time::Span;
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{DistSpec, Spec};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::spec::{DistSpec, Spec};
 
 /// Identifies a network or storage delay in a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,17 +1,18 @@
 //! Forecasts latencies at the consistency levels that were not measured, and advises which measurement would narrow the
 //! forecasts most.
 
+use dynamo_sim_campaign::runs::abort::Abort;
+use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
+use dynamo_sim_scenario::files::latencies::op_kind_name;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::batch::{Batch, RequestFilter};
 use super::problem::{Driver, FitError, Problem};
 use super::result::{Forecast, min_max, spread_factor};
 use super::search::{SearchResult, StopReason};
-use crate::campaign::runs::abort::Abort;
-use crate::kernel::math::ln;
-use crate::scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use crate::scenario::files::latencies::op_kind_name;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::Spec;
-use crate::workload::OpKind;
 
 /// The quantiles that are forecast.
 pub const FORECAST_QUANTILES: [f64; 3] = [0.5, 0.95, 0.99];

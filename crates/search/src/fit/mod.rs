@@ -19,18 +19,15 @@ mod warnings;
 
 pub use batch::{Batch, Latencies};
 pub use delay::Delay;
+use dynamo_sim_scenario::spec::Spec;
+pub use forecast::FORECAST_QUANTILES;
+use forecast::Forecasts;
 pub use pauses::background_stalls;
-pub use problem::FitError;
-pub use problem::{Driver, FitLimits, MAX_SERIES, Problem, skip_unsent_updates};
-pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast};
+pub use problem::{Driver, FitError, FitLimits, MAX_SERIES, Problem, skip_unsent_updates};
+pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast, percentile_label};
+use search::SearchResult;
 pub use search::StopReason;
 pub use warnings::{Warning, WarningKind};
-pub use {forecast::FORECAST_QUANTILES, result::percentile_label};
-
-use forecast::Forecasts;
-use search::SearchResult;
-
-use crate::scenario::spec::Spec;
 
 /// The fits and their forecasts, before the comparison with the measurements.
 pub struct Solution {

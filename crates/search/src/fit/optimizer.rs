@@ -3,8 +3,9 @@
 //! The optimizer only proposes parameters and receives their errors; the caller runs the simulations. Errors are in
 //! units of their tolerance, and the prior is a standard normal distribution.
 
+use dynamo_sim_core::kernel::math::sqrt;
+
 use super::matrix::{Matrix, NormalEquations, dot};
-use crate::kernel::math::sqrt;
 
 /// The largest change of any parameter in one step.
 const MAX_TRUST_RADIUS: f64 = 1.0;
@@ -119,8 +120,9 @@ pub(super) fn max_abs(values: &[f64]) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_core::kernel::math::{exp, ln};
+
     use super::*;
-    use crate::kernel::math::{exp, ln};
 
     #[test]
     fn prior_resolves_underdetermined_parameters() {

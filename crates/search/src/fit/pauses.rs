@@ -1,7 +1,7 @@
 //! Finds the script steps that are part of normal operation, and so were in effect while latencies were measured.
 
-use crate::kernel::time::Span;
-use crate::scenario::spec::{Spec, Step};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::spec::{Spec, Step};
 
 /// Returns the script's timed pauses, and its slowdowns that repeat or last for the whole run.
 pub fn background_stalls(spec: &Spec) -> Vec<Step> {
@@ -45,9 +45,10 @@ pub(super) fn script_period(spec: &Spec) -> Span {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_scenario::load;
+    use dynamo_sim_scenario::source::Memory;
+
     use super::*;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
 
     #[test]
     fn period_is_lcm_of_steady_pauses_or_whole_run() {

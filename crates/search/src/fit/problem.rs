@@ -2,17 +2,18 @@
 
 use std::ops::Range;
 
+use dynamo_sim_campaign::runs::abort::Abort;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::build::representative_dist;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::files::latencies::{LatencySeries, MeasurementPoint, op_kind_name};
+use dynamo_sim_scenario::spec::{ClientGroup, DistSpec, Spec, ValueOrigin};
+
 use super::batch::{Batch, Latencies, RequestFilter};
 use super::delay::Delay;
 use super::parametric_dist::{DistForm, ParametricDist};
-use crate::campaign::runs::abort::Abort;
-use crate::kernel::time::Span;
-use crate::scenario::build::representative_dist;
-use crate::scenario::files::Files;
-use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, op_kind_name};
-use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{ClientGroup, DistSpec, Spec, ValueOrigin};
-use crate::workload::OpKind;
 
 /// The maximum number of free delays. Each adds up to five evaluations to every round of the search.
 const MAX_FREE_DELAYS: usize = 8;

@@ -1,9 +1,10 @@
 //! The result types of a fit.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_scenario::spec::DistSpec;
+
 use super::warnings::Warning;
-use crate::kernel::time::Span;
-use crate::measure::number::plain;
-use crate::scenario::spec::DistSpec;
 
 /// The result of a fit.
 #[derive(Clone, Debug)]

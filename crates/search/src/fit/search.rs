@@ -5,12 +5,13 @@
 
 use std::ops::Range;
 
+use dynamo_sim_campaign::runs::abort::Abort;
+use dynamo_sim_core::kernel::math::{exp_m1, ln, normal_quantile};
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+
 use super::matrix::Matrix;
 use super::optimizer::{Evaluation, Optimizer, difference, huber_loss, max_abs};
 use super::problem::{Driver, FitError, Problem};
-use crate::campaign::runs::abort::Abort;
-use crate::kernel::math::{exp_m1, ln, normal_quantile};
-use crate::kernel::rng::{Purpose, Stream};
 
 /// The number of alternative fits besides the best one.
 const ALTERNATIVE_FITS: usize = 8;

@@ -3,17 +3,17 @@
 //!
 //! A rung is built by removing from the scenario the mechanisms of all rungs above it.
 
-use crate::kernel::time::Span;
-use crate::protocol::config::{Quorum, WriteCoordinator};
-use crate::scenario::decode::defaults;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::admission::AdmissionLimits;
-use crate::scenario::spec::{
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Quorum, WriteCoordinator};
+use dynamo_sim_core::workload::config::Spacing;
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::admission::AdmissionLimits;
+use dynamo_sim_scenario::spec::{
     Among, Arrival, ClientGroup, DistSpec, Fraction, KeyChoice, LoadBalancer, Location, Mechanism, Mix, Name,
     NodeEntry, NodeSpec, Nodes, OpenArrival, OrNever, OrUnlimited, Rate, Routing, Select, Selector, Spec,
 };
-use crate::scenario::values::scalars::parse_rate;
-use crate::workload::config::Spacing;
+use dynamo_sim_scenario::values::scalars::parse_rate;
 
 /// The mechanism that a rung adds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -294,11 +294,12 @@ fn simplify_workload(group: &mut ClientGroup) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::scenario::decode::Decode;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
+    use dynamo_sim_scenario::decode::Decode;
+    use dynamo_sim_scenario::load;
+    use dynamo_sim_scenario::source::Memory;
     use serde_json::json;
+
+    use super::*;
 
     const FILE: &str = r#"{ "version": 1, "duration": "2s",
         "cluster": { "nodes": 4, "regions": ["e", "w"], "read_repair": { "mode": "blocking" }, "storage": { "read": "1ms" } },

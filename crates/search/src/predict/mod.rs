@@ -9,21 +9,22 @@ mod simulated;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::campaign::plan::Campaign;
-use crate::campaign::runs::names::group_names;
-use crate::campaign::runs::result::{Checks, RunResult};
-use crate::cluster::config::RunConfig;
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
-use crate::measure::models::scene::{Question, questions, trial_setup};
-use crate::measure::models::wars::{self as wars, Estimate, Prediction, all_pairs};
-use crate::measure::number::plain;
-use crate::protocol::config::Quorum;
-use crate::scenario::build::run_config;
-use crate::scenario::source::{Edited, Source};
-use crate::scenario::{self, Setting};
+use dynamo_sim_campaign::plan::Campaign;
+use dynamo_sim_campaign::runs::result::{Checks, RunResult};
 use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
+use dynamo_sim_core::measure::models::scene::{Question, questions, trial_setup};
+use dynamo_sim_core::measure::models::wars;
+use dynamo_sim_core::measure::models::wars::{Estimate, Prediction, all_pairs};
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_data::narration::names::group_names;
+use dynamo_sim_scenario::Setting;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::source::{Edited, Source};
 use ladder::{Rung, below};
 
 /// The maximum number of trials, which bounds memory.
@@ -179,7 +180,7 @@ impl LadderRunner<'_> {
     /// Builds the runs of a variant, one for each seed.
     fn variant_configs(&self, text: &str, first: u64, last: u64) -> Result<Vec<(u32, RunConfig)>, String> {
         let edited = Edited { name: self.source.name(), text, of: self.source };
-        let loaded = scenario::load(&edited, &[]).map_err(|errors| errors.to_string())?;
+        let loaded = dynamo_sim_scenario::load(&edited, &[]).map_err(|errors| errors.to_string())?;
         let campaign = Campaign::from_scenario(loaded, Some((first, last)))?;
         (first..=last).map(|seed| campaign.config(0, seed).map(|(config, _)| (0, config))).collect()
     }

@@ -1,13 +1,14 @@
 //! Estimates the simulated values that a prediction is compared with.
 
-use super::Numbers;
-use crate::campaign::runs::result::RunResult;
-use crate::kernel::math;
-use crate::kernel::rng::derive;
-use crate::measure::Metric;
-use crate::measure::freshness::Freshness;
-use crate::measure::models::wars::Estimate;
+use dynamo_sim_campaign::runs::result::RunResult;
 use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::kernel::math;
+use dynamo_sim_core::kernel::rng::derive;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::freshness::Freshness;
+use dynamo_sim_core::measure::models::wars::Estimate;
+
+use super::Numbers;
 
 /// The number of random half-samples of the runs from which an error is estimated.
 const HALF_SAMPLES: u64 = 20;

@@ -2,30 +2,31 @@
 
 use std::sync::Arc;
 
-use super::record::Recorder;
-use super::search::Verdict;
-use crate::campaign::runs::result::RunResult;
-use crate::campaign::runs::simulate::{EVENTS_PER_POLL, simulate_while};
-use crate::campaign::runs::summaries::RunSummaries;
-use crate::campaign::verdicts::{bound_rule, expect};
-use crate::cluster::Simulation;
-use crate::cluster::config::{Action, RunConfig, StepTrigger};
-use crate::cluster::observation::Observer;
-use crate::cluster::outcome::{RunOutcome, StepResult};
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::SessionId;
-use crate::kernel::time::{SimTime, Span};
-use crate::scenario::analysis::effects::Timeline;
-use crate::scenario::build::{BuiltRun, run_config};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::source::{Edited, Source};
-use crate::scenario::spec::{self, Cluster, OneOrMany, Spec};
-use crate::scenario::{Loaded, load};
-use crate::workload::config::Arrival;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::simulate::{EVENTS_PER_POLL, simulate_while};
+use dynamo_sim_campaign::runs::summaries::RunSummaries;
+use dynamo_sim_campaign::verdicts::{bound_rule, expect};
 use dynamo_sim_core::check::assumptions::Guarantee;
 use dynamo_sim_core::check::expectation::Expectation;
 use dynamo_sim_core::check::properties::{Property, PropertyGroup, PropertyResult};
 use dynamo_sim_core::check::{ExpectationResult, Verdict as Judged, evaluate};
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::cluster::outcome::{RunOutcome, StepResult};
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::SessionId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::workload::config::Arrival;
+use dynamo_sim_scenario::analysis::effects::Timeline;
+use dynamo_sim_scenario::build::{BuiltRun, run_config};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::source::{Edited, Source};
+use dynamo_sim_scenario::spec::{Cluster, OneOrMany, Spec};
+use dynamo_sim_scenario::{Loaded, load, spec};
+
+use super::record::Recorder;
+use super::search::Verdict;
 
 /// The violation that shrinking must preserve.
 #[derive(Clone, PartialEq, Debug)]
@@ -266,7 +267,7 @@ impl<'a> Case<'a> {
     /// Returns whether the violation concerns the final state. Without time to settle, such a scenario would fail
     /// regardless of the cluster's repair mechanisms, and could never show that a fix works.
     pub(super) fn concerns_final_state(&self, spec: &Spec) -> bool {
-        let metric = || crate::scenario::metrics::parse_query(spec.expect.first()?.metric.as_deref()?).ok();
+        let metric = || dynamo_sim_scenario::metrics::parse_query(spec.expect.first()?.metric.as_deref()?).ok();
         match self.target {
             Target::Property(_) => !self.is_seen_on_the_way(),
             Target::Metric => {

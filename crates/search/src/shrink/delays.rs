@@ -5,16 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::cluster::config::{MessageOverride, RunConfig};
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{NodeId, OpId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::{DropReason, Leg, MessageFate};
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_scenario::spec::{Action, Delete, Get, LegFates, Map, Name, Put, Seed, Spec, Step, Update};
+
 use super::case::Case;
 use super::record::Recorder;
 use super::{Search, passes, script};
-use crate::cluster::config::{MessageOverride, RunConfig};
-use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::time::{SimTime, Span};
-use crate::network::{DropReason, Leg, MessageFate};
-use crate::node::message::Message;
-use crate::scenario::spec::{Action, Delete, Get, LegFates, Map, Name, Put, Seed, Spec, Step, Update};
 
 /// The maximum number of operations whose legs are written out. More would make the file unreadable.
 const MAX_OPERATIONS: usize = 100;

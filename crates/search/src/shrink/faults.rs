@@ -2,19 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{case, passes, script};
-use crate::cluster::config::{self, Fault, RunConfig, StepTrigger, WipeScope};
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
-use crate::network::{EndpointSet, PartitionSpec};
-use crate::protocol::admin::Admin as Command;
-use crate::scenario::build::BuiltRun;
-use crate::scenario::spec::{
+use dynamo_sim_core::cluster::config;
+use dynamo_sim_core::cluster::config::{Fault, RunConfig, StepTrigger, WipeScope};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::{EndpointSet, PartitionSpec};
+use dynamo_sim_core::protocol::admin::Admin as Command;
+use dynamo_sim_scenario::build::BuiltRun;
+use dynamo_sim_scenario::spec::{
     Action, Admin, Chaos, Crash, Cut, Fraction, LinkFault, Name, NodesOnly, Select, Selector, SignedSpan, Skew, Slow,
     Spec, Step, Targets, Wipe,
 };
+
+use super::{case, passes, script};
 
 /// Replaces `chaos` with script steps for the faults of this run. The steps have no names, since random faults are not
 /// measurement windows.

@@ -17,22 +17,22 @@ pub mod script;
 pub mod search;
 mod sequences;
 
-use crate::cluster;
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::time::Span;
-use crate::protocol::operation::Outcome;
-use crate::scenario::build::failures::expand_failures;
-use crate::scenario::decode::defaults;
-use crate::scenario::input_error::InputError;
-use crate::scenario::source::Source;
-use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
+pub use case::{Case, Target};
 use dynamo_sim_core::check::Verdict as Judged;
 use dynamo_sim_core::check::expectation::{Expectation, Subject};
 use dynamo_sim_core::check::properties::Property;
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::build::failures::expand_failures;
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::source::Source;
+use dynamo_sim_scenario::spec;
+use dynamo_sim_scenario::spec::{Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
 use record::Recorder;
 use requests::SetWrites;
-
-pub use case::{Case, Target};
 pub use search::{Judge, Verdict};
 
 /// The search for the smallest scenario.
@@ -272,7 +272,8 @@ fn expectation_from_result(step: &Step, name: &str, run: &case::CandidateResult)
         .ok_or_else(|| InputError::new(format!("internal error: shrinking removed the failed step `{name}`")))?;
     let outcome =
         result.outcome.ok_or_else(|| InputError::new("cannot shrink a failed expectation of an `inspect` step"))?;
-    let node = |node: crate::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
+    let node =
+        |node: dynamo_sim_core::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
     let old_expect = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;
     Ok(StepExpect {
@@ -348,7 +349,7 @@ pub fn find_violation(
     }
     let mut reasons = Vec::new();
     let run = case::run_spec(files, &single).ok_or("cannot run the scenario; use `run` to see the error")?;
-    let expectations = crate::campaign::verdicts::expect::expectations(&run.candidate.loaded)?;
+    let expectations = dynamo_sim_campaign::verdicts::expect::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     violated.sort_by_key(|judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
@@ -362,7 +363,7 @@ pub fn find_violation(
                 continue;
             }
             Subject::Property { .. } => {
-                crate::campaign::verdicts::expect::asserted_properties(&run.outcome, [&expectations[index]])
+                dynamo_sim_campaign::verdicts::expect::asserted_properties(&run.outcome, [&expectations[index]])
                     .into_iter()
                     .find_map(try_property)
             }

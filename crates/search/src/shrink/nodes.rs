@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::script::{rewrite_selectors, without_steps};
-use crate::cluster::config::RunConfig;
-use crate::cluster::known_keys::KeyPosition;
-use crate::kernel::ids::NodeId;
-use crate::scenario::decode::defaults;
-use crate::scenario::spec::{
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::known_keys::KeyPosition;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::spec::{
     Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Picks, Put, Replace,
     ReplicaSource, Ring, Routing, RunTask, Select, Spec, Update, any_fault,
 };
+
+use super::script::{rewrite_selectors, without_steps};
 
 /// Returns the names of the listed nodes, or an empty list if the scenario gives only a node count.
 pub(super) fn names(spec: &Spec) -> Vec<Name> {
@@ -184,9 +185,10 @@ fn remove_from_action(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::scenario::decode::{Decode, decoded};
+    use dynamo_sim_scenario::decode::{Decode, decoded};
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn removing_a_node_removes_the_steps_that_concern_only_it() {

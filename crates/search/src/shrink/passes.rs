@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{
+    Action, ClientGroup, DistSpec, FailuresKnown, Hedge, LoadBalancer, Mechanism, NodeEntry, Nodes, OrUnlimited,
+    RetryPolicy, Ring, Routing, Selector, Spec, Step, Targets,
+};
+
 use super::Search;
 use super::case::{Case, is_restart_of};
 use super::nodes::{self, OrphanPolicy};
 use super::script::{self, step_indices, without_steps};
-use crate::kernel::time::Span;
-use crate::scenario::decode::defaults;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{
-    Action, ClientGroup, DistSpec, FailuresKnown, Hedge, LoadBalancer, Mechanism, NodeEntry, Nodes, OrUnlimited,
-    RetryPolicy, Ring, Routing, Selector, Spec, Step, Targets,
-};
 
 /// Tries 1/8, 2/8, ... 7/8 of the run's duration and keeps the shortest that still fails. Repeats until none does.
 pub(super) fn shorten_run(search: &mut Search<'_>) {

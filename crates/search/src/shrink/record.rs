@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::{Leg, MessageFate};
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::Value;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::requests::draws_label;
-use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
-use crate::network::{Leg, MessageFate};
-use crate::node::message::Message;
-use crate::protocol::operation::Outcome;
-use crate::scenario::spec::Spec;
-use crate::version::Value;
-use crate::workload::OpKind;
 
 /// One request of a client. An update consists of two requests, and so does a write that is read back.
 #[derive(Clone, PartialEq, Debug)]

@@ -1,15 +1,16 @@
 //! Turns a counterexample into a regression test, which fails until the cluster is fixed.
 
+use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_scenario::spec::*;
+
 use super::case::{Case, Target};
 use super::requests::original_group_name;
 use super::search::Verdict;
 use super::{ShrinkResult, truncate_to_line};
-use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::scenario::spec::*;
-use crate::workload::config::ContextRule;
-use dynamo_sim_core::check::Property;
 
 /// The time reserved for the control operations before the first step of the counterexample.
 const CONTROL_DURATION: Span = Span::from_secs(1);

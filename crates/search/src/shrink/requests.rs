@@ -8,22 +8,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::nodes::key_mut;
-use super::record::{Recorder, Request};
-use super::script::{rewrite_selectors, scripted_clients};
-use crate::cluster::config::{MessageOverride, RunConfig};
-use crate::cluster::known_keys::InitialValue;
-use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
-use crate::kernel::time::Span;
-use crate::network::{ClientSite, Leg};
-use crate::scenario::build::{BuiltRun, DEFAULT_CLIENT_TIMEOUT};
-use crate::scenario::spec::{
+use dynamo_sim_core::cluster::config::{MessageOverride, RunConfig};
+use dynamo_sim_core::cluster::known_keys::InitialValue;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::{ClientSite, Leg};
+use dynamo_sim_core::version::{Scheme, Value};
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_core::workload::config::{Data, Routing};
+use dynamo_sim_scenario::build::{BuiltRun, DEFAULT_CLIENT_TIMEOUT};
+use dynamo_sim_scenario::spec::{
     Action, ClientGroup, Delete, DistSpec, Get, ItemValue, LegFates, Map, Name, OneOrMany, Put, PutContext, Select,
     Spec, Step, Update,
 };
-use crate::version::{Scheme, Value};
-use crate::workload::OpKind;
-use crate::workload::config::{Data, Routing};
+
+use super::nodes::key_mut;
+use super::record::{Recorder, Request};
+use super::script::{rewrite_selectors, scripted_clients};
 
 /// How a script writes the updates of sets.
 #[derive(Clone, Copy, PartialEq, Eq)]

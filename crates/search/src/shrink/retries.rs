@@ -1,17 +1,18 @@
 //! Replays the writes that contact several nodes: retried writes, and updates whose get and put go to different nodes.
 //! A script step contacts only one, so each becomes a client group with one operation.
 
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::version::Scheme;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_scenario::build::BuiltRun;
+use dynamo_sim_scenario::generate::single_write;
+use dynamo_sim_scenario::spec::{Action, ClientGroup, Delete, Get, Location, Name, Position, Put, Spec, Update};
+use dynamo_sim_trace::explain::RENAMED_KEY;
+
 use super::nodes::key_mut;
 use super::record::{Recorder, Request};
 use super::requests::{SetWrites, session_region, with_scripted_requests};
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::Span;
-use crate::scenario::build::BuiltRun;
-use crate::scenario::generate::single_write;
-use crate::scenario::spec::{Action, ClientGroup, Delete, Get, Location, Name, Position, Put, Spec, Update};
-use crate::trace::explain::RENAMED_KEY;
-use crate::version::Scheme;
-use crate::workload::OpKind;
 
 /// The prefix of the groups' only key. A group numbers its keys, so the recorded key must be renamed.
 const KEY_PREFIX: &str = "key";

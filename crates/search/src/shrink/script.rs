@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kernel::time::Span;
-use crate::scenario::spec::{
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_scenario::spec::{
     Action, Delete, Name, Put, PutContext, RepairRanges, Select, Selector, Spec, Step, Targets,
 };
 
@@ -204,9 +204,10 @@ pub(super) fn normalize_step_names(spec: &Spec) -> Spec {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::scenario::decode::{Decode, decoded};
+    use dynamo_sim_scenario::decode::{Decode, decoded};
     use serde_json::json;
+
+    use super::*;
 
     fn spec(script: serde_json::Value) -> Spec {
         let tree = json!({ "version": 2, "duration": "9s", "cluster": { "nodes": 3 }, "script": script });

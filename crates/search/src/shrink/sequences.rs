@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_scenario::spec::Spec;
+
 use super::Search;
 use super::script::{self, step_indices, without_steps};
-use crate::scenario::spec::Spec;
 
 /// Removes sequences of operations until none can be removed. Returns whether it finished within the budget.
 pub(super) fn remove_sequences(search: &mut Search<'_>) -> bool {

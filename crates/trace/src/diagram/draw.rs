@@ -1,11 +1,12 @@
 //! Lays out a sequence diagram and renders it as SVG or PNG. The result is readable without colour: requests are solid
 //! lines, and responses are dashed.
 
-use super::{Arrow, BracketKind, Delivery, Diagram, DiagramRow};
-use crate::kernel::time::SimTime;
-use crate::plot::{self, Align, BLACK, Canvas, CanvasPoint, GRAY, GRID, PAPER, SMALL, SOLID, Sheet, TITLE};
-use crate::scenario::input_error::InputError;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::narration::formatting::format_duration;
+use dynamo_sim_plot::{Align, BLACK, Canvas, CanvasPoint, GRAY, GRID, PAPER, SMALL, SOLID, Sheet, TITLE};
+
+use super::{Arrow, BracketKind, Delivery, Diagram, DiagramRow};
 
 const MARGIN: f64 = 6.0;
 /// The height of a line of text.
@@ -16,10 +17,10 @@ const HEADER_HEIGHT: f64 = 21.0;
 const MIN_COLUMN_SPACING: f64 = 36.0;
 /// The width reserved for each bracket at the right edge.
 const BRACKET_WIDTH: f64 = 9.0;
-const DASHED: plot::Dashes = (5, 3);
-const DOTTED: plot::Dashes = (1, 4);
+const DASHED: dynamo_sim_plot::Dashes = (5, 3);
+const DOTTED: dynamo_sim_plot::Dashes = (1, 4);
 /// The colour of a violation's frame. That frame is also thicker than others, for printing without colour.
-const VIOLATION_COLOR: plot::Color = plot::Color::solid("c1", (213, 94, 0));
+const VIOLATION_COLOR: dynamo_sim_plot::Color = dynamo_sim_plot::Color::solid("c1", (213, 94, 0));
 
 /// The positions of a diagram's columns and rows.
 struct Layout<'a> {
@@ -48,7 +49,7 @@ impl Diagram {
     /// Fails if the sheet is too narrow for the columns.
     pub fn to_svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
-        Ok(plot::svg_of(title, (layout.width, layout.height), sheet, |canvas| layout.draw(canvas)))
+        Ok(dynamo_sim_plot::svg_of(title, (layout.width, layout.height), sheet, |canvas| layout.draw(canvas)))
     }
 
     #[cfg(not(target_family = "wasm"))]
@@ -58,14 +59,14 @@ impl Diagram {
     /// Fails if the sheet is too narrow for the columns.
     pub fn to_png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
-        Ok(plot::png_on_sheet((layout.width, layout.height), sheet, &mut |canvas| layout.draw(canvas)))
+        Ok(dynamo_sim_plot::png_on_sheet((layout.width, layout.height), sheet, &mut |canvas| layout.draw(canvas)))
     }
 
     /// Returns the diagram's preferred width on a screen, in pixels.
     pub fn preferred_width(&self) -> f64 {
         // The text of a violation that spans all columns is wrapped, so it does not widen the diagram.
         let rows = self.rows.iter().filter(|row| !matches!(row, DiagramRow::Violation(None, _)));
-        let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
+        let longest = rows.map(|row| dynamo_sim_plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
         // With only two participants, the labels must fit between their two columns.
         let spacing = if self.participants.len() == 2 { longest + 30.0 } else { 130.0 };
         (self.participants.len() as f64 * spacing).max(longest + 40.0).clamp(360.0, 960.0)
@@ -103,7 +104,7 @@ impl<'a> Layout<'a> {
         let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());
         let mut top = MARGIN + if title.is_some() { TITLE + 8.0 } else { 0.0 } + HEADER_HEIGHT + 4.0;
         let row_layout = |row: &DiagramRow| {
-            let lines = plot::wrapped(&row.text(), SMALL, right - left - 12.0);
+            let lines = dynamo_sim_plot::wrapped(&row.text(), SMALL, right - left - 12.0);
             let text_height = LINE_HEIGHT * lines.len() as f64;
             let (anchor, height) = match row {
                 DiagramRow::Time(_) => (8.0, 16.0),
@@ -160,7 +161,7 @@ impl<'a> Layout<'a> {
     fn draw_columns(&self, canvas: &mut dyn Canvas) {
         let top = self.rows.first().map_or(self.height, |row| row.top) - 4.0;
         if let Some(title) = self.title {
-            let shown = plot::truncate(title, TITLE, self.width - 2.0 * MARGIN);
+            let shown = dynamo_sim_plot::truncate(title, TITLE, self.width - 2.0 * MARGIN);
             canvas.text(&shown, (MARGIN, MARGIN + TITLE * 0.8), Align::Left, TITLE, BLACK);
         }
         let rows = self.diagram.rows.iter().zip(&self.rows);
@@ -175,8 +176,8 @@ impl<'a> Layout<'a> {
                 drawn_to = pause.bottom;
             }
             line(drawn_to, self.height - MARGIN, SOLID);
-            let name = plot::truncate(&participant.name, SMALL, spacing - 8.0);
-            let half_width = (plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(spacing / 2.0 - 1.0);
+            let name = dynamo_sim_plot::truncate(&participant.name, SMALL, spacing - 8.0);
+            let half_width = (dynamo_sim_plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(spacing / 2.0 - 1.0);
             let (fill, edge) = if participant.is_client { (GRID, GRID) } else { (PAPER, BLACK) };
             draw_box((*x, top - HEADER_HEIGHT / 2.0), (half_width, HEADER_HEIGHT / 2.0), fill, edge, canvas);
             canvas.text(&name, (*x, top - HEADER_HEIGHT / 2.0 + SMALL * 0.36), Align::Middle, SMALL, BLACK);
@@ -207,7 +208,7 @@ impl<'a> Layout<'a> {
     }
 
     fn draw_text(&self, row: &DiagramRow, row_layout: &RowLayout, canvas: &mut dyn Canvas) {
-        let text_width = row_layout.lines.iter().map(|line| plot::width(line, SMALL)).fold(0.0, f64::max);
+        let text_width = row_layout.lines.iter().map(|line| dynamo_sim_plot::width(line, SMALL)).fold(0.0, f64::max);
         let half_width = text_width / 2.0 + 4.0;
         let text_height = LINE_HEIGHT * row_layout.lines.len() as f64;
         let right = self.width - MARGIN - BRACKET_WIDTH * self.diagram.brackets.len() as f64;
@@ -270,8 +271,8 @@ fn corners((x, y): CanvasPoint, (half_width, half_height): CanvasPoint) -> [Canv
 fn draw_box(
     center: CanvasPoint,
     half_size: CanvasPoint,
-    fill: plot::Color,
-    edge: plot::Color,
+    fill: dynamo_sim_plot::Color,
+    edge: dynamo_sim_plot::Color,
     canvas: &mut dyn Canvas,
 ) {
     let corners = corners(center, half_size);

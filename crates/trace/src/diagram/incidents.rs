@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::labels;
-use super::scope::Scope;
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::MembershipChangeResult;
-use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::SimTime;
-use crate::measure::humanize::pluralize;
-use crate::protocol::disk::DiskFate;
-use crate::recording::{HintOutcome, Recording, SpanKind, StateSpan};
-use crate::version::Version;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::outcome::MembershipChangeResult;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::version::Version;
 use dynamo_sim_data::narration::formatting::{format_duration, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
+
+use super::labels;
+use super::scope::Scope;
+use crate::recording::{HintOutcome, Recording, SpanKind, StateSpan};
 
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
 const MAX_INCIDENTS: usize = 60;

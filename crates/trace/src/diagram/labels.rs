@@ -3,18 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::observation::Reception;
-use crate::kernel::ids::KeyId;
-use crate::measure::humanize::pluralize;
-use crate::network::Leg;
-use crate::op_kind_name;
-use crate::plot::{SMALL, truncate};
-use crate::protocol::operation::Outcome;
-use crate::recording::{ListingPurpose, Message, MessageStatus, Operation, Recording};
-use crate::version::{Scheme, Version};
-use crate::workload::OpKind;
+use dynamo_sim_core::cluster::observation::Reception;
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::{Scheme, Version};
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::formatting::{drop_reason_label, format_outcome, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_plot::{SMALL, truncate};
+
+use crate::op_kind_name;
+use crate::recording::{ListingPurpose, Message, MessageStatus, Operation, Recording};
 
 /// Returns the reason why a message was lost, if it was.
 fn loss_reason(message: &Message) -> Option<&'static str> {

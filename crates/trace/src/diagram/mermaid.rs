@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 
-use super::{Delivery, Diagram, DiagramRow};
-use crate::kernel::time::SimTime;
+use dynamo_sim_core::kernel::time::SimTime;
 use dynamo_sim_data::narration::formatting::format_duration;
+
+use super::{Delivery, Diagram, DiagramRow};
 
 /// Escapes text for Mermaid: characters that would end the text or start other syntax become entities.
 fn escape(text: &str) -> String {

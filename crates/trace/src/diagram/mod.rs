@@ -14,21 +14,22 @@ pub mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::TraceFilter;
-use crate::campaign::runs::result::Checks;
-use crate::campaign::runs::simulate::simulate;
-use crate::check::Property;
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{Endpoint, KeyId, NodeId};
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::pluralize;
-use crate::network::Leg;
-use crate::recording::{CreatedVersion, Message, Recording};
-use crate::scenario::input_error::InputError;
-use crate::version::{Scheme, Version};
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::runs::simulate::simulate;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{Endpoint, KeyId, NodeId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::version::{Scheme, Version};
+use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::narration::names::TraceFormatter;
 use incidents::{Incident, IncidentKind};
 use scope::Scope;
+
+use crate::TraceFilter;
+use crate::recording::{CreatedVersion, Message, Recording};
 
 /// A gap between rows counts as a pause if it is longer than this many times the median gap.
 const PAUSE_FACTOR: u64 = 6;

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::narration::names::TraceFormatter;
+
 use super::labels::is_response;
 use super::violations::{Violation, collect_violations};
-use crate::campaign::runs::result::RunResult;
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::SimTime;
-use crate::network::Leg;
 use crate::recording::{CreatedVersion, Message, Recording};
-use crate::scenario::input_error::InputError;
 use crate::{Kind, TraceFilter};
-use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The maximum number of selected messages. A reader cannot follow more in one diagram.
 const MAX_MESSAGES: usize = 60;

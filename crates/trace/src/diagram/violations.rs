@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::runs::result::RunResult;
-use crate::check::PropertyResult;
-use crate::cluster::config::{Action, Inspect, RunConfig, Step};
-use crate::kernel::ids::{KeyId, NodeId, OpId};
-use crate::kernel::time::SimTime;
-use crate::recording::{Operation, Recording};
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_core::check::PropertyResult;
+use dynamo_sim_core::cluster::config::{Action, Inspect, RunConfig, Step};
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
 use dynamo_sim_data::narration::names::TraceFormatter;
+
+use crate::recording::{Operation, Recording};
 
 #[derive(Clone, Debug)]
 pub struct Violation {

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::protocol::operation::Outcome;
+
 use super::causes::Reason;
 use super::tracker::{ClockSkew, TrackedOp, WriteTracker};
 use super::{Mechanism, join_with_and};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
-use crate::protocol::operation::Outcome;
 
 impl WriteTracker<'_> {
     pub(super) fn describe_reason(&self, reason: &Reason<'_>) -> String {

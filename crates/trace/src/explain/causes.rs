@@ -4,14 +4,15 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::check::checker::is_hidden_by_truncation;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::version::{Order, Scheme, Version, order};
+
 use super::Mechanism;
 use super::tracker::{ClockSkew, ReplicaEvent, TrackedOp, WriteTracker};
-use crate::check::checker::is_hidden_by_truncation;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
-use crate::protocol::operation::{Outcome, operation_of};
-use crate::version::{Order, Scheme, Version, order};
 
 /// The nodes that have lost a write, each with the way in which it did.
 pub(super) type LostCopies = Vec<(NodeId, Mechanism)>;

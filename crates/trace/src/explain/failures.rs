@@ -1,11 +1,12 @@
 //! Explains why a request failed.
 
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::operation::Outcome;
+
 use super::Explanation;
 use super::causes::Reason;
 use super::steps::{Change, Event, Mention, Stage, Step};
 use super::tracker::{TrackedOp, WriteTracker};
-use crate::kernel::time::SimTime;
-use crate::protocol::operation::Outcome;
 
 impl WriteTracker<'_> {
     /// Explains the request that failed at `time`, if there is one.

@@ -1,14 +1,15 @@
 //! Turns the checker's account of a lost write into steps.
 
+use dynamo_sim_core::check::checker::{Incident, Loss};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_data::narration::names::parent_op;
+
 use super::causes::Reason;
 use super::steps::{Absence, Change, Finding, Mention, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Explanation, Mechanism};
-use crate::check::checker::{Incident, Loss};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
-use dynamo_sim_data::narration::names::parent_op;
 
 impl WriteTracker<'_> {
     pub(super) fn explain_loss(&self, write: &TrackedOp, loss: &Loss) -> Explanation {

@@ -18,14 +18,14 @@ mod tracker;
 
 use std::collections::BTreeSet;
 
-use crate::campaign::runs::result::RunResult;
-use crate::check::Property;
-use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::time::SimTime;
-use crate::protocol::operation::Outcome;
-use crate::version::Version;
-use crate::workload::OpKind;
 use causes::Reason;
+use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::kernel::ids::{NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::Version;
+use dynamo_sim_core::workload::OpKind;
 pub use mechanism::{Mechanism, Refusal};
 pub use sentences::join_with_and;
 use steps::{Change, Event, Finding, Mention, Step};

@@ -1,12 +1,13 @@
 //! Explains how a deleted or replaced value came back.
 
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::node_event::AppliedBy;
+
 use super::causes::Reason;
 use super::steps::{Change, Event, Finding, Mention, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Explanation, Mechanism};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::SimTime;
-use crate::protocol::node_event::AppliedBy;
 
 /// A node's copy of a write, and the event with which the node got it.
 #[derive(Clone, Copy)]

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::ids::{NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::humanize::timestamp;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::network::DropReason;
+use dynamo_sim_core::protocol::config::Deletes;
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
+
 use super::steps::{Absence, Change, Event, Finding, Mention, Stage, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::time::SimTime;
-use crate::measure::humanize::timestamp;
-use crate::measure::metrics::LossCause;
-use crate::network::DropReason;
 use crate::node_events::applied_by_labels;
 use crate::op_kind_name;
-use crate::protocol::config::Deletes;
-use crate::protocol::disk::DiskFate;
-use crate::protocol::operation::Outcome;
-use crate::workload::OpKind;
 
 /// Joins items as `a`, `a and b` or `a, b and c`. An empty list yields `no replica`.
 pub fn join_with_and(mut items: Vec<String>) -> String {

@@ -4,12 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::ids::{NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::protocol::node_event::AppliedBy;
+use dynamo_sim_core::protocol::operation::operation_of;
+
 use super::mechanism::Refusal;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
-use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::time::SimTime;
-use crate::protocol::node_event::AppliedBy;
-use crate::protocol::operation::operation_of;
 
 /// An event that led to a violation.
 #[derive(Clone, Debug)]

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
+use dynamo_sim_core::kernel::ids::{NodeId, OpId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::DropReason;
+use dynamo_sim_core::workload::OpKind;
+
 use super::steps::Step;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Cause, Mechanism};
-use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::time::SimTime;
-use crate::network::DropReason;
-use crate::workload::OpKind;
 
 /// The facts in the events of an explanation.
 #[derive(Clone, PartialEq, Eq, Debug)]

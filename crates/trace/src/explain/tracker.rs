@@ -3,25 +3,28 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use super::mechanism::{Mechanism, Refusal};
-use crate::check::checker::is_cut_between;
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer, Reception, ResendKind};
-use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
-use crate::kernel::map::Map;
-use crate::kernel::time::SimTime;
-use crate::measure::metrics::LossCause;
-use crate::network::{DropReason, Leg, MessageFate};
-use crate::node::message::Message;
-use crate::protocol::config::{Deletes, Quorum, StampClock};
-use crate::protocol::disk::DiskFate;
-use crate::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
-use crate::protocol::operation::{Outcome, operation_of};
-use crate::ring::Placement;
-use crate::version::Version;
-use crate::workload::OpKind;
+use dynamo_sim_core::check::checker::is_cut_between;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::inspector::Inspector;
+use dynamo_sim_core::cluster::observation::{
+    FinishedOperation, Header, Interest, Observation, Observer, Reception, ResendKind,
+};
+use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::network::{DropReason, Leg, MessageFate};
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::protocol::config::{Deletes, Quorum, StampClock};
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
+use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::ring::Placement;
+use dynamo_sim_core::version::Version;
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::names::TraceFormatter;
+
+use super::mechanism::{Mechanism, Refusal};
 
 /// The number of recent writes to remember per key when all keys are tracked.
 const MAX_WRITES_PER_KEY: usize = 8;

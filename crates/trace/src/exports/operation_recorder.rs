@@ -1,18 +1,19 @@
 //! The observer behind the table of operations. It keeps far less than a [`Recording`](crate::recording::Recording).
 
-use smallvec::SmallVec;
-
-use crate::cluster::config::{Action, RunConfig, WindowSpan};
-use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer, Reception, ResendKind};
-use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
-use crate::network::Leg;
-use crate::protocol::node_event::NodeEvent;
-use crate::protocol::operation::Outcome;
-use crate::version::{Siblings, Version};
-use crate::workload::OpKind;
+use dynamo_sim_core::cluster::config::{Action, RunConfig, WindowSpan};
+use dynamo_sim_core::cluster::observation::{
+    FinishedOperation, Interest, Observation, Observer, Reception, ResendKind,
+};
+use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::{Siblings, Version};
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::names::parent_op;
+use smallvec::SmallVec;
 
 /// One operation. An update includes its get and its put.
 #[derive(Clone, Debug)]

@@ -3,18 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use super::operation_recorder::{OperationRecorder, RecordedOperation, Response};
-use crate::campaign::runs::simulate::EVENTS_PER_POLL;
-use crate::cluster::Simulation;
-use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::cluster::observation::Observer;
-use crate::measure::number::plain;
-use crate::op_kind_name;
-use crate::scenario::files::cell_escape::encode_key_cell;
-use crate::version::Version;
+use dynamo_sim_campaign::runs::simulate::EVENTS_PER_POLL;
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_core::version::Version;
 use dynamo_sim_data::csv_writer::{CsvWriter, to_strings};
+use dynamo_sim_data::files::cell_escape::encode_key_cell;
 use dynamo_sim_data::narration::formatting::join_truncated;
 use dynamo_sim_data::narration::names::{TraceFormatter, group_names};
+
+use super::operation_recorder::{OperationRecorder, RecordedOperation, Response};
+use crate::op_kind_name;
 
 const COLUMNS: [&str; 22] = [
     "at_ms",

@@ -4,14 +4,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::check::checker::Loss;
+use dynamo_sim_core::kernel::ids::OpId;
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::staleness::{MISSED_SHOWN, ReadVerdict};
+use dynamo_sim_core::workload::OpKind;
+
 use super::{Highlight, HighlightKind, Operation, Recording};
-use crate::check::checker::Loss;
-use crate::kernel::ids::OpId;
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
-use crate::protocol::operation::Outcome;
-use crate::staleness::{MISSED_SHOWN, ReadVerdict};
-use crate::workload::OpKind;
 
 /// The number of slowest operations to include in the highlights.
 const SLOWEST_COUNT: usize = 10;

@@ -14,29 +14,27 @@ mod tokens;
 
 use std::collections::BTreeSet;
 
-use smallvec::SmallVec;
-
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Reception;
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
-use crate::network::{DropReason, Leg};
-use crate::protocol::disk::DiskFate;
-use crate::protocol::node_event::AppliedBy;
-use crate::protocol::operation::Outcome;
-use crate::version::{Siblings, Version, WriteId};
-use crate::workload::OpKind;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::observation::Reception;
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::{DropReason, Leg};
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::node_event::AppliedBy;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::{Siblings, Version, WriteId};
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::key_filter::KeyFilter;
-
 pub use recorder::Recorder;
+use smallvec::SmallVec;
 
 /// Simulates a run and records it.
 pub fn record(config: &RunConfig) -> (Recording, RunOutcome) {
     let mut recorder = Recorder::new(config);
     let mut checker = recorder.checker();
-    let end = crate::cluster::run(config, &mut [&mut recorder, &mut checker]);
+    let end = dynamo_sim_core::cluster::run(config, &mut [&mut recorder, &mut checker]);
     (recorder.finish(end.ended_at, checker), end)
 }
 
@@ -47,7 +45,7 @@ pub(crate) fn record_highlights(config: &RunConfig, keys: Option<BTreeSet<KeyId>
     recorder.highlights_only = true;
     recorder.watched_keys = keys.clone().map(Vec::from_iter);
     let mut checker = recorder.checker();
-    let end = crate::cluster::run(config, &mut [&mut KeyFilter::new(&mut recorder, keys), &mut checker]);
+    let end = dynamo_sim_core::cluster::run(config, &mut [&mut KeyFilter::new(&mut recorder, keys), &mut checker]);
     recorder.finish(end.ended_at, checker)
 }
 
@@ -81,7 +79,7 @@ pub struct Recording {
     /// The time at which the run ended.
     pub end: SimTime,
     /// The checker's cause for each lost write.
-    pub(crate) loss_causes: Map<OpId, crate::measure::metrics::LossCause>,
+    pub(crate) loss_causes: Map<OpId, dynamo_sim_core::measure::metrics::LossCause>,
     /// The index of each version, by write ID and hash.
     version_indices: Map<(WriteId, u64), u32>,
     /// The index of each write's last version. Two coordinators may have created two versions of one write.

@@ -3,6 +3,24 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::inspector::Inspector;
+use dynamo_sim_core::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer, Reception};
+use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::{Leg, MessageFate};
+use dynamo_sim_core::node::anti_entropy::ExchangeMessage;
+use dynamo_sim_core::node::message::{Message as Sent, ReadPart};
+use dynamo_sim_core::node::transfer::{LeftoverMessage, TransferMessage};
+use dynamo_sim_core::protocol::node_event::{AppliedBy, NodeEvent};
+use dynamo_sim_core::ring::Placement;
+use dynamo_sim_core::staleness::ReadVerdict;
+use dynamo_sim_core::store::HintKey;
+use dynamo_sim_core::version::{Siblings, Version};
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 use smallvec::SmallVec;
 
 use super::tokens::TokenHistory;
@@ -10,25 +28,7 @@ use super::{
     CreatedVersion, Hint, HintOutcome, KeyBatch, KeyListing, ListingPurpose, Message, MessageRole, MessageStatus,
     Operation, PreferenceList, Recording, SpanKind, StateSpan, StorageChange,
 };
-use crate::check::checker::{Checker, CheckerOptions};
-use crate::cluster::config::RunConfig;
-use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer, Reception};
-use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
-use crate::kernel::map::Map;
-use crate::kernel::time::{SimTime, Span};
 use crate::messages::mentioned_keys;
-use crate::network::{Leg, MessageFate};
-use crate::node::anti_entropy::ExchangeMessage;
-use crate::node::message::{Message as Sent, ReadPart};
-use crate::node::transfer::{LeftoverMessage, TransferMessage};
-use crate::protocol::node_event::{AppliedBy, NodeEvent};
-use crate::ring::Placement;
-use crate::staleness::ReadVerdict;
-use crate::store::HintKey;
-use crate::version::{Siblings, Version};
-use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
 /// The time and the node of an event.
 type EventSite = (SimTime, NodeId);
@@ -346,7 +346,12 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    fn on_data_lost(&mut self, site: EventSite, crash: Option<crate::protocol::disk::DiskFate>, nodes: Inspector<'_>) {
+    fn on_data_lost(
+        &mut self,
+        site: EventSite,
+        crash: Option<dynamo_sim_core::protocol::disk::DiskFate>,
+        nodes: Inspector<'_>,
+    ) {
         let (_, node) = site;
         if let Some(index) = self.open_outages.get(&node)
             && let SpanKind::Crashed(_, fate) = &mut self.recording.spans[*index as usize].kind
@@ -625,7 +630,9 @@ impl Observer for Recorder<'_> {
             Observation::Arrived { header, end: reception, .. } => self.on_arrived(now, header, reception),
             Observation::StepBegins { step } => {
                 self.recording.steps.push((now, step));
-                if let crate::cluster::config::Action::Operation(operation) = &self.config.steps[step as usize].action {
+                if let dynamo_sim_core::cluster::config::Action::Operation(operation) =
+                    &self.config.steps[step as usize].action
+                {
                     self.next_step.insert(operation.session, step);
                 }
             }

@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::Simulation;
+use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::generate::swarm;
+use dynamo_sim_scenario::load;
+use dynamo_sim_scenario::source::Disk;
+
 use super::*;
-use crate::check::checker::{Checker, CheckerOptions};
-use crate::cluster::Simulation;
-use crate::cluster::observation::Observer;
-use crate::scenario::build::run_config;
-use crate::scenario::generate::swarm;
-use crate::scenario::load;
-use crate::scenario::source::Disk;
 
 /// The state of all nodes at one instant: versions by node and key, hints by holder, owner and key, and suspicions.
 #[derive(PartialEq, Debug, Default)]
@@ -69,7 +70,7 @@ impl Snapshot {
 /// Records a run and takes up to `count` snapshots of the nodes, each after all events of its instant. Also returns the
 /// checker's count of lost writes.
 fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(SimTime, Snapshot)>, u64) {
-    let events = crate::cluster::run(config, &mut []).events;
+    let events = dynamo_sim_core::cluster::run(config, &mut []).events;
     let mut recorder = Recorder::new(config);
     let mut judge = Checker::new(config, CheckerOptions::default());
     let mut checker = recorder.checker();
@@ -105,7 +106,10 @@ const SCENARIOS: [(&str, usize); 5] =
 fn test_runs() -> impl Iterator<Item = (String, RunConfig)> {
     let generated = SWARM_SEEDS.into_iter().map(|seed| {
         let (loaded, _) = swarm::load(
-            &crate::scenario::source::Memory::new(swarm::BUILT_IN, include_str!("../../../../scenarios/check.json")),
+            &dynamo_sim_scenario::source::Memory::new(
+                swarm::BUILT_IN,
+                include_str!("../../../../scenarios/check.json"),
+            ),
             &[],
             Some(seed),
         )

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{NodeId, SegmentId};
-use crate::kernel::time::SimTime;
-use crate::ring::{Boundary, Config, Layout, Ring, RingKind};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::ring::{Boundary, Config, Layout, Ring, RingKind};
 
 #[derive(Debug)]
 pub struct TokenHistory {

@@ -1,12 +1,13 @@
 //! The headline above the table of cases, which describes the worst case and its harms.
 
+use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::cases::{CaseRow, CaseTable, StaleReads};
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::{MIN_RELIABLE_EVENTS, format_duration, format_rough_percent, format_two_digits, notes};
-use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::harm_text::per_run_sentence;
-use crate::measure::humanize::{pluralize, precise_percent};
-use crate::results::cases::{CaseRow, CaseTable, StaleReads};
-use crate::results::summary::SweepSummary;
-use crate::scenario::text::escape_control_chars;
 use crate::scope_labels::describe_scope;
 
 /// The drill without a fault.

@@ -1,9 +1,10 @@
 //! The notes below the table of cases: lost writes, repairs still needed, the legend and the assumptions.
 
+use dynamo_sim_core::measure::humanize::{precise_percent, truncated_list, with_commas};
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::cases::{CaseAssumptions, CaseRow, CaseTable};
+
 use super::{NamedRow, format_duration, format_rough_percent, format_two_digits};
-use crate::measure::humanize::{precise_percent, truncated_list, with_commas};
-use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
-use crate::scenario::text::escape_control_chars;
 
 /// The maximum number of rows listed in one sentence.
 const MAX_LISTED_ROWS: usize = 6;

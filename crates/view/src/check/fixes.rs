@@ -1,11 +1,10 @@
 //! Formats a fix with its effect and its price.
 
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_results::command::assignments;
+use dynamo_sim_search::check::{AffectedRuns, Effect, Overrides, Problem};
+use dynamo_sim_trace::explain::join_with_and;
 use serde_json::{Value as Json, json};
-
-use crate::measure::humanize::{pluralize, with_commas};
-use crate::results::command::assignments;
-use crate::search::check::{AffectedRuns, Effect, Overrides, Problem};
-use crate::trace::explain::join_with_and;
 
 /// Formats a fix, as in `fixed by --set r=2 (12 → 0 of 20 runs), but it adds failed operations (4 → 9)`.
 pub(super) fn fix_line(overrides: &Overrides, effect: &Effect) -> String {

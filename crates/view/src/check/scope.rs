@@ -1,10 +1,11 @@
 //! Says what the verdict of a check covers: its settings, and the faults that the scenario rules out.
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_scenario::generate::swarm::PinnedField;
+use dynamo_sim_search::check::SettingVerdict;
+
 use super::{Report, describe_remedy, wrap_with_label};
-use crate::campaign::Status;
-use crate::measure::humanize::{pluralize, with_commas};
-use crate::scenario::generate::swarm::PinnedField;
-use crate::search::check::SettingVerdict;
 
 /// The label of the settings with each verdict, in the order of their rows.
 const VERDICT_LABELS: [(Option<Status>, &str); 5] = [

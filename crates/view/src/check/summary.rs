@@ -1,21 +1,23 @@
 //! The default, one-screen output of `check`: the verdict, harms seen by clients, and what was not tried.
 
-use crate::campaign::verdicts::decision::{Decision, ExpectationDecision};
-use crate::omissions;
 use std::collections::BTreeSet;
 
-use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};
-use crate::campaign::Status;
-use crate::campaign::harms::forbidden::ForbiddenHarm;
-use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
-use crate::campaign::nines::refers_to_nines;
-use crate::check_format::{coverage_line, totals_line, truncate_example};
-use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
-use crate::outcome_tables::DetailLevel;
-use crate::scenario::generate::swarm::{FaultKind, Remedy};
-use crate::search::check::{CheckHarm, CheckHarmKind, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation};
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
+use dynamo_sim_campaign::harms::guarantees::CLIENT_VISIBLE;
+use dynamo_sim_campaign::nines::refers_to_nines;
+use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
+use dynamo_sim_scenario::generate::swarm::{FaultKind, Remedy};
+use dynamo_sim_search::check::{CheckHarm, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation};
+
+use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};
+use crate::check_format::{coverage_line, totals_line, truncate_example};
+use crate::omissions;
+use crate::outcome_tables::DetailLevel;
 
 /// The maximum number of lines in the summary: the height of a terminal, minus the usual notes and the throughput line
 /// that the CLI adds.

@@ -1,12 +1,13 @@
 //! The CI reports of `compare`.
 
+use dynamo_sim_core::measure::humanize::pluralize;
+
 use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase};
 use crate::compare::{Change, ChangeVerdict, Changes};
 use crate::comparison::{
     change_cells, comparison_heading, comparison_verdict, partition_rows, prefix_with_setting, replay_commands,
 };
-use crate::measure::humanize::pluralize;
 use crate::omissions::describe_omissions;
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];

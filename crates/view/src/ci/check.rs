@@ -1,18 +1,19 @@
 //! The CI reports of `check`. Each test case is a property, an expectation or a script step. Its failure text lists the
 //! seeds that violated it, each with a replay command.
 
-use crate::campaign::nines::refers_to_nines;
 use std::collections::BTreeMap;
 
-use super::{Markdown, Suite, TEST_ADVICE, TestCase};
-use crate::campaign::Status;
-use crate::campaign::verdicts::decision::ExpectationDecision;
-use crate::check::{Report, harm_lines};
-use crate::measure::humanize::{capitalize, pluralize};
-use crate::protocol::coverage::CoveragePoint;
-use crate::search::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, SettingVerdict, is_cross_seed};
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::nines::refers_to_nines;
+use dynamo_sim_campaign::verdicts::decision::ExpectationDecision;
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_core::measure::humanize::{capitalize, pluralize};
+use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_search::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, SettingVerdict, is_cross_seed};
+
+use super::{Markdown, Suite, TEST_ADVICE, TestCase};
+use crate::check::{Report, harm_lines};
 
 /// The maximum number of seeds listed for one test case.
 const MAX_LISTED_SEEDS: usize = 20;

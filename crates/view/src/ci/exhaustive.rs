@@ -1,8 +1,9 @@
 //! The CI reports of an exhaustive check. Each test case is a property in one setting, and its failure text is the
 //! counterexample.
 
+use dynamo_sim_campaign::Status;
+
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};
-use crate::campaign::Status;
 use crate::exhaustive::{Report, StoryFinding};
 
 fn test_cases(report: &Report) -> Vec<TestCase> {

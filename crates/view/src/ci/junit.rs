@@ -6,17 +6,17 @@
 
 use std::io;
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_plot::escaped;
+use dynamo_sim_results::provenance::program;
 use quick_xml::events::attributes::Attribute;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 use quick_xml::name::QName;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::Status;
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::campaign::verdicts::decision::Decision;
 use crate::omissions::Explanation;
-use crate::plot::escaped;
-use crate::results::provenance::program;
 
 #[derive(Serialize, Deserialize)]
 pub struct Suite {

@@ -1,10 +1,11 @@
 //! Writes Markdown in the dialect of GitHub and GitLab. All text is escaped, so it never becomes markup.
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::provenance::program;
+
 use super::junit::TestCase;
-use crate::campaign::Status;
-use crate::measure::humanize::pluralize;
-use crate::results::provenance::program;
-use crate::scenario::text::escape_control_chars;
 
 /// The size limit of one table, list or code block, in bytes. A report has at most six blocks, and GitHub allows 65,536
 /// characters in a comment.
@@ -41,7 +42,7 @@ impl Markdown {
 
     /// Adds a table of numbers, followed by a paragraph that explains its intervals.
     #[cfg(feature = "cli")]
-    pub(super) fn number_table(&mut self, table: &crate::plot::table::Table) {
+    pub(super) fn number_table(&mut self, table: &dynamo_sim_plot::table::Table) {
         let (header_lines, rows) = crate::table_files::markdown_lines(table);
         self.block(&header_lines, rows, "");
         self.paragraph(&[std::slice::from_ref(&table.subtitle), &table.notes].concat().join(" "));

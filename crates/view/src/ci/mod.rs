@@ -10,7 +10,7 @@ pub mod results;
 #[cfg(feature = "cli")]
 pub mod scenarios;
 
-use crate::campaign::Status;
+use dynamo_sim_campaign::Status;
 use junit::{Suite, TestCase};
 use markdown::Markdown;
 

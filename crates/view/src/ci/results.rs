@@ -1,16 +1,17 @@
 //! The CI reports of `run`, `sweep`, `choose` and `drill`. Each test case is a step, or an expectation in one setting.
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_plot::table::Table;
+use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
+use dynamo_sim_results::summary::{SingleRunSummary, Summary, SweepSummary};
+
 use super::{Markdown, Suite, TestCase};
-use crate::campaign::Status;
-use crate::campaign::harms::CheckHarmKind;
 use crate::cases::{self, CaseSelection, CaseSheet};
 use crate::caveats::Caveats;
-use crate::measure::humanize::{pluralize, with_commas};
 use crate::omissions;
 use crate::outcome_tables::setup;
-use crate::plot::table::Table;
-use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::{SingleRunSummary, Summary, SweepSummary};
 use crate::terminal::{render_run_outcomes, render_sweep_outcomes};
 
 /// The width of the table of client outcomes, in columns.

@@ -1,23 +1,23 @@
 //! The combined report of a command that was given several scenarios.
 
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
-use crate::omissions::describe_omissions;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_data::text::escape_control_chars;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase, changes, check, exhaustive, junit, markdown_error_report, results};
-use crate::campaign::Status;
-use crate::campaign::harms::CheckHarmKind;
 use crate::compare::{ChangeVerdict, Changes};
 use crate::comparison::{comparison_verdict, prefix_with_setting};
-use crate::measure::humanize::{pluralize, truncated_list};
-use crate::results::files::pretty;
-use crate::scenario::text::escape_control_chars;
+use crate::omissions::describe_omissions;
 
 /// The Markdown size in bytes beyond which no more per-scenario reports are appended. GitHub allows 65,536 characters
 /// in a comment.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::spec::{Arrival, ClientGroup, Spec};
+use dynamo_sim_scenario::spec::{Arrival, ClientGroup, Spec};
 
 /// Returns whether two groups send the same operations at the same times.
 pub(super) fn offer_same_load(old: &ClientGroup, new: &ClientGroup) -> bool {

@@ -3,18 +3,19 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::verdicts::sampled::{SamplingCaveat, is_sampled};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_scenario::analysis::effects::Fingerprint;
+use dynamo_sim_scenario::spec::Spec;
+
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
 use super::client_groups::{differ_only_in_name, match_groups, offer_same_load, offers_more_load};
 use super::guarantees::count_background_repairs;
 use super::side::{ComparisonSide, StoredSetting};
 use super::verdict::{MeasureKind, Measurement};
 use super::{Change, input_diff};
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::verdicts::sampled::{SamplingCaveat, is_sampled};
-use crate::kernel::time::Span;
-use crate::measure::Metric;
-use crate::scenario::analysis::effects::Fingerprint;
-use crate::scenario::spec::Spec;
 
 /// The ways in which the test conditions of two settings differ.
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! Reports how far the metrics of a replay deviate from the stored ones when the runs are not identical.
 
-use crate::measure::Metric;
-use crate::measure::humanize::{percent, with_unit};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{percent, with_unit};
 
 /// The main client-visible metrics. The summary prefers these, because otherwise the largest relative change would
 /// always be in the counter of some rare event.

@@ -1,7 +1,7 @@
 //! Groups nearly equivalent metrics, such as all delete latencies, so that they share one row.
 
-use crate::measure::Metric;
-use crate::measure::metrics::OpClass;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::OpClass;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) struct RowFamily {

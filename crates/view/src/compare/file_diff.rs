@@ -2,11 +2,10 @@
 
 use std::path::Path;
 
+use dynamo_sim_results::error::StoredError;
+use dynamo_sim_results::reader::Table;
+use dynamo_sim_scenario::policies::HASH_PREFIX;
 use serde_json::Value as Json;
-
-use crate::results::error::StoredError;
-use crate::results::reader::Table;
-use crate::scenario::policies::HASH_PREFIX;
 
 /// The JSON keys that are not compared. Their text depends on how the results were produced (for example, merged from
 /// shards) or on the scenario's path.

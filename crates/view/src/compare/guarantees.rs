@@ -3,17 +3,18 @@
 
 use std::collections::BTreeMap;
 
-use super::client_groups::Predecessors;
-use super::run::StoredRun;
-use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
-use crate::kernel::time::Span;
-use crate::protocol::config::Deletes;
-use crate::scenario::analysis::quorums::ReplicationFactors;
-use crate::scenario::analysis::quorums::overlap::{GroupQuorums, Overlap, Quorums};
-use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{ClientGroup, Spec};
+use dynamo_sim_campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::Deletes;
+use dynamo_sim_scenario::analysis::quorums::ReplicationFactors;
+use dynamo_sim_scenario::analysis::quorums::overlap::{GroupQuorums, Overlap, Quorums};
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::spec::{ClientGroup, Spec};
+
+use super::client_groups::Predecessors;
+use super::run::StoredRun;
 
 /// A threat is a reason why a property can be violated. If one of these threats appears, a guarantee counts as lost
 /// even if the property was not guaranteed before. For example, a store that orders writes by timestamp never

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_scenario::Draft;
+use dynamo_sim_scenario::syntax::hashing::without_addresses;
+use dynamo_sim_scenario::values::quantity::same_label;
 use serde_json::Value as Json;
 
 use super::ComparisonSide;
-use crate::scenario::Draft;
-use crate::scenario::syntax::hashing::without_addresses;
-use crate::scenario::values::quantity::same_label;
 
 /// Fields that hold text, even if it looks like a quantity.
 const TEXT_FIELDS: [&str; 9] = ["name", "key", "key_prefix", "only", "value", "add", "remove", "file", "tag"];

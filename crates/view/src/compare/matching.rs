@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_scenario::generate::drills::target_region;
+use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::values::quantity::same_label;
+
 use super::side::{DRILL_AXIS, StoredSetting};
-use crate::campaign::runs::names::REGION_PREFIX;
-use crate::scenario::generate::drills::target_region;
-use crate::scenario::name_table::NameTable;
-use crate::scenario::values::quantity::same_label;
 
 /// An old and a new setting that are compared.
 pub(super) struct SettingPair<'a> {

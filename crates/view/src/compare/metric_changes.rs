@@ -1,16 +1,18 @@
 //! Measures the change in each stored metric of a setting, over the whole run and per window or client group. Metrics
 //! are treated generically, by unit, direction and scope. Two-element arrays are `[old, new]`.
 
-use crate::campaign::statistics::cell::find_missing_reason;
 use std::collections::BTreeMap;
+
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::statistics::cell::find_missing_reason;
+use dynamo_sim_campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{Direction, FilterDimension, MetricOp, Unit};
+use dynamo_sim_data::packed_run::Values;
 
 use super::pairs::RECOVERY_RESOLUTION_MS;
 use super::run::StoredRun;
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::campaign::aggregate::{Row, Values};
-use crate::campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
-use crate::measure::Metric;
-use crate::measure::metrics::{Direction, FilterDimension, MetricOp, Unit};
 
 /// Smaller latency differences are ignored.
 const LATENCY_RESOLUTION_MS: f64 = 0.5;

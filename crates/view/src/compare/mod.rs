@@ -31,17 +31,17 @@ mod tests;
 mod verdict;
 mod write_quorums;
 
-use crate::campaign::verdicts::checklist::{Omission, OmissionKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::campaign::Status;
-use crate::campaign::harms::total::few_seeds_warning;
-use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::encoding::is_default;
-use crate::measure::humanize::{pluralize, truncated_list};
-use crate::results::error::{Cause, StoredError};
-use crate::results::settings_table::StoredCell;
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::harms::total::few_seeds_warning;
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_data::encoding::is_default;
+use dynamo_sim_results::error::{Cause, StoredError};
+use dynamo_sim_results::settings_table::StoredCell;
 use matching::{SettingMatches, unify_axis_spellings};
 use setting::SettingComparison;
 pub use side::ComparisonSide;
@@ -401,7 +401,7 @@ fn merge_notes(comparisons: &[SettingComparison<'_>]) -> Vec<String> {
     for comparison in comparisons {
         let mut texts = Vec::new();
         if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
-            texts.extend(crate::scenario::derived_defaults::peer_timeout::describe_change([old, new]));
+            texts.extend(dynamo_sim_scenario::derived_defaults::peer_timeout::describe_change([old, new]));
         }
         texts.extend_from_slice(&comparison.notes);
         for (position, text) in texts.into_iter().enumerate() {

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject, dedup_key};
+use dynamo_sim_campaign::runs::notices::kind::dedup_key;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 
 /// Returns the notices in `new` that have no counterpart in `old`, ignoring the numbers in them.
 ///
@@ -59,8 +60,9 @@ fn topic(notice: &Notice) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use NoticeKind::{Gap, IdleField, Other};
+
+    use super::*;
 
     fn added(old: &[(NoticeKind, &str)], new: &[(NoticeKind, &str)], has_same_messages: bool) -> Vec<String> {
         let [old, new]: [Vec<_>; 2] =

@@ -1,26 +1,27 @@
 //! Pairs the old and new runs of a setting and measures their differences. Two-element arrays are `[old, new]`.
 
-use crate::campaign::aggregate::slice::MetricSlice;
-use crate::campaign::statistics::cell::{Cell, Statistic};
-use crate::campaign::statistics::reduction::ReduceOptions;
-use crate::scenario::show::catalog::NameCatalog;
-use dynamo_sim_core::check::expectation::Query;
 use std::collections::BTreeMap;
+
+use dynamo_sim_campaign::aggregate::slice::MetricSlice;
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_campaign::statistics::estimate::{EventCount, MIN_SEEDS, TAIL_95, mean_and_error};
+use dynamo_sim_campaign::statistics::latencies::LatencyPool;
+use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::buckets::{RankedLatencies, SparseHistogram};
+use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, precise_percent};
+use dynamo_sim_core::measure::metrics::{MetricOp, Stat};
+use dynamo_sim_core::measure::share::student_t_critical;
+use dynamo_sim_scenario::show::catalog::NameCatalog;
 
 use super::family::RowFamily;
 use super::fisher::fisher_p_value;
 use super::run::{OPS, StoredRun, events_over_common_period};
 use super::verdict::{MeasureKind, Measurement};
 use super::{Change, QUANTILES};
-use crate::campaign::harms::{CheckHarmKind, Denominator};
-use crate::campaign::statistics::estimate::{EventCount, MIN_SEEDS, TAIL_95, mean_and_error};
-use crate::campaign::statistics::latencies::{LatencyPool, RankedLatencies};
-use crate::kernel::math::sqrt;
-use crate::measure::Metric;
-use crate::measure::buckets::SparseHistogram;
-use crate::measure::humanize::{compact_number, duration_ms, precise_percent};
-use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::share::student_t_critical;
 
 /// A new run is an outlier if it is this many times worse than the worst old run.
 const OUTLIER_FACTOR: f64 = 3.0;

@@ -1,10 +1,10 @@
 //! The text and the reports of a comparison.
 
+use dynamo_sim_data::encoding::to_text;
 use serde::Serialize;
 
 use super::Changes;
 use crate::ci;
-use crate::encoding::to_text;
 
 impl Changes {
     /// Returns the comparison as the command line prints it, `width` columns wide, with ANSI styles.
@@ -25,7 +25,7 @@ impl Changes {
         struct Report<'a> {
             #[serde(flatten)]
             changes: &'a Changes,
-            status: crate::campaign::Status,
+            status: dynamo_sim_campaign::Status,
             statement: String,
         }
         to_text(&Report { changes: self, status: self.status(), statement: self.statement() })

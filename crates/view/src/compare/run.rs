@@ -3,19 +3,20 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::metric_changes::{self, MetricsBySubset};
-use crate::campaign::aggregate::groups::GroupCounts;
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::harms::refutation::refuting_metrics;
-use crate::campaign::harms::{CheckHarmKind, Denominator};
-use crate::campaign::runs::region_timeline::RegionTimeline;
-use crate::campaign::statistics::estimate::EventCount;
-use crate::campaign::statistics::latencies::{LatencyPool, Percentile, Population};
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_campaign::aggregate::groups::GroupCounts;
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::aggregate::{Distributions, Row};
+use dynamo_sim_campaign::harms::refutation::refuting_metrics;
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
+use dynamo_sim_campaign::statistics::estimate::EventCount;
+use dynamo_sim_campaign::statistics::latencies::{LatencyPool, Percentile, Population};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+
+use super::metric_changes::{self, MetricsBySubset};
 
 /// The operations whose latency is compared. An update counts as a get and a put.
 pub(super) const OPS: [OpClass; 3] =

@@ -1,27 +1,28 @@
 //! The second tier of a comparison tests every stored metric, so that changes outside the main table are found too. It
 //! has its own significance level and a larger tolerance, so it does not reduce the power of the first tier.
 
-use super::pairs::PairedRuns;
-use crate::campaign::statistics::cell::Cell;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::measure::metrics::{Direction, FilterDimension, OpClass, Unit};
+use dynamo_sim_core::measure::share::student_t_critical;
 
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
 use super::conditions::TestConditions;
 use super::family::RowFamily;
 use super::metric_changes::{MetricChange, metric_changes, resolution};
+use super::pairs::PairedRuns;
 use super::run::StoredRun;
 use super::verdict::{Measurement, agreeing_values, format_relative_change, is_one_polling_interval, reported_values};
 use super::{Change, ChangeVerdict};
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::runs::names::REGION_PREFIX;
-use crate::campaign::statistics::latencies::RankedLatencies;
-use crate::kernel::math::sqrt;
-use crate::measure::Metric;
-use crate::measure::humanize::pluralize;
-use crate::measure::metrics::{Direction, FilterDimension, OpClass, Unit};
-use crate::measure::share::student_t_critical;
 
 /// The accepted probability that any second-tier row in the whole table is called worse by chance.
 const ALPHA: f64 = 0.01;

@@ -3,6 +3,17 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::measure::humanize::{duration_ms, truncated_list};
+use dynamo_sim_results::error::StoredError;
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_results::upgrade::contents::ResurrectionCounting;
+use dynamo_sim_scenario::spec::{Arrival, ClientGroup, Spec};
+
 use super::client_groups::{differ_only_in_name, match_groups};
 use super::conditions::{TestConditions, has_random_faults};
 use super::guarantees::{
@@ -19,16 +30,6 @@ use super::side::{ComparisonSide, StoredSetting};
 use super::verdict::{MeasureKind, Measurement};
 use super::write_quorums::{MAX_RING_SEEDS, Reduction, WriteQuorums};
 use super::{Change, QUANTILES, SIDE_NAMES, stranded_writes};
-use crate::campaign::aggregate::subsets::OperationSubset;
-use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
-use crate::campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
-use crate::campaign::runs::notices::kind::NoticeKind;
-use crate::measure::humanize::{duration_ms, truncated_list};
-use crate::results::error::StoredError;
-use crate::results::reader::Results;
-use crate::results::upgrade::contents::ResurrectionCounting;
-use crate::scenario::spec::{Arrival, ClientGroup, Spec};
-use dynamo_sim_core::check::Property;
 
 /// Describes how two sets of results differ in counting resurrected deletes, if they do.
 fn resurrection_counting_note(old: ResurrectionCounting, new: ResurrectionCounting) -> Option<&'static str> {

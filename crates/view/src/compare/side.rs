@@ -2,24 +2,25 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::aggregate::Row;
+use dynamo_sim_campaign::harms::guarantees::{PropertyGuarantee, guarantees};
+use dynamo_sim_campaign::harms::refutation::withdraw;
+use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_results::error::StoredError;
+use dynamo_sim_results::journal::{FINISHED, FinishedJournal};
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_results::untrusted::FileReader;
+use dynamo_sim_results::{command, reader};
+use dynamo_sim_scenario::Draft;
+use dynamo_sim_scenario::analysis::quorums::write_spread::WriteSpread;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::source::Source;
+use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_scenario::sweep::original_axis_name;
+
 use super::run::StoredRun;
-use crate::campaign::aggregate::Row;
-use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees};
-use crate::campaign::harms::refutation::withdraw;
-use crate::campaign::runs::notices::kind::Notice;
-use crate::measure::metrics::OpClass;
-use crate::measure::{Metric, MetricValue};
-use crate::results::command;
-use crate::results::error::StoredError;
-use crate::results::journal::{FINISHED, FinishedJournal};
-use crate::results::reader::{self, Results};
-use crate::results::untrusted::FileReader;
-use crate::scenario::Draft;
-use crate::scenario::analysis::quorums::write_spread::WriteSpread;
-use crate::scenario::files::Files;
-use crate::scenario::source::Source;
-use crate::scenario::spec::Spec;
-use crate::scenario::sweep::original_axis_name;
 
 /// The stored results of one side, old or new.
 pub struct ComparisonSide<'a> {

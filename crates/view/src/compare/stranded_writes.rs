@@ -3,11 +3,12 @@
 
 use std::rc::Rc;
 
-use super::run::StoredRun;
-use crate::campaign::harms::CheckHarmKind;
-use crate::measure::humanize::pluralize;
-use crate::measure::{Metric, MetricValue};
+use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_core::check::Property;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
+use super::run::StoredRun;
 
 /// If only one side counted stranded writes, removes them from its lost writes. Returns a note if there were any.
 pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<String> {

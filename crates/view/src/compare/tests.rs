@@ -1,5 +1,10 @@
 //! Tests the verdicts on runs with known values, and their error rates on resampled simulations.
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::statistics::estimate::EventCount;
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_results::reader::Results;
+
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
 use super::conditions::TestConditions;
 use super::pairs::PairedRuns;
@@ -7,10 +12,6 @@ use super::run::StoredRun;
 use super::second_tier::SecondTier;
 use super::verdict::Measurement;
 use super::*;
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::statistics::estimate::EventCount;
-use crate::kernel::rng::{Purpose, Stream};
-use crate::results::reader::Results;
 
 /// Returns one run per entry of `counts`. Each run has `operations` writes, and the entry is how many were lost.
 fn runs_with_lost_writes(first_seed: u64, counts: &[u64], operations: u64) -> Vec<StoredRun> {
@@ -120,7 +121,7 @@ fn simulate_runs(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<Sto
     ComparisonSide::new(
         &files,
         Some(Box::new(std::io::Cursor::new(journal))),
-        &crate::scenario::source::Memory::default(),
+        &dynamo_sim_scenario::source::Memory::default(),
     )
     .unwrap()
     .load_runs(0)

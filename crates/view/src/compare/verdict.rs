@@ -1,17 +1,19 @@
 //! Assigns verdicts with a paired t-test per row and a Bonferroni correction over the whole table.
 //! See `docs/methods/compare.md` for the error rates.
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_campaign::statistics::estimate::{MIN_SEEDS, TAIL_95, mean_and_error};
+use dynamo_sim_campaign::statistics::latencies::LatencyPool;
+use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_unit};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::share::student_t_critical;
+
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::family::RowFamily;
 use super::pairs::{MUCH_SLOWER_FACTOR, RECOVERY_RESOLUTION_MS};
 use super::{Change, ChangeVerdict};
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::statistics::cell::Cell;
-use crate::campaign::statistics::estimate::{MIN_SEEDS, TAIL_95, mean_and_error};
-use crate::campaign::statistics::latencies::{LatencyPool, RankedLatencies};
-use crate::measure::humanize::{pluralize, precise_percent, with_unit};
-use crate::measure::metrics::Unit;
-use crate::measure::share::student_t_critical;
 
 /// The quantity that a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -92,7 +94,10 @@ pub(super) fn format_relative_change(old: f64, new: f64) -> String {
     if new >= 10.0 * old {
         return format!(
             "by a factor of {}",
-            crate::measure::humanize::compact_number(crate::measure::humanize::round_significant(new / old, 2))
+            dynamo_sim_core::measure::humanize::compact_number(dynamo_sim_core::measure::humanize::round_significant(
+                new / old,
+                2
+            ))
         );
     }
     let percent = 100.0 * (new / old - 1.0).abs();

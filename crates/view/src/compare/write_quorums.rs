@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread, write_spreads};
+use dynamo_sim_scenario::build::ring_layout;
+use dynamo_sim_scenario::files::Files;
+use dynamo_sim_scenario::spec::{ClientGroup, Spec};
+
 use super::client_groups::Predecessors;
 use super::side::StoredSetting;
-use crate::scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread, write_spreads};
-use crate::scenario::build::ring_layout;
-use crate::scenario::files::Files;
-use crate::scenario::spec::{ClientGroup, Spec};
 
 /// Random tokens differ by seed, so the rings of up to this many seeds are examined.
 pub(super) const MAX_RING_SEEDS: usize = 10;

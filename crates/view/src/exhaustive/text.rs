@@ -1,16 +1,17 @@
 //! The text output of an exhaustive check: the verdict, the first counterexamples, the minimum fault counts, and what
 //! was tried.
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_trace::explain::join_with_and;
+
 use super::{Report, StoryFinding};
-use crate::campaign::Status;
 use crate::check::{
     WIDTH, describe_pinned_fields, join_paragraphs, numbered_list, status_symbol, wrap_list, wrap_with_label,
 };
-use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::omissions;
-use crate::scenario::generate::swarm::FaultKind;
-use crate::scenario::text::escape_control_chars;
-use crate::trace::explain::join_with_and;
 
 /// The maximum number of counterexamples narrated without `--details`.
 const MAX_NARRATED: usize = 2;

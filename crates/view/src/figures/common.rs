@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ValueWithInterval};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, Series, SeriesStyle};
+use dynamo_sim_results::reader::{Row, RunFiles};
+use dynamo_sim_results::setup::Setup;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::sweep::original_axis_name;
+
 use super::settings::{Setting, Settings};
-use crate::measure::Metric;
-use crate::measure::metrics::Unit;
-use crate::measure::number::plain;
 use crate::percentile::Percentile;
-use crate::plot::figure::{Axis, NumberFormat, Point, Scale, Series, SeriesStyle};
-pub(crate) use crate::results::lookup::ValueWithInterval;
-use crate::results::lookup::{Cell, MissingReason};
-use crate::results::reader::{Row, RunFiles};
-use crate::results::setup::Setup;
-use crate::results::tables::POOLED_PREFIX;
-use crate::scenario::sweep::original_axis_name;
 pub(crate) use crate::scope_labels::describe_window;
 
 /// The maximum number of dot series per panel, which is the size of the colour palette.

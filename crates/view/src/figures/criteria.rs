@@ -1,26 +1,29 @@
 //! Builds the columns of a scorecard from those of the sweep's tables, and from its bounds.
 
+use dynamo_sim_campaign::advice::answer::{Bound, BoundFit, Fit, SettingFit};
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ZeroMeaning};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{
+    distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit,
+};
+use dynamo_sim_core::measure::metrics::{OpClass, Stat, Unit};
+use dynamo_sim_plot::scorecard::{Cell as Bar, Column, Verdict};
+use dynamo_sim_results::outcomes::sample_size::{PercentileBasis, needs_maximum};
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, GETS, PERCENTILES, PUTS, Window};
+use dynamo_sim_results::settings_table::{Average, Column as StoredColumn, ColumnScope};
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+
 use super::common::{describe_window, metric_phrase, unfinished_estimate, uppercase_first};
 use super::harms::{bar, format_rate};
 use super::settings::{Setting, Settings};
 use super::table_cells::{Latency, failure_mark, table_rows};
-use crate::campaign::advice::answer::{Bound, BoundFit, Fit, SettingFit};
-use crate::campaign::harms::HarmKind;
 use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
-use crate::measure::Metric;
-use crate::measure::humanize::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
-use crate::measure::metrics::{OpClass, Stat, Unit};
 use crate::metric_columns::second_table;
 use crate::outcome_tables::by_setting::row_outcomes;
 use crate::outcome_tables::labels::displayed_fit;
 use crate::outcome_tables::measure::{Measure, all_measures};
 use crate::percentile::Percentile;
-use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
-use crate::results::lookup::{Cell, MissingReason, ZeroMeaning};
-use crate::results::outcomes::sample_size::{PercentileBasis, needs_maximum};
-use crate::results::outcomes::{ALL_CLIENTS, GETS, PERCENTILES, PUTS, Window};
-use crate::results::settings_table::{Average, Column as StoredColumn, ColumnScope};
-use crate::results::tables::POOLED_PREFIX;
 use crate::scope_labels::{describe_filters, describe_scope};
 
 /// Beyond this many columns, cells wrap, so only requested metrics are added.

@@ -1,11 +1,12 @@
 //! Exports a figure's data as a tidy table: one row per plotted point, with its setting's axis values.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_core::measure::humanize::round_significant;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::data::{Coordinate, DataRecord};
+use dynamo_sim_results::summary::SettingSummary;
+
 use super::settings::{guarantee, quorums_overlap};
-use crate::campaign::harms::HarmKind;
-use crate::measure::humanize::round_significant;
-use crate::plot::Drawing;
-use crate::plot::data::{Coordinate, DataRecord};
-use crate::results::summary::SettingSummary;
 
 pub const LEADING_COLUMNS: [&str; 3] = ["panel", "series", "setting"];
 const TRAILING_COLUMNS: [&str; 13] = [

@@ -1,9 +1,10 @@
 //! Applies the user's edits to a figure: labels, line styles, and axis scales and limits.
 
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_scenario::show::options::StyleOverride;
+
 use super::earlier_labels::{from_released_label, to_current_wording};
 use super::metric_labels::{RELATIVE_TO, possible_labels};
-use crate::plot::Drawing;
-use crate::scenario::show::options::StyleOverride;
 
 /// Returns the length of `old` if it occurs at byte `offset`, as the whole label or as a part such as `quorum` in
 /// `R=quorum`. Words within a sentence do not match, since consistency levels are called `one`, `any` and `all`.

@@ -2,18 +2,19 @@
 
 use std::f64::consts::LN_10;
 
+use dynamo_sim_campaign::harms::HarmKind::FailedOperations;
+use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
+use dynamo_sim_results::outcomes::Window;
+use dynamo_sim_results::summary::Levels;
+
 use super::common::{axis, distinct, format_list, series};
 use super::levels::Parameter;
 use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use super::trade_off::operation_name;
 use super::trade_off_metrics::TradeOffMetrics;
-use crate::campaign::harms::HarmKind::FailedOperations;
 use crate::cell::unseen_zeros_note;
-use crate::kernel::math::ln;
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
-use crate::results::outcomes::Window;
-use crate::results::summary::Levels;
 
 pub(super) const NAME: &str = "fault-availability";
 

@@ -1,11 +1,12 @@
 //! Formats the rates of lost writes, stale reads and failures, and explains their zeros.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, ZeroMeaning};
+use dynamo_sim_core::measure::humanize::{precise_percent, round_significant};
+use dynamo_sim_plot::scorecard::Cell as Bar;
+
 use super::settings::Setting;
-use crate::campaign::harms::HarmKind;
 use crate::cell::{cell_text, unseen_zeros_note};
-use crate::measure::humanize::{precise_percent, round_significant};
-use crate::plot::scorecard::Cell as Bar;
-use crate::results::lookup::{Cell, ZeroMeaning};
 
 /// Returns the harm that a `summary.csv` column measures, as a rate or a count.
 pub(super) fn harm_kind_for_column(column: &str) -> Option<HarmKind> {

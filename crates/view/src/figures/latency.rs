@@ -1,8 +1,9 @@
 //! Plots a run's latency as the fraction of operations that are slower (a complementary CDF), which shows the tail.
 
+use dynamo_sim_plot::figure::{Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
+use dynamo_sim_results::reader::RunFiles;
+
 use super::common::{OPERATIONS, axis, pluralize_op, run_subtitle, series};
-use crate::plot::figure::{Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
-use crate::results::reader::RunFiles;
 
 pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
     let mut lines = Vec::new();

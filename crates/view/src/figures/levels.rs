@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::advice::axes::CANDIDATES_AXIS;
+use dynamo_sim_results::summary::Levels;
+use dynamo_sim_scenario::sweep::original_axis_name;
+
 use super::common::{distinct, not_drawn_note, sanitize_file_name};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::axes::CANDIDATES_AXIS;
-use crate::results::summary::Levels;
-use crate::scenario::sweep::original_axis_name;
 
 /// The maximum number of files per figure. Each combination of the other axes gets one.
 const FILES_MAX: usize = 12;

@@ -1,16 +1,17 @@
 //! Adds figures for the metrics that have expectations or distinguish the settings.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::figure::{Figure, Scale};
+use dynamo_sim_results::lookup::LookupError;
+use dynamo_sim_results::reader::SweepFiles;
+
 use super::common::{distinct, sanitize_file_name};
 use super::harms::harm_kind_for_column;
 use super::levels::Parameter;
 use super::numeric_axis::NumericAxis;
 use super::settings::Settings;
 use super::{Request, custom};
-use crate::measure::Metric;
-use crate::plot::Drawing;
-use crate::plot::figure::{Figure, Scale};
-use crate::results::lookup::LookupError;
-use crate::results::reader::SweepFiles;
 
 /// The maximum number of figures that are added for metrics whose values vary with the settings.
 const LEADING_FIGURES_MAX: usize = 2;
@@ -30,8 +31,10 @@ pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result
 
 /// Suggests a custom figure for results that have no standard figure.
 #[cfg(not(target_family = "wasm"))]
-pub fn custom_figure_hint(results: &crate::results::reader::Results) -> String {
-    let crate::results::reader::Results::Sweep(sweep) = results else { return "this run has no data to plot".into() };
+pub fn custom_figure_hint(results: &dynamo_sim_results::reader::Results) -> String {
+    let dynamo_sim_results::reader::Results::Sweep(sweep) = results else {
+        return "this run has no data to plot".into();
+    };
     let request = Request::default();
     let settings = Settings::new(sweep, &request);
     let differs = |metric: &String| {
@@ -62,7 +65,7 @@ pub(super) fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone)
         gaps.clone().fold(0.0, f64::max) / gaps.sum::<f64>()
     };
     match choose_scale(values) {
-        Scale::Log if widest_gap(crate::kernel::math::ln) < widest_gap(|value| value) => Scale::Log,
+        Scale::Log if widest_gap(dynamo_sim_core::kernel::math::ln) < widest_gap(|value| value) => Scale::Log,
         _ => Scale::Linear,
     }
 }

@@ -1,13 +1,14 @@
 //! Builds the labels and axes for the metrics in custom figures.
 
-use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Unit};
-use crate::percentile::Percentile;
-use crate::plot::figure::{Axis, NumberFormat, Scale};
-use crate::scenario::show::custom_figure::{DataSource, POOLED_PREFIX, PlottedQuantity};
-use crate::scope_labels::describe_filters;
 use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, Unit};
+use dynamo_sim_plot::figure::{Axis, NumberFormat, Scale};
+use dynamo_sim_scenario::show::custom_figure::{DataSource, POOLED_PREFIX, PlottedQuantity};
+
+use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
+use crate::percentile::Percentile;
+use crate::scope_labels::describe_filters;
 
 /// The separator between a metric's label and its baseline's label.
 pub(super) const RELATIVE_TO: &str = ", relative to ";

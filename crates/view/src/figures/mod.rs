@@ -34,27 +34,25 @@ mod trade_off;
 mod trade_off_metrics;
 mod visibility;
 
-use crate::campaign::harms::HarmKind;
-use crate::plot::Drawing;
-use crate::plot::figure::Figure;
-use crate::results::outcomes::windows;
-use crate::results::reader::{Results, RunFiles};
-use crate::scenario::show::built_in::BuiltIn;
-use custom::overview;
-pub use custom::overview::NAME as OVERVIEW;
-use levels::Parameter::{R, W};
-use settings::Settings;
-
 pub use common::sanitize_file_name;
 pub use custom::custom_figure;
+use custom::overview;
+pub use custom::overview::NAME as OVERVIEW;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::figure::Figure;
+use dynamo_sim_results::outcomes::windows;
+use dynamo_sim_results::reader::{Results, RunFiles};
+use dynamo_sim_scenario::show::built_in::BuiltIn;
+use levels::Parameter::{R, W};
 pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
 pub use metric::custom_figure_hint;
 pub use numeric_axis::unit_size_on_axis;
 pub use recommendations::{has_something_to_show, kind_name, main_figures};
 pub use request::{Request, axis_value};
-pub(super) use settings::quorums_overlap;
-pub(super) use settings::window_query;
+use settings::Settings;
+pub(super) use settings::{quorums_overlap, window_query};
 pub use visibility::add_predictions;
 
 // The next four figures have one file per combination of the axes other than N, R and W.

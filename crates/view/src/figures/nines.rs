@@ -1,10 +1,11 @@
 //! Plots durability and availability in nines against a sweep axis.
 
+use dynamo_sim_campaign::nines::{Bias, RiskOutcome, SettingRisks};
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
+
 use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, truncate_label, value_label};
 use super::numeric_axis::NumericAxis;
-use crate::campaign::nines::{Bias, RiskOutcome, SettingRisks};
-use crate::measure::metrics::RiskKind;
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 
 /// Builds one figure per axis that has several values.
 pub fn figures(scenario: &str, rows: &[SettingRisks]) -> Vec<Figure> {

@@ -1,8 +1,9 @@
 //! Plots how a run's work and data are distributed over its nodes.
 
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
+use dynamo_sim_results::reader::RunFiles;
+
 use super::common::{axis, run_subtitle, series};
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
-use crate::results::reader::RunFiles;
 
 const LOAD_METRICS: [(&str, &str); 3] = [
     ("load.share", "Share of requests served"),

@@ -1,9 +1,10 @@
 //! Converts the labels of a sweep axis to numbers, in a unit that suits their magnitude.
 
+use dynamo_sim_plot::figure::Axis;
+use dynamo_sim_scenario::sweep::original_axis_name;
+use dynamo_sim_scenario::values::quantity::AxisUnit;
+
 use super::settings::{Setting, Settings};
-use crate::plot::figure::Axis;
-use crate::scenario::sweep::original_axis_name;
-use crate::scenario::values::quantity::AxisUnit;
 
 /// An axis whose labels are numbers, rates, durations or sizes.
 pub(super) struct NumericAxis {

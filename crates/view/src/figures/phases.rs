@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::measure::metrics::Stat;
+use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
+use dynamo_sim_results::outcomes::{Outcome, QUORUM_OPS, Window};
+
 use super::common::{uppercase_first, value_label};
 use super::levels::{self, Group};
 use super::settings::{Setting, Settings};
 use super::table_cells::table_rows;
 use super::trade_off_metrics::TradeOffMetrics;
-use crate::measure::metrics::Stat;
 use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
-use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{Outcome, QUORUM_OPS, Window};
 
 /// A figure row: a set of settings in one phase.
 pub(super) struct PhaseRow<'a> {

@@ -1,20 +1,22 @@
 //! Defines the built-in figures that are custom figures with preset options.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Scale};
+use dynamo_sim_results::outcomes::{CLASSES, GETS};
+use dynamo_sim_scenario::show::built_in::BuiltIn;
+use dynamo_sim_scenario::show::options::FigureOptions;
+
 use super::common::{SERIES_MAX, axis, distinct, metric_axis, pluralize_op, uppercase_first};
-use super::custom::{self, overview::is_ordered};
+use super::custom::overview::is_ordered;
+use super::custom::{self};
 use super::harms::rate_column;
 use super::levels::Parameter;
 use super::metric::{choose_scale, recovery_column};
 use super::settings::{Setting, Settings, window_query};
-use crate::campaign::harms::HarmKind;
 use crate::harm_text::describe_loss_causes;
-use crate::measure::Metric;
-use crate::plot::Drawing;
-use crate::plot::figure::{Axis, Figure, NumberFormat, Scale};
-use crate::results::lookup::MissingReason;
-use crate::results::outcomes::{CLASSES, GETS};
-use crate::scenario::show::built_in::BuiltIn;
-use crate::scenario::show::options::FigureOptions;
 
 /// Draws a custom figure under the name of a built-in one. Returns `None` if the results have no data for it.
 fn draw(settings: &Settings, figure: BuiltIn, options: FigureOptions) -> Option<Drawing> {

@@ -1,5 +1,14 @@
 //! Plots one R×W grid per N, with harms in the cells and latencies in the margins.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, ZeroMeaning};
+use dynamo_sim_core::check::evaluate::median;
+use dynamo_sim_core::measure::humanize::round_significant;
+use dynamo_sim_plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
+use dynamo_sim_plot::group_digits;
+use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Window};
+
 use super::common::{describe_window, distinct, uppercase_first};
 use super::harms::unseen_zero_note;
 use super::levels::{self, Group, Parameter, has_named_levels};
@@ -7,15 +16,7 @@ use super::phases::{self, PhaseFigure, PhaseRow};
 use super::settings::{Setting, Settings};
 use super::table_cells::table_rows;
 use super::trade_off_metrics::TradeOffMetrics;
-use crate::campaign::harms::HarmKind;
-use crate::measure::humanize::round_significant;
 use crate::numbers::format_failure_range;
-use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
-use crate::plot::group_digits;
-use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::results::lookup::{Cell, ZeroMeaning};
-use crate::results::outcomes::{ALL_CLIENTS, Window};
-use dynamo_sim_core::check::evaluate::median;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.
 const MARGIN_RANGE_FACTOR: f64 = 1.5;

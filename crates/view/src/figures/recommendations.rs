@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
+use dynamo_sim_results::reader::SweepFiles;
+use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_scenario::show::built_in::BuiltIn;
+
 use super::settings::Settings;
-use super::{CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, levels, matches_name};
-use super::{throughput_latency, visibility};
+use super::{
+    CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, levels, matches_name, throughput_latency, visibility,
+};
 use crate::cell::{are_close, cells_agree};
-use crate::measure::metrics::OpClass;
-use crate::plot::Drawing;
-use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
-use crate::results::reader::SweepFiles;
-use crate::results::summary::SweepSummary;
-use crate::scenario::show::built_in::BuiltIn;
 
 /// The maximum number of figures that are drawn although nobody asked for them.
 const MAIN_FIGURES_MAX: usize = 3;

@@ -1,11 +1,11 @@
 //! The user's options for the figures of a sweep.
 
-use super::common::format_list;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_results::summary::{SettingSummary, SweepSummary};
+use dynamo_sim_scenario::sweep::find_axis;
+use dynamo_sim_scenario::values::quantity::find_label;
 
-use crate::results::summary::{SettingSummary, SweepSummary};
-use crate::scenario::input_error::InputError;
-use crate::scenario::sweep::find_axis;
-use crate::scenario::values::quantity::find_label;
+use super::common::format_list;
 
 /// Selects the settings and statistics to plot.
 #[derive(Clone, Debug, Default)]

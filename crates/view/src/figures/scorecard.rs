@@ -1,16 +1,17 @@
 //! Builds the scorecard, which shows which setting to choose and why: one row per setting, one column per criterion.
 
+use dynamo_sim_campaign::advice::answer::{Fit, SettingFit};
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_core::check::Verdict::Broken;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_plot::scorecard::{Scorecard, ScorecardRow, Verdict};
+
 use super::common::{distinct, format_list, uppercase_first};
 use super::criteria::{self, Criterion};
 use super::harms::{guaranteed_zero_note, unseen_zero_note};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::answer::{Fit, SettingFit};
-use crate::campaign::harms::HarmKind;
-use crate::measure::humanize::pluralize;
 use crate::metric_columns::unequal_runs_note;
 use crate::outcome_tables::labels::setting_verdict;
-use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
-use dynamo_sim_core::check::Verdict::Broken;
 
 /// The maximum number of rows that can be read at a glance.
 pub(super) const ROWS_MAX: usize = 40;

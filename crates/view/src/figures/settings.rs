@@ -1,29 +1,32 @@
 //! Wraps a sweep's settings with the labels, styles and cells that figures need.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use dynamo_sim_campaign::advice::answer::{Answer, SettingFit};
+use dynamo_sim_campaign::advice::axes::CANDIDATES_AXIS;
+use dynamo_sim_campaign::advice::frontier::Frontier;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_campaign::statistics::level;
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::share::percent;
+use dynamo_sim_plot::figure::Point;
+use dynamo_sim_plot::group_digits;
+use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
+use dynamo_sim_results::outcomes;
+use dynamo_sim_results::outcomes::Outcome;
+use dynamo_sim_results::reader::{Row, SweepFiles, Table};
+use dynamo_sim_results::summary::{Levels, SettingSummary};
+use dynamo_sim_scenario::sweep::original_axis_name;
 
 use super::Request;
 use super::common::{distinct, truncate_label, uppercase_first, value_label};
 use super::levels::Parameter;
 use super::styles::{QUORUM_DIMENSION, Styles};
-use crate::campaign::advice::answer::{Answer, SettingFit};
-use crate::campaign::advice::axes::CANDIDATES_AXIS;
-use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::campaign::statistics::level;
-use crate::measure::Metric;
-use crate::measure::share::percent;
-use crate::plot::figure::Point;
-use crate::plot::group_digits;
-use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic};
-use crate::results::outcomes::{self, Outcome};
-use crate::results::reader::{Row, SweepFiles, Table};
-use crate::results::summary::{Levels, SettingSummary};
-use crate::scenario::sweep::original_axis_name;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use std::rc::Rc;
 
 /// The names of the N, R and W axes.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
+use dynamo_sim_scenario::show::custom_figure::{Dimension, PlottedQuantity};
+use dynamo_sim_scenario::show::options::FigureKind;
+use dynamo_sim_scenario::sweep::original_axis_name;
+
 use super::common::{OPERATIONS, distinct, pluralize_op, value_label};
 use crate::figures::metric_labels::QuantityLabels;
-use crate::results::lookup::{MetricReader, ResultFiles};
-use crate::scenario::show::custom_figure::{Dimension, PlottedQuantity};
-use crate::scenario::show::options::FigureKind;
-use crate::scenario::sweep::original_axis_name;
 
 /// The dimension of labels such as `3/1/2`.
 pub(super) const QUORUM_DIMENSION: &str = "N/R/W";

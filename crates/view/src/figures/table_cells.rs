@@ -2,20 +2,23 @@
 //!
 //! The table has only the whole run and the phases. The cells of other windows come from the stored samples.
 
+use dynamo_sim_campaign::advice::answer::Bound;
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
+use dynamo_sim_results::outcomes;
+use dynamo_sim_results::outcomes::sample_size::{PercentileBasis, common_percentile};
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, PERCENTILES};
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+
 use super::common::tail_percentile;
 use super::settings::{Setting, Settings, window_query};
-use crate::campaign::advice::answer::Bound;
-use crate::campaign::harms::HarmKind;
 use crate::cell::with_stored_interval;
-use crate::measure::Metric;
-use crate::measure::metrics::{OpClass, Stat};
 use crate::outcome_tables::measure::Measure;
 use crate::percentile::{Percentile, stat_label};
-use crate::results::lookup::{Cell, MIN_REPORTED_FAILURE_RATE, MetricReader, MissingReason, ResultFiles};
-use crate::results::outcomes::sample_size::{PercentileBasis, common_percentile};
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, PERCENTILES};
-use crate::results::tables::POOLED_PREFIX;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The legend's words for a latency that has a [`failure_mark`].
 pub(super) const MARK_MEANING: &str = "over 1% fail";

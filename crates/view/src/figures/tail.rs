@@ -1,15 +1,17 @@
 //! Plots the latency breakdown as stacked bars: one per setting or, for a single setting, one per band of operations,
 //! such as the slowest 1 %.
 
+use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::measure::humanize::{compact_number, precise_percent, with_commas};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
+use dynamo_sim_plot::{Drawing, Style};
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, TailSummary};
+
 use super::common::{NAMES_MAX, pluralize_op, run_subtitle, sanitize_file_name, uppercase_first};
 use super::request::Request;
 use super::settings::Settings;
-use crate::measure::humanize::{compact_number, precise_percent, with_commas};
-use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
-use crate::plot::{Drawing, Style};
-use crate::results::reader::Results;
-use crate::results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
-use crate::scenario::input_error::InputError;
 use crate::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
     tied_band_name, window_suffix,

@@ -2,6 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::advice::answer::Bound;
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::measure::humanize::{exact_with_unit, precise_percent};
+use dynamo_sim_core::measure::metrics::{Metric, MetricOp, OpClass, Unit};
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
+use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, GETS, PUTS};
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::values::quantity::AxisUnit;
+
 use super::common::{
     LINES_MAX, axis, describe_window, distinct, format_list, metric_axis, metric_label, metric_phrase, not_drawn_note,
     series,
@@ -10,18 +21,8 @@ use super::metric::{choose_scale, choose_sweep_axis_scale};
 use super::numeric_axis::NumericAxis;
 use super::settings::{Setting, Settings};
 use super::table_cells::{Latency, MARK_MEANING, failure_mark, table_rows};
-use crate::campaign::advice::answer::Bound;
 use crate::cell::are_close;
-use crate::kernel::math::sqrt;
-use crate::measure::humanize::{exact_with_unit, precise_percent};
-use crate::measure::metrics::{Metric, MetricOp, OpClass, Unit};
 use crate::percentile::WITH_FAILURES;
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
-use crate::results::lookup::{Cell, Statistic};
-use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{ALL_CLIENTS, GETS, PUTS};
-use crate::results::tables::POOLED_PREFIX;
-use crate::scenario::values::quantity::AxisUnit;
 
 pub(super) const NAME: &str = "throughput-latency";
 const LATENCY_PANELS_MAX: usize = 3;

@@ -1,14 +1,16 @@
 //! Plots a run over time, with its faults shaded.
 
+use std::collections::BTreeSet;
+
+use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle, Shade};
+use dynamo_sim_plot::group_digits;
+use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
+use dynamo_sim_results::reader::{Row, RunFiles};
+use dynamo_sim_results::summary::FaultOutcome;
+
 use super::common::{axis, finite_value, run_subtitle, series};
 use super::metric::choose_scale;
-use crate::measure::number::plain;
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle, Shade};
-use crate::plot::group_digits;
-use crate::results::lookup::{MetricReader, ResultFiles};
-use crate::results::reader::{Row, RunFiles};
-use crate::results::summary::FaultOutcome;
-use std::collections::BTreeSet;
 
 /// A panel's axis, and its columns with their line names.
 type PanelSpec = (Axis, &'static [(&'static str, &'static str)]);

@@ -1,5 +1,15 @@
 //! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
+use dynamo_sim_campaign::harms::HarmKind::StaleReads;
+use dynamo_sim_core::check::evaluate::median;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{exact_with_unit, round_significant};
+use dynamo_sim_plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
+use dynamo_sim_plot::figure::{NumberFormat, Point, Scale};
+use dynamo_sim_plot::legend::LegendSymbol;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, QUORUM_OPS, Window};
+use dynamo_sim_results::summary::expectation_kind::ExpectationSubject;
+
 use super::common::{axis, describe_window, parse_metric};
 use super::harms::zero_notes;
 use super::levels::{self, Group, Parameter, has_named_levels};
@@ -7,17 +17,8 @@ use super::phases::{self, PhaseFigure};
 use super::settings::{Setting, Settings};
 use super::table_cells::{MARK_MEANING, failure_mark};
 use super::trade_off_metrics::TradeOffMetrics;
-use crate::campaign::harms::HarmKind::StaleReads;
 use crate::cell::{ZERO_LABELS, zero_label_index};
-use crate::measure::Metric;
-use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::numbers::format_failure_range;
-use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
-use crate::plot::figure::{NumberFormat, Point, Scale};
-use crate::plot::legend::LegendSymbol;
-use crate::results::outcomes::{ALL_CLIENTS, QUORUM_OPS, Window};
-use crate::results::summary::expectation_kind::ExpectationSubject;
-use dynamo_sim_core::check::evaluate::median;
 
 /// Rates within this factor of each other share one label.
 const SIMILAR_RATE_FACTOR: f64 = 1.1;

@@ -1,13 +1,14 @@
 //! Selects the cells that the trade-off curves and grids compare.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, QUORUM_OPS};
+
 use super::common::{describe_window, format_list};
 use super::levels::Parameter;
 use super::settings::{Setting, Settings};
 use super::table_cells::{Latency, table_rows};
-use crate::campaign::harms::HarmKind;
-use crate::results::lookup::Cell;
-use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{ALL_CLIENTS, Outcome, QUORUM_OPS};
 
 /// The cells of the sweep's table that curves and grids plot. As in the terminal's grids, failures are ranked last.
 #[derive(Clone, Copy)]

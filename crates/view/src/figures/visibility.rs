@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::harms::HarmKind::StaleReads;
+use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::measure::share::percent;
+use dynamo_sim_plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind};
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
+use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
+use dynamo_sim_plot::{Drawing, facets};
+use dynamo_sim_results::reader::{Row, RunFiles};
+
 use super::common::{LINES_MAX, axis, finite_value, format_list, run_subtitle, series};
 use super::harms::unseen_zero_note;
 use super::levels::{self, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
-use crate::campaign::harms::HarmKind::StaleReads;
 use crate::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, zero_label_index};
-use crate::kernel::math::ln;
-use crate::measure::share::percent;
-use crate::plot::Drawing;
-use crate::plot::facets::{self, Dot, Facet, Facets, LabelPlacement, Line, LineKind};
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
-use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::results::reader::{Row, RunFiles};
 
 pub(super) const NAME: &str = "visibility";
 const TITLE: &str = "How soon a write becomes visible (t-visibility)";

@@ -1,8 +1,9 @@
 //! Plots the measured quantiles as dots on the simulated latency distribution.
 
+use dynamo_sim_plot::figure::{Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
+use dynamo_sim_search::fit::{ComparedSeries, FitResult};
+
 use crate::figures::common::{LINES_MAX, PANELS_MAX, axis, distinct, not_drawn_note, series, uppercase_first};
-use crate::plot::figure::{Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
-use crate::search::fit::{ComparedSeries, FitResult};
 
 fn point(fraction: f64, ms: f64) -> Point {
     Point { x: ms, y: 1.0 - fraction, ..Point::default() }

@@ -4,14 +4,14 @@ mod figure;
 #[cfg(feature = "cli")]
 mod text;
 
-use serde_json::{Value as Json, json};
-
+use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_search::fit::{
+    ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast, Warning,
+};
 pub use figure::figure;
+use serde_json::{Value as Json, json};
 #[cfg(feature = "cli")]
 pub use text::text;
-
-use crate::measure::number::decimal;
-use crate::search::fit::{ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast, Warning};
 
 fn round_to_six_decimals(value: f64) -> f64 {
     (value * 1e6).round() / 1e6

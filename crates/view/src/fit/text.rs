@@ -1,7 +1,8 @@
 //! Formats the result of a fit for the terminal.
 
-use crate::measure::humanize::compact_number;
-use crate::search::fit::{FORECAST_QUANTILES, FitResult, percentile_label};
+use dynamo_sim_core::measure::humanize::compact_number;
+use dynamo_sim_search::fit::{FORECAST_QUANTILES, FitResult, percentile_label};
+
 use crate::terminal::{BOLD, RESET, new_table, render_table, write_notices, write_paragraph};
 
 /// Formats the comparison, the fitted delays, the forecasts, the warnings and the notes.

@@ -3,9 +3,8 @@
 //! Data is embedded as JSON, which the document's script renders as text, so nothing in a scenario can become markup.
 //! The content security policy forbids loading any resource.
 
+use dynamo_sim_plot::escaped;
 use serde_json::Value as Json;
-
-use crate::plot::escaped;
 
 const DOCUMENT: &str = include_str!("document.html");
 /// The style sheet that all pages share.

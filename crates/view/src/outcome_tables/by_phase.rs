@@ -1,12 +1,13 @@
 //! The table of client outcomes for one run or setting: one row per phase, followed by a row per client group.
 
+use dynamo_sim_results::outcomes::{OPERATIONS_MIN, Outcome, Window, for_setting, windows};
+use dynamo_sim_results::setup::Setup;
+use dynamo_sim_results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
+
 use super::clients::ClientRows;
 use super::labels::window_label;
 use super::measure::{self, Measure, RowSource};
 use super::{DetailLevel, Sheet, SheetRow, by_operation, findings, legend, whole_run};
-use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, for_setting, windows};
-use crate::results::setup::Setup;
-use crate::results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
 
 pub(crate) fn run_sheet(run: &SingleRunSummary, level: DetailLevel) -> Sheet {
     let mut sheet = phase_rows(&run.outcomes, None, run.setup.as_ref(), legend::sample_factor(run) > 1, level);

@@ -1,12 +1,13 @@
 //! The table of client outcomes for a sweep: a block of rows for each phase, with a row for each setting.
 
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, find, windows};
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::clients::ClientRows;
 use super::labels::{RowKey, labelled_sheet};
 use super::measure::{self, Measure, RowSource};
 use super::selection::{shown_settings, unlisted_note};
 use super::{DetailLevel, Sheet, SheetColumn, findings, legend, run_harms, shorten, whole_run};
-use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, find, windows};
-use crate::results::summary::SweepSummary;
 
 pub(crate) fn sweep_sheet(sweep: &SweepSummary, level: DetailLevel) -> Sheet {
     let has_load = !sweep.is_script() && sweep.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN);

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::measure::metrics::Stat;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, for_setting};
+use dynamo_sim_results::rates::significantly_exceeds;
+
 use super::DetailLevel;
 use super::measure::Measure;
 use crate::cell::are_close;
-use crate::measure::humanize::pluralize;
-use crate::measure::metrics::Stat;
-use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, for_setting};
-use crate::results::rates::significantly_exceeds;
-use dynamo_sim_core::check::query::REGION_PREFIX;
 
 /// With more groups than this, only harmed or slow groups get rows.
 const MAX_GROUP_ROWS: usize = 6;

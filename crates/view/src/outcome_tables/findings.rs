@@ -1,16 +1,17 @@
 //! The sentences below a table of client outcomes: harms that have no column, and harms that were not observed.
 
+use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
+use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp};
+use dynamo_sim_results::outcomes::{Outcome, for_setting};
+use dynamo_sim_results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
+
 use super::run_harms::{self, headline_harm, is_lower_bound};
 use super::worst_step;
-use crate::campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
 use crate::harm_text::{
     AffectedRuns, count_per_run_phrase, describe_loss_causes, format_per_run, loss_cause_phrase, per_run_sentence,
 };
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, precise_percent};
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
-use crate::results::outcomes::{Outcome, for_setting};
-use crate::results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
 
 /// The harms that have columns in a table of outcomes.
 const TABLE_HARMS: [CheckHarmKind; 2] = [CheckHarmKind::StaleReads, CheckHarmKind::FailedOperations];

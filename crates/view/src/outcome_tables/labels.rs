@@ -1,13 +1,14 @@
 //! Labels for the rows and windows of a table.
 
-use super::{Sheet, SheetRow};
-use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::measure::humanize::pluralize;
-use crate::results::outcomes::{ALL_CLIENTS, Window};
-use crate::results::setup::Setup;
-use crate::results::summary::{AxisSummary, SettingSummary, SweepSummary};
+use dynamo_sim_campaign::advice::answer::{Answer, Fit, SettingFit};
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
 use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Window};
+use dynamo_sim_results::setup::Setup;
+use dynamo_sim_results::summary::{AxisSummary, SettingSummary, SweepSummary};
+
+use super::{Sheet, SheetRow};
 
 /// The window, the setting and the clients that a row of a sweep's table covers.
 #[derive(Clone, Copy)]

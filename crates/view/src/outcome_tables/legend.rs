@@ -1,18 +1,19 @@
 //! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
 
+use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_core::measure::metrics::Stat;
+use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
+use dynamo_sim_results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, sample_size};
+use dynamo_sim_results::setup::Setup;
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+
 use super::measure::Measure;
 use super::{DetailLevel, SheetColumn, peer_timeouts};
-use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::cell::NO_DATA;
 use crate::figures::quorums_overlap;
-use crate::measure::humanize::{pluralize, with_commas};
-use crate::measure::metrics::Stat;
 use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
-use crate::results::lookup::MissingReason;
-use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, sample_size};
-use crate::results::setup::Setup;
-use crate::results::summary::{SingleRunSummary, SweepSummary};
 
 /// Returns notes on how to read `columns`, which contain `measures` of the `shown` outcomes.
 pub(super) fn cell_notes(

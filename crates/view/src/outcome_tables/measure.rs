@@ -1,18 +1,19 @@
 //! The measures that a table of outcomes can show, with their headings and cell formats.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{compact_number, precise_percent, round_significant, with_commas};
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_plot::APPROXIMATE_MARK;
+use dynamo_sim_results::outcomes::{CLASSES, OperationOutcome, Outcome, PERCENTILES, Window, p90, sample_size};
+use dynamo_sim_results::summary::SettingSummary;
+
 use super::SheetColumn;
-use crate::campaign::harms::HarmKind;
 use crate::cell::{NO_DATA, RUNS_FAILED, cell_text, remarks_suffix};
 use crate::harm_text::{AffectedRuns, format_per_run};
-use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, precise_percent, round_significant, with_commas};
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::percentile::stat_label;
-use crate::plot::APPROXIMATE_MARK;
-use crate::results::lookup::{Cell, Statistic};
-use crate::results::outcomes::{CLASSES, OperationOutcome, Outcome, PERCENTILES, Window, p90, sample_size};
-use crate::results::summary::SettingSummary;
-use dynamo_sim_core::check::expectation::Query;
 
 pub(crate) const THROUGHPUT_HEADING: &str = "ops/s";
 

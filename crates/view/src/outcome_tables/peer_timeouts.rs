@@ -1,8 +1,9 @@
 //! Detects percentiles that reflect the peer timeout rather than the speed of the replicas.
 
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
+
 use crate::scope_labels::describe_window;
 
 /// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a displayed

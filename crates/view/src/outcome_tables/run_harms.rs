@@ -1,17 +1,18 @@
 //! Formats the harms that are counted only per run, such as lost writes, as columns or as sentences that list settings.
 
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::measure::humanize::{capitalize, pluralize, precise_percent};
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Window};
+use dynamo_sim_results::summary::{SettingSummary, SweepSummary};
+
 use super::SheetColumn;
 use super::labels::RowKey;
-use crate::campaign::harms::total::Harm;
-use crate::campaign::harms::{CheckHarmKind, Denominator};
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
 use crate::cell::{NO_DATA, cell_text};
 use crate::harm_text::{AffectedRuns, format_per_run};
-use crate::measure::humanize::{capitalize, pluralize, precise_percent};
-use crate::results::lookup::{Cell, Statistic};
-use crate::results::outcomes::{ALL_CLIENTS, Window};
-use crate::results::summary::{SettingSummary, SweepSummary};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The maximum number of settings listed in one sentence.
 const MAX_LISTED_SETTINGS: usize = 3;

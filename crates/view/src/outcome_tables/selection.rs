@@ -1,12 +1,13 @@
 //! Selects the settings to show when a sweep has too many for one screen.
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::outcomes::{Outcome, Window};
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::DetailLevel;
 use super::measure::{self, Measure};
-use crate::campaign::harms::HarmKind;
-use crate::measure::humanize::pluralize;
-use crate::results::outcomes::{Outcome, Window};
-use crate::results::summary::SweepSummary;
-use dynamo_sim_core::check::Verdict;
 
 pub(crate) const MAX_SHOWN_SETTINGS: usize = 20;
 const MAX_SHOWN_VIOLATIONS: usize = 3;

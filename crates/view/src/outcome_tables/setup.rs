@@ -1,10 +1,10 @@
 //! Formats the setup of a run or a sweep: cluster, load, seeds, overrides and faults.
 
-use crate::encoding::Named;
-use crate::measure::humanize::pluralize;
-use crate::results::setup::Setup;
-use crate::results::summary::{SingleRunSummary, SweepSummary};
-use crate::scenario::sweep::original_axis_name;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::encoding::Named;
+use dynamo_sim_results::setup::Setup;
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+use dynamo_sim_scenario::sweep::original_axis_name;
 
 /// The maximum length of the step descriptions, about two lines. Further steps are only counted.
 const MAX_STEPS_LENGTH: usize = 170;

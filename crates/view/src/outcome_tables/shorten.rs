@@ -1,9 +1,10 @@
 //! Shortens a sweep's table where its values agree. A merged cell has the range of the values that it replaces.
 
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::labels::{RowKey, all_settings_label, labelled_sheet, setting_verdict_symbol, verdict_window};
 use super::{Sheet, SheetColumn};
 use crate::cell::are_close;
-use crate::results::summary::SweepSummary;
 
 /// A row of the shortened table.
 struct MergedRow<'a> {

@@ -3,14 +3,14 @@
 
 use std::cmp::Reverse;
 
+use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_commas};
+use dynamo_sim_plot::group_digits;
+use dynamo_sim_results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+
 use super::labels::settings_sheet;
 use super::{Sheet, SheetColumn, SheetRow};
-use crate::measure::humanize::{pluralize, precise_percent, with_commas};
-use crate::plot::group_digits;
-use crate::results::summary::latency_breakdown::{
-    ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary,
-};
-use crate::results::summary::{SingleRunSummary, SweepSummary};
 use crate::tail::{
     band_name, common_band, failing_percentile, group_by_operation, missing_breakdown_notes, ranked_components,
     tied_band_name, window_suffix,

@@ -1,12 +1,12 @@
 //! Reports the failure rate during the worst of several faults. The `during` phase understates it, because it includes
 //! the fault-free time between the faults.
 
-use crate::campaign::harms::HarmKind;
-use crate::measure::Metric;
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::MetricOp;
-use crate::results::outcomes::{ALL_CLIENTS, Outcome, Window, find};
-use crate::results::summary::{SingleRunSummary, SweepSummary};
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, Window, find};
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 
 /// The fraction of a setting's operations that failed during a step.
 struct Outage<'a> {

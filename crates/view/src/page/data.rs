@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
+use dynamo_sim_core::measure::humanize::capitalize;
+use dynamo_sim_results::error::{Cause, StoredError};
+use dynamo_sim_results::reader::{Results, RunFiles, SweepFiles, Table};
+use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_scenario::sweep::original_axis_name;
+use dynamo_sim_scenario::syntax::hashing::without_addresses;
 use serde_json::{Value as Json, json};
 
 use crate::cases::{CaseSelection, CaseSheet};
 use crate::caveats::Caveats;
-use crate::measure::humanize::capitalize;
 use crate::outcome_tables::tail::TailTable;
 use crate::outcome_tables::{self, DetailLevel, Sheet};
-use crate::results::error::{Cause, StoredError};
-use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
-use crate::results::summary::SweepSummary;
-use crate::scenario::sweep::original_axis_name;
-use crate::scenario::syntax::hashing::without_addresses;
 use crate::{ONE_WORKER_NOTICE, assumed_delays_notice, replicas};
 
 /// Builds the JSON data of a page.
@@ -54,7 +54,7 @@ fn replay_commands(sweep: &SweepFiles) -> Vec<String> {
     let setting = |number| (sweep.values.settings.len() > 1).then_some(number);
     let runs = sweep.values.violating_runs.iter().take(3);
     runs.map(|run| {
-        crate::results::command::replay_command(Path::new(""), &sweep.origin, setting(run.setting), run.seed)
+        dynamo_sim_results::command::replay_command(Path::new(""), &sweep.origin, setting(run.setting), run.seed)
     })
     .collect()
 }

@@ -5,12 +5,13 @@
 mod data;
 mod numbers;
 
+use dynamo_sim_plot::figure::Figure;
+use dynamo_sim_plot::{Drawing, escaped, key_elements, marks};
+use dynamo_sim_results::error::StoredError;
+use dynamo_sim_results::provenance::program;
+use dynamo_sim_results::reader::Results;
+
 use super::html::{Page, fill_template};
-use crate::plot::figure::Figure;
-use crate::plot::{Drawing, escaped, key_elements, marks};
-use crate::results::error::StoredError;
-use crate::results::provenance::program;
-use crate::results::reader::Results;
 
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = include_str!("page.css");

@@ -2,20 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, ZeroMeaning};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::humanize::with_unit;
+use dynamo_sim_core::measure::metrics::{Metric, OpClass, Stat, Unit};
+use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
+use dynamo_sim_results::reader::{Results, RunFiles, SweepFiles};
+use dynamo_sim_results::settings_table::Column;
+use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
 use serde_json::{Map, Value as Json, json};
 
-use crate::campaign::harms::HarmKind;
 use crate::cell::{cell_remarks, cell_text};
 use crate::figures::common::{OPERATIONS, distinct};
 use crate::figures::window_query;
-use crate::measure::humanize::with_unit;
-use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
 use crate::percentile::{Percentile, WITH_FAILURES};
-use crate::results::lookup::{Cell, MetricReader, MissingReason, ResultFiles, Statistic, ZeroMeaning};
-use crate::results::reader::{Results, RunFiles, SweepFiles};
-use crate::results::settings_table::Column;
-use crate::results::tables::POOLED_PREFIX;
-use dynamo_sim_core::check::expectation::Query;
 
 const PERCENTILE_DIGITS: [&str; 3] = ["50", "99", "999"];
 

@@ -2,27 +2,27 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::observation::Reception;
+use dynamo_sim_core::kernel::ids::{ActorId, KeyId, NodeId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::{DropReason, Leg, TrafficClass};
+use dynamo_sim_core::protocol::config::StampClock;
+use dynamo_sim_core::protocol::node_event::AppliedBy;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::version::Scheme;
+use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, Signed, SignedDelta};
+use dynamo_sim_data::column_encoding::{VersionNumbers, encode_lists, encode_strings, encode_table};
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_trace::recording::{
+    HighlightKind, Hint, HintOutcome, Message, MessageRole, MessageStatus, Operation, Recording, SpanKind,
+    StorageChange,
+};
 use serde_json::{Value as Json, json};
 
 use super::lanes::Lanes;
 use super::message_selection::MessageSelection;
 use super::overview::encode_overview;
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::observation::Reception;
-use crate::kernel::ids::{ActorId, KeyId, NodeId};
-use crate::kernel::time::SimTime;
-use crate::network::{DropReason, Leg, TrafficClass};
-use crate::protocol::config::StampClock;
-use crate::protocol::node_event::AppliedBy;
-use crate::protocol::operation::Outcome;
-use crate::trace::recording::{
-    HighlightKind, Hint, HintOutcome, Message, MessageRole, MessageStatus, Operation, Recording, SpanKind,
-    StorageChange,
-};
-use crate::version::Scheme;
-use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, Signed, SignedDelta};
-use dynamo_sim_data::column_encoding::{VersionNumbers, encode_lists, encode_strings, encode_table};
-use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// In runs with more messages than this, times are truncated to microseconds, which halves their encoded size.
 const MAX_MESSAGES_WITH_EXACT_TIMES: usize = 50_000;
@@ -359,7 +359,7 @@ impl<'a> RunEncoder<'a> {
 
     /// Encodes the time spans of faults, and of crashed or paused nodes.
     fn encode_spans(&self) -> Json {
-        let span_json = |span: &crate::trace::recording::StateSpan| {
+        let span_json = |span: &dynamo_sim_trace::recording::StateSpan| {
             let (from, to) = (self.ticks(span.from), self.ticks(span.to));
             match span.kind {
                 SpanKind::Suspects(..) => None,

@@ -1,8 +1,8 @@
 //! Chooses the moment at which a playback page opens: the violation or the most relevant anomaly.
 
-use crate::kernel::time::SimTime;
-use crate::trace::diagram::violations::Violation;
-use crate::trace::recording::{Highlight, HighlightKind, Recording, SpanKind};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_trace::diagram::violations::Violation;
+use dynamo_sim_trace::recording::{Highlight, HighlightKind, Recording, SpanKind};
 
 /// The kinds of anomaly, most severe first.
 const ANOMALIES: [HighlightKind; 4] =

@@ -3,14 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value as Json, json};
-
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
-use crate::network::{ClientSite, EndpointSet, PartitionSpec};
-use crate::trace::recording::Operation;
-use crate::workload::config::{GroupConfig, Routing};
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
+use dynamo_sim_core::network::{ClientSite, EndpointSet, PartitionSpec};
+use dynamo_sim_core::workload::config::{GroupConfig, Routing};
 use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_trace::recording::Operation;
+use serde_json::{Value as Json, json};
 
 /// Up to this total number of sessions, each session has its own lane. With more, each client group has one lane.
 const MAX_SESSION_LANES: u32 = 6;

@@ -6,21 +6,21 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use dynamo_sim_campaign::runs::simulate::simulate_observed;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::inspector::NodeInspector;
+use dynamo_sim_core::cluster::observation::{Header, Interest, NodeStep, Observation, Observer};
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId, SegmentId};
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::network::MessageFate;
+use dynamo_sim_core::node::anti_entropy::{ExchangeMessage, merkle_tree};
+use dynamo_sim_core::node::members::gossip::GossipMessage;
+use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::node::transfer::TransferMessage;
+use dynamo_sim_core::ring::{Directory, Layout, Ring};
 use serde_json::{Value as Json, json};
 
 use super::tokens::angle;
-use crate::campaign::runs::simulate::simulate_observed;
-use crate::cluster::config::RunConfig;
-use crate::cluster::inspector::NodeInspector;
-use crate::cluster::observation::{Header, Interest, NodeStep, Observation, Observer};
-use crate::kernel::ids::{KeyId, NodeId, SegmentId};
-use crate::kernel::time::SimTime;
-use crate::network::MessageFate;
-use crate::node::anti_entropy::{ExchangeMessage, merkle_tree};
-use crate::node::members::gossip::GossipMessage;
-use crate::node::message::Message;
-use crate::node::transfer::TransferMessage;
-use crate::ring::{Directory, Layout, Ring};
 
 /// The maximum depth of a recorded Merkle tree. A deeper one does not fit on a page.
 const MAX_TREE_DEPTH: u32 = 4;

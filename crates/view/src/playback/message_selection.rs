@@ -3,9 +3,9 @@
 //! Background messages are omitted first, unless they were lost. Then the messages furthest from any anomaly are
 //! omitted, so that the page still shows what went wrong.
 
-use crate::kernel::time::{SimTime, Span};
-use crate::network::TrafficClass;
-use crate::trace::recording::{HighlightKind, Message, Recording};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::network::TrafficClass;
+use dynamo_sim_trace::recording::{HighlightKind, Message, Recording};
 
 /// Limits on the number of messages in a page.
 #[derive(Clone, Copy, Debug)]
@@ -78,9 +78,12 @@ fn distance_to_nearest_anomaly(recording: &Recording, at: SimTime) -> Span {
 
 #[cfg(test)]
 mod tests {
+    use dynamo_sim_scenario::build::run_config;
+    use dynamo_sim_scenario::load;
+    use dynamo_sim_scenario::source::Memory;
+    use dynamo_sim_trace::recording::record;
+
     use super::*;
-    use crate::scenario::{build::run_config, load, source::Memory};
-    use crate::trace::recording::record;
 
     #[test]
     fn background_messages_are_dropped_first_and_anomalies_are_kept() {

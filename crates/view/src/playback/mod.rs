@@ -14,23 +14,22 @@ mod tokens;
 mod versions;
 mod visibility;
 
-use serde_json::{Value as Json, json};
-
-use super::html::Page;
-use crate::cluster::config::RunConfig;
-use crate::kernel::time::SimTime;
-use crate::scenario::input_error::InputError;
-use crate::scenario::sweep::AxisValue;
-use crate::scenario::values::scalars::duration_text;
-use crate::trace::diagram::violations::Violation;
-use crate::trace::recording::Recording;
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::time::SimTime;
 use dynamo_sim_data::column_encoding::deflate_base64;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::sweep::AxisValue;
+use dynamo_sim_scenario::values::scalars::duration_text;
+use dynamo_sim_trace::diagram::violations::Violation;
+use dynamo_sim_trace::recording::Recording;
 use encoder::RunEncoder;
 pub use mechanisms::record_mechanisms;
 use message_selection::MessageLimits;
-pub use runs::page;
-pub use runs::{SeedRuns, is_idle, record_run, simulate_seed};
+pub use runs::{SeedRuns, is_idle, page, record_run, simulate_seed};
+use serde_json::{Value as Json, json};
 pub use visibility::VisibilityProbe;
+
+use super::html::Page;
 
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = concat!(include_str!("colours.css"), include_str!("playback.css"));

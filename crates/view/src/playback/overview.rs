@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_trace::recording::Recording;
 use serde_json::{Value as Json, json};
-
-use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::{SimTime, Span};
-use crate::protocol::operation::Outcome;
-use crate::trace::recording::Recording;
-use crate::workload::OpKind;
 
 const BUCKETS: usize = 480;
 

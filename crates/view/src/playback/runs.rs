@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::runs::simulate::simulate_observed;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::cluster::config::{Action, RunConfig};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_results::command::choices;
+use dynamo_sim_trace::diagram::violations::collect_violations;
+use dynamo_sim_trace::recording::Recorder;
 use serde_json::Value as Json;
 
 use super::initial_view::anomaly_count;
 use super::{InitialView, PlaybackPage, encode_run, pack_runs};
-use crate::campaign::Campaign;
-use crate::campaign::runs::result::Checks;
-use crate::campaign::runs::simulate::simulate_observed;
-use crate::cluster::config::{Action, RunConfig};
-use crate::results::command::choices;
-use crate::scenario::input_error::InputError;
-use crate::trace::diagram::violations::collect_violations;
-use crate::trace::recording::Recorder;
-use dynamo_sim_core::check::Property;
 
 /// The maximum number of messages in one seed's runs, on a page with several settings.
 const MAX_MESSAGES: usize = 100_000;
@@ -121,7 +121,7 @@ pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String
     let runs = simulate_seed(campaign, settings, seed, &InitialView::default())?;
     let page = PlaybackPage {
         name: &loaded.name,
-        about: crate::results::overrides::display_about(loaded),
+        about: dynamo_sim_results::overrides::display_about(loaded),
         seeds: &[seed],
         settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
         initial_setting: runs.initial_setting(0),

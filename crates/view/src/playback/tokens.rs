@@ -1,11 +1,11 @@
 //! Encodes the ring's tokens and the positions of the keys for the playback page.
 
+use dynamo_sim_core::ring::RingKind;
+use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
+use dynamo_sim_data::column_encoding::encode_table;
 use serde_json::{Value as Json, json};
 
 use super::encoder::RunEncoder;
-use crate::ring::RingKind;
-use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
-use dynamo_sim_data::column_encoding::encode_table;
 
 impl RunEncoder<'_> {
     pub(super) fn encode_tokens(&self) -> Json {

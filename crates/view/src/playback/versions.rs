@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::version::{Entry, Order, Scheme, Value, WriteId, order};
+use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
+use dynamo_sim_data::column_encoding::{encode_lists, encode_strings, encode_table};
+use dynamo_sim_trace::recording::CreatedVersion;
 use serde_json::Value as Json;
 
 use super::encoder::RunEncoder;
-use crate::kernel::ids::KeyId;
-use crate::trace::recording::CreatedVersion;
-use crate::version::{Entry, Order, Scheme, Value, WriteId, order};
-use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
-use dynamo_sim_data::column_encoding::{encode_lists, encode_strings, encode_table};
 
 /// Each version is compared with this many preceding versions, both by the store's clocks and by true ancestry.
 const COMPARISON_WINDOW: usize = 16;

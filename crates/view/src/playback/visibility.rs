@@ -4,17 +4,18 @@
 //! The reads share their random samples, so their messages have the same delays and only the start time differs. A
 //! page shows one read at a time.
 
+use dynamo_sim_core::cluster::config::{
+    Action, MessageOverrides, RunConfig, ScriptedKind, ScriptedOp, Step, StepTrigger,
+};
+use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::models::scene::{Question, trial_setup};
+use dynamo_sim_core::measure::models::wars::simulate;
+use dynamo_sim_core::protocol::config::WriteCoordinator;
+use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_data::input_error::InputError;
 use serde_json::{Value as Json, json};
-
-use crate::cluster::config::{Action, MessageOverrides, RunConfig, ScriptedKind, ScriptedOp, Step, StepTrigger};
-use crate::cluster::outcome::RunOutcome;
-use crate::kernel::dist::Dist;
-use crate::kernel::time::Span;
-use crate::measure::models::scene::{Question, trial_setup};
-use crate::measure::models::wars::simulate;
-use crate::protocol::config::WriteCoordinator;
-use crate::protocol::operation::Outcome;
-use crate::scenario::input_error::InputError;
 
 /// The number of model trials for each setting, which keeps the standard error below 0.2 %.
 const TRIALS: usize = 100_000;
@@ -72,7 +73,7 @@ impl VisibilityProbe {
     ) -> Result<VisibilityCounts, InputError> {
         let mut counts = VisibilityCounts { successful_writes: 0, reads: vec![[0; 2]; self.reads.len()] };
         for seed in seeds {
-            self.record_run(&crate::cluster::run(&config(seed)?, &mut []), &mut counts);
+            self.record_run(&dynamo_sim_core::cluster::run(&config(seed)?, &mut []), &mut counts);
         }
         Ok(counts)
     }

@@ -3,11 +3,11 @@
 
 use std::ops::Range;
 
+use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_plot::grids::Cell;
+use dynamo_sim_plot::table::{Table, TableRow};
+
 use super::caption_paragraphs;
-use crate::plot;
-use crate::plot::grids::Cell;
-use crate::plot::table::{Table, TableRow};
-use crate::scenario::text::escape_control_chars;
 
 /// With more value columns than this, intervals go below the values so that the table fits on a page.
 const MAX_INLINE_INTERVAL_COLUMNS: usize = 3;
@@ -79,7 +79,10 @@ fn split_columns(table: &Table, max_width: f64, is_stacked: bool) -> Vec<Range<u
 fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
     let mut width = 0.0;
     for (index, key) in table.label_headings.iter().enumerate() {
-        width += column_width_pt(key, table.rows.iter().map(|row| plot::width(&row.labels[index], NORMAL_FONT_PT)));
+        width += column_width_pt(
+            key,
+            table.rows.iter().map(|row| dynamo_sim_plot::width(&row.labels[index], NORMAL_FONT_PT)),
+        );
     }
     for index in columns {
         let cells = table.rows.iter().map(|row| cell_width_pt(&row.cells[index], is_stacked));
@@ -88,23 +91,23 @@ fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
     width
 }
 
-// `plot::width` measures text in a font that is wider than LaTeX's. These smaller sizes approximate LaTeX's 10 pt text
+// `dynamo_sim_plot::width` measures text in a font that is wider than LaTeX's. These smaller sizes approximate LaTeX's 10 pt text
 // and the 7 pt text of the intervals.
 const NORMAL_FONT_PT: f64 = 8.8;
 const SMALL_FONT_PT: f64 = 6.6;
 
 fn column_width_pt(heading: &str, cells: impl Iterator<Item = f64>) -> f64 {
     let lines = heading_lines(heading);
-    let widths = lines.iter().map(|line| plot::width(line, NORMAL_FONT_PT)).chain(cells);
+    let widths = lines.iter().map(|line| dynamo_sim_plot::width(line, NORMAL_FONT_PT)).chain(cells);
     COLUMN_GAP_PT + widths.fold(0.0, f64::max)
 }
 
 fn cell_width_pt(cell: &Cell, is_stacked: bool) -> f64 {
-    let value = plot::width(&cell.text, NORMAL_FONT_PT);
+    let value = dynamo_sim_plot::width(&cell.text, NORMAL_FONT_PT);
     if is_stacked {
-        value.max(plot::width(&cell.detail, SMALL_FONT_PT))
+        value.max(dynamo_sim_plot::width(&cell.detail, SMALL_FONT_PT))
     } else {
-        value + plot::width(&format!("  ({})", cell.detail), SMALL_FONT_PT)
+        value + dynamo_sim_plot::width(&format!("  ({})", cell.detail), SMALL_FONT_PT)
     }
 }
 

@@ -2,10 +2,11 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::{DIM, RED, RESET, Verbosity, display_width, padding, write_paragraph};
 use crate::cases::{CaseSelection, CaseSheet};
-use crate::measure::humanize::pluralize;
-use crate::results::summary::SweepSummary;
 
 const ROWS_MAX: usize = 40;
 

@@ -2,12 +2,13 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_data::text::escape_control_chars;
+
 use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, display_width, write_notices, write_paragraph};
-use crate::campaign::Status;
 use crate::compare::{ChangeVerdict, Changes};
 use crate::comparison::{change_cells, comparison_heading, comparison_verdict, partition_rows, replay_commands};
-use crate::measure::humanize::pluralize;
-use crate::scenario::text::escape_control_chars;
 
 const ROWS_MAX: usize = 8;
 const NOTES_MAX: usize = 3;

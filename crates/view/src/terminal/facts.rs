@@ -1,17 +1,18 @@
 //! Builds the one-line facts below a run's operations table.
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{capitalize, compact_number, duration_ms, percent, pluralize, with_commas};
+use dynamo_sim_core::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
+use dynamo_sim_core::measure::sync::SyncState;
+use dynamo_sim_results::overview::{BusiestNode, RunOverview};
+use dynamo_sim_results::summary::{FaultOutcome, SingleRunSummary, Value};
+
 use super::{RED, RESET, Verbosity, YELLOW, write_paragraph};
-use crate::campaign::harms::CheckHarmKind;
-use crate::measure::Metric;
-use crate::measure::humanize::{capitalize, compact_number, duration_ms, percent, pluralize, with_commas};
-use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::outcome_tables::DetailLevel;
 use crate::replicas;
-use crate::results::overview::{BusiestNode, RunOverview};
-use crate::results::summary::replicas::SyncState;
-use crate::results::summary::{FaultOutcome, SingleRunSummary, Value};
 use crate::topics::{self, format_nonzero_counts};
-use dynamo_sim_core::check::expectation::Query;
 
 const NOT_RECOVERED: &str = "the affected nodes had not recovered when the run ended";
 

@@ -4,27 +4,29 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_data::encoding::Named;
+use dynamo_sim_results::outcomes;
+use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, QUORUM_OPS, Window, recovery, sample_size, windows};
+use dynamo_sim_results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
+use dynamo_sim_scenario::sweep::original_axis_name;
+
 use super::harms::{guarantee_caveat, is_ruled_out};
 use super::{Verbosity, display_width, new_table, render_table};
-use crate::campaign::harms::HarmKind;
 use crate::cell::legend::NEVER;
 use crate::cell::{NO_DATA, cell_text};
-use crate::encoding::Named;
 use crate::harm_text::AffectedRuns;
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::{OpClass, Stat};
 use crate::numbers::{format_failure_range, format_range};
 use crate::outcome_tables::labels::{Quorum, setting_verdict_symbol, window_label};
 use crate::outcome_tables::measure::{Measure, THROUGHPUT_HEADING};
 use crate::outcome_tables::selection::MAX_SHOWN_SETTINGS;
 use crate::outcome_tables::{legend, peer_timeouts};
 use crate::percentile::{p999_hint, stat_label};
-use crate::results::lookup::Cell;
-use crate::results::outcomes::sample_size::PercentileBasis;
-use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, QUORUM_OPS, Window, recovery, sample_size, windows};
-use crate::results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
-use crate::scenario::sweep::original_axis_name;
-use dynamo_sim_core::check::query::REGION_PREFIX;
 
 /// The maximum number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;

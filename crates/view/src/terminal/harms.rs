@@ -1,13 +1,16 @@
 //! Renders a sweep's harms for the detailed output: the settings that had each harm, and an upper bound for the others.
 
+use dynamo_sim_campaign::harms::total::Harm;
+use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{
+    confidence_interval, pluralize, precise_percent, truncated_list, with_commas,
+};
+use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::facts::{format_failures, format_lost_writes};
 use super::{DIM, new_table, render_table, write_paragraph};
-use crate::campaign::harms::total::Harm;
-use crate::campaign::harms::{CheckHarmKind, HarmKind};
-use crate::measure::Metric;
-use crate::measure::humanize::{confidence_interval, pluralize, precise_percent, truncated_list, with_commas};
-use crate::measure::metrics::MetricOp;
-use crate::results::summary::SweepSummary;
 
 /// Writes a table for each kind of harm, then their causes.
 pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize) {
@@ -142,7 +145,10 @@ fn describe_worst_setting(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<S
     // Tables show the mean per run, so give it here too.
     let mean = Some(total as f64 / worst.runs as f64).filter(|mean| *mean >= 1.0);
     let mean = mean.map_or(String::new(), |mean| {
-        format!(" ({} per run)", crate::measure::humanize::with_unit(mean, crate::measure::metrics::Unit::Count))
+        format!(
+            " ({} per run)",
+            dynamo_sim_core::measure::humanize::with_unit(mean, dynamo_sim_core::measure::metrics::Unit::Count)
+        )
     });
     let runs = if worst.runs > 1 { format!(" across {}{mean}", pluralize(worst.runs, "run")) } else { String::new() };
     Some(format!("{},{runs} with {each}{}{others}.", kind.sentence(total), truncated_list(tied, 2)))

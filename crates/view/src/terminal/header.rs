@@ -1,16 +1,17 @@
 //! Writes the header of a run's or sweep's output: the verdict and the setup.
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::verdicts::checklist::Omission;
+use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
+use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+
 use super::recommendation::undecided_settings;
 use super::{BOLD, NO_BREAK_SPACE, RESET, display_width, verdict_symbol, write_paragraph};
-use crate::campaign::Status;
-use crate::campaign::verdicts::checklist::Omission;
-use crate::campaign::verdicts::decision::Decision;
-use crate::measure::humanize::{pluralize, with_commas};
 use crate::omissions;
 use crate::outcome_tables::setup;
-use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::{SingleRunSummary, SweepSummary};
-use dynamo_sim_core::check::Verdict;
 
 /// A verdict, and the text that follows the scenario name.
 type Headline = Option<(Verdict, String)>;

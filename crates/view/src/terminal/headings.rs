@@ -1,15 +1,16 @@
 //! Builds the column headings of a settings table, and the note on how its runs were aggregated.
 
-use super::{NO_BREAK_SPACE, wrap_text};
-use crate::campaign::harms::HarmKind;
-use crate::measure::humanize::pluralize;
-use crate::measure::metrics::{Kind, Unit};
-use crate::percentile::{Percentile, WITH_FAILURES};
-use crate::results::outcomes::windows;
-use crate::results::settings_table::{Average, Column};
-use crate::results::summary::SweepSummary;
-use crate::scope_labels::{describe_filters, describe_scope};
+use dynamo_sim_campaign::harms::HarmKind;
 use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::measure::metrics::{Kind, Unit};
+use dynamo_sim_results::outcomes::windows;
+use dynamo_sim_results::settings_table::{Average, Column};
+use dynamo_sim_results::summary::SweepSummary;
+
+use super::{NO_BREAK_SPACE, wrap_text};
+use crate::percentile::{Percentile, WITH_FAILURES};
+use crate::scope_labels::{describe_filters, describe_scope};
 
 /// A heading is wrapped at about this many columns.
 const WRAP_WIDTH: usize = 19;

@@ -1,13 +1,18 @@
 //! Renders the metrics that accompany the client outcomes: those from `show`, bounds and mechanisms.
 
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{
+    compact_number, distinct_from_limit, duration_ms, pluralize, precise_percent, round_significant, with_unit,
+};
+use dynamo_sim_core::measure::metrics::{Topic, Unit};
+use dynamo_sim_results::settings_table::{Average, Column};
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::headings::Headings;
 use super::{sheet, write_paragraph};
 use crate::cell::{NO_DATA, RUNS_FAILED, cell_text, legend, remarks_suffix};
-use crate::measure::Metric;
-use crate::measure::humanize::{
-    compact_number, distinct_from_limit, duration_ms, pluralize, precise_percent, round_significant, with_unit,
-};
-use crate::measure::metrics::{Topic, Unit};
 use crate::metric_columns::{self, has_custom_table};
 use crate::outcome_tables::by_setting::sweep_sheet;
 use crate::outcome_tables::findings::unsynced_sentence;
@@ -15,10 +20,6 @@ use crate::outcome_tables::labels::settings_sheet;
 use crate::outcome_tables::selection::{shown_settings, unlisted_note};
 use crate::outcome_tables::{DetailLevel, Sheet, SheetColumn};
 use crate::percentile::Percentile;
-use crate::results::lookup::{Cell, MissingReason};
-use crate::results::settings_table::{Average, Column};
-use crate::results::summary::SweepSummary;
-use dynamo_sim_core::check::expectation::Query;
 
 const ENDLESS_FAULT_NOTE: &str =
     "one fault never ends and the time to sync ignores it, so replicas may still be out of sync";

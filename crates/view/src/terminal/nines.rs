@@ -2,20 +2,22 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_campaign::nines::{
+    Bias, CrossCheck, EpisodeOptions, RiskOutcome, SettingRisks, distinct_messages, independence_note,
+};
+use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, with_commas};
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::measure::metrics::RiskKind::{
+    AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
+};
+use dynamo_sim_data::text::escape_control_chars;
+
 use super::{
     BOLD, DIM, RESET, Title, YELLOW, new_table, render_table, verdict_symbol, write_notices, write_paragraph,
     write_title,
 };
-use crate::campaign::nines::{
-    Bias, CrossCheck, EpisodeOptions, RiskOutcome, SettingRisks, distinct_messages, independence_note,
-};
-use crate::measure::humanize::{compact_number, duration_ms, with_commas};
-use crate::measure::metrics::RiskKind::{
-    self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
-};
 use crate::numbers::format_bytes;
-use crate::scenario::text::escape_control_chars;
-use dynamo_sim_core::check::ExpectationResult;
 
 const NO_VALUE: &str = "–";
 

@@ -1,11 +1,12 @@
 //! Writes the warnings and notes at the end of a run's or sweep's output.
 
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::grid::Grids;
 use super::{RESET, Verbosity, YELLOW, write_notices, write_paragraph};
-use crate::campaign::runs::notices::kind::NoticeKind;
 use crate::caveats::Caveats;
 use crate::omissions::describe_omissions;
-use crate::results::summary::SweepSummary;
 
 /// Writes all warnings, most severe first, and then the notes. The short output has only the notes on how the scenario
 /// was interpreted.

@@ -2,18 +2,21 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+use dynamo_sim_campaign::advice::evidence::BEFORE;
+use dynamo_sim_campaign::advice::precision::{FIRST_ANALYSIS_SEEDS, Precision};
+use dynamo_sim_campaign::harms::total::missed_problem_note;
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{
+    confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent,
+};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::{BOLD, DIM, GREEN, NO_BREAK_SPACE, RED, RESET, Verbosity, YELLOW, display_width, padding, write_paragraph};
-use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
-use crate::campaign::advice::evidence::BEFORE;
-use crate::campaign::advice::precision::{FIRST_ANALYSIS_SEEDS, Precision};
-use crate::campaign::harms::total::missed_problem_note;
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::measure::Metric;
-use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent};
-use crate::measure::metrics::Unit;
 use crate::numbers::displayed_high;
 use crate::outcome_tables::labels::displayed_fit;
-use crate::results::summary::SweepSummary;
 
 /// Returns the colour and symbol for a verdict.
 pub(super) fn fit_symbol(fit: Fit) -> (&'static str, &'static str) {

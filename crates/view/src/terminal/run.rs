@@ -2,17 +2,18 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::{duration_ms, pluralize, truncated_list};
+use dynamo_sim_results::summary::SingleRunSummary;
+use dynamo_sim_results::summary::expectation_kind::ExpectationKind;
+
 use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, header, metric_tables, notes,
     script, sheet, step_label, verdict_symbol, write_paragraph,
 };
 use crate::caveats::Caveats;
-use crate::measure::humanize::{duration_ms, pluralize, truncated_list};
 use crate::outcome_tables::{self, DetailLevel};
-use crate::results::summary::SingleRunSummary;
-use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::topics;
-use dynamo_sim_core::check::Verdict;
 
 /// The maximum number of steps listed per outcome.
 const LISTED_MAX: usize = 10;

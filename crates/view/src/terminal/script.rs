@@ -2,12 +2,13 @@
 
 use std::fmt::Write;
 
-use super::{BOLD, RESET, display_width, verdict_symbol, write_paragraph};
-use crate::kernel::time::SimTime;
-use crate::measure::humanize::timestamp;
-use crate::results::summary::SweepSummary;
-use crate::results::summary::script::ScriptLine;
 use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::measure::humanize::timestamp;
+use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_results::summary::script::ScriptLine;
+
+use super::{BOLD, RESET, display_width, verdict_symbol, write_paragraph};
 
 pub(super) fn write_steps(out: &mut String, steps: &[&ScriptLine], width: usize) {
     let format_time = |line: &ScriptLine| timestamp(SimTime((line.at_ms * 1e6).round() as u64));

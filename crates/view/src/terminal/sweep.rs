@@ -2,18 +2,19 @@
 
 use std::fmt::Write;
 
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::advice::frontier::Frontier;
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::summary::{SweepSummary, ViolatedStep};
+
 use super::grid::Grids;
 use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, cases, expectations, harms, header, metric_tables, notes,
     recommendation, script, sheet, step_label, write_paragraph,
 };
-use crate::campaign::Status;
-use crate::campaign::advice::frontier::Frontier;
-use crate::measure::humanize::pluralize;
 use crate::metric_columns::has_custom_table;
 use crate::outcome_tables::{self, DetailLevel};
-use crate::results::summary::{SweepSummary, ViolatedStep};
-use dynamo_sim_core::check::expectation::Query;
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
 pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity, width: usize) -> String {

@@ -1,9 +1,10 @@
 //! Describes the outcome of concurrent writes: siblings under vector clocks, and losing writes under timestamps.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{compact_number, pluralize, with_commas};
+use dynamo_sim_core::measure::metrics::{LossCause, Stat};
+
 use super::{Clause, TopicMetrics, format_count};
-use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, pluralize, with_commas};
-use crate::measure::metrics::{LossCause, Stat};
 
 pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let mut clauses = Vec::from_iter(siblings_clause(run).map(Clause::IfRoom));

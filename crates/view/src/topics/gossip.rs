@@ -1,9 +1,10 @@
 //! Describes how quickly nodes learned of faults and membership changes, and which nodes they suspected.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{duration_ms, pluralize, precise_percent, with_commas};
+use dynamo_sim_core::measure::metrics::Stat;
+
 use super::{Clause, DurationValue, TopicMetrics};
-use crate::measure::Metric;
-use crate::measure::humanize::{duration_ms, pluralize, precise_percent, with_commas};
-use crate::measure::metrics::Stat;
 
 const RUNNING_NODE_SUSPICIONS: [Metric; 3] =
     [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];

@@ -1,9 +1,10 @@
 //! Describes why hints were stored and what happened to them.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::duration_ms;
+use dynamo_sim_core::measure::metrics::HintTotal;
+
 use super::{Clause, DurationValue, TopicMetrics, format_nonzero_counts};
-use crate::measure::Metric;
-use crate::measure::humanize::duration_ms;
-use crate::measure::metrics::HintTotal;
 
 pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let total = |kind| run.count(Metric::HintsTotal(kind));

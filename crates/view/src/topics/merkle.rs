@@ -1,10 +1,11 @@
 //! Describes what anti-entropy exchanges compared and sent.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas, with_unit};
+use dynamo_sim_core::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
+use dynamo_sim_core::measure::metrics::Unit;
+
 use super::{Clause, TopicMetrics, format_count};
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, with_commas, with_unit};
-use crate::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
-use crate::measure::metrics::Unit;
 
 pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let mut clauses = Vec::from_iter(exchanges_clause(run).map(Clause::Always));

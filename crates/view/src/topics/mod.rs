@@ -9,13 +9,14 @@ mod merkle;
 mod quorum;
 mod ring;
 
-use crate::measure::Metric;
-use crate::measure::humanize::with_commas;
-use crate::measure::metrics::{MetricOp, Topic};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::with_commas;
+use dynamo_sim_core::measure::metrics::{MetricOp, Topic};
+use dynamo_sim_results::outcomes::OPERATIONS_MIN;
+use dynamo_sim_results::summary::{SingleRunSummary, Value};
+use dynamo_sim_scenario::spec::Store;
+
 use crate::outcome_tables::DetailLevel;
-use crate::results::outcomes::OPERATIONS_MIN;
-use crate::results::summary::{SingleRunSummary, Value};
-use crate::scenario::spec::Store;
 
 /// The room for the text of a line in the short output: 100 columns, less the topic's name.
 const LINE_WIDTH: usize = 90;

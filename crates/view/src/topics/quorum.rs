@@ -1,8 +1,9 @@
 //! Describes how often stand-ins were used and reads repaired replicas.
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_commas};
+
 use super::{Clause, TopicMetrics};
-use crate::measure::Metric;
-use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 
 pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let mut clauses = Vec::new();

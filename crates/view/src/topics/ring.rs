@@ -2,10 +2,11 @@
 
 use std::cmp::Ordering;
 
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
+use dynamo_sim_core::measure::metrics::LoadKind;
+
 use super::{Clause, TopicMetrics, format_count, has_load};
-use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
-use crate::measure::metrics::LoadKind;
 
 pub(super) fn clauses(run: &TopicMetrics) -> Vec<Clause> {
     let mut clauses = Vec::from_iter(movement_clause(run).map(Clause::Always));

@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_results::files::{NewFile, is_ignorable, output_error, remove, replace_all, sorted_entries};
+use dynamo_sim_results::folders::names::default_folder;
+use dynamo_sim_results::folders::replacement::replacement_note;
+use dynamo_sim_results::untrusted::read_metadata_file;
 use serde_json::Value as Json;
 
-use super::{EpisodeOptions, Error, Loaded, Nines, Scenario, view};
+use super::{EpisodeOptions, Error, Loaded, Nines, Scenario};
 use crate::api::{Existing, Layout, OutputError};
-use crate::results::files::{NewFile, is_ignorable, output_error, remove, replace_all, sorted_entries};
-use crate::results::folders::names::default_folder;
-use crate::results::folders::replacement::replacement_note;
-use crate::results::untrusted::read_metadata_file;
 
 const SUMMARY: &str = "nines.json";
 const TABLE: &str = "nines.csv";
@@ -97,7 +97,7 @@ impl Nines {
         let mut files = vec![new_file(SUMMARY, self.json().into()), new_file(TABLE, self.csv())];
         for row in &self.rows {
             if let Some(loss) = &row.loss_scenario {
-                let loss_path = path.join(view::nines::loss_scenario_file_name(row));
+                let loss_path = path.join(dynamo_sim_view::nines::loss_scenario_file_name(row));
                 files.extend(scenario.derived_files(&loss_path, &loss.to_string()));
             }
         }

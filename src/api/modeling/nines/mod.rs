@@ -8,25 +8,25 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::api::{Error, Figure, Host, Progress, Scenario, Status};
-pub use crate::campaign::nines::{Bias, Cause, Risk};
-use crate::campaign::nines::{
+pub use dynamo_sim_campaign::nines::{Bias, Cause, Risk};
+use dynamo_sim_campaign::nines::{
     Episode, EpisodeOptions, EpisodeRunner, MAX_EPISODES, RepairTimeCache, RiskAnalysis, SettingRisks, evaluate_limits,
     refers_to_nines,
 };
-use crate::campaign::runs::abort::Abort;
-use crate::campaign::runs::facts::{Fact, FactValue};
-use crate::campaign::verdicts::expect;
-use crate::campaign::verdicts::untested::OpportunityCheck;
-use crate::check::ExpectationResult;
-use crate::cluster::notice::texts;
-use crate::measure::humanize::pluralize;
-use crate::measure::metrics::RiskKind;
-use crate::plot::Drawing;
-use crate::results::files::pretty;
-use crate::results::provenance::data_hashes;
-use crate::scenario::Loaded;
-use crate::view;
+use dynamo_sim_campaign::runs::abort::Abort;
+use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
+use dynamo_sim_campaign::verdicts::expect;
+use dynamo_sim_campaign::verdicts::untested::OpportunityCheck;
+use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_results::provenance::data_hashes;
+use dynamo_sim_scenario::Loaded;
+
+use crate::api::{Error, Figure, Host, Progress, Scenario, Status};
 
 /// The default target for the relative error of the simulated loss rates: 20 %.
 const DEFAULT_PRECISION: f64 = 0.2;
@@ -212,7 +212,7 @@ impl Nines {
 
     /// Returns a figure for each axis that has several values.
     pub fn figures(&self) -> Vec<Figure> {
-        view::figures::nines::figures(self.name(), &self.rows)
+        dynamo_sim_view::figures::nines::figures(self.name(), &self.rows)
             .into_iter()
             .map(Drawing::Chart)
             .map(|drawing| Figure { inputs: data_hashes(&self.loaded), ..Figure::from_drawing(drawing) })
@@ -222,18 +222,18 @@ impl Nines {
     /// Returns all estimates as one JSON object.
     pub fn json(&self) -> String {
         let Nines { loaded, goal, rows, limits, notices, .. } = self;
-        pretty(&view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, limits, notices))
+        pretty(&dynamo_sim_view::nines::json(&loaded.name, &scenario_hash(loaded), goal, rows, limits, notices))
     }
 
     /// Returns the estimates as CSV, with one number in each row.
     pub fn csv(&self) -> Vec<u8> {
-        view::nines::csv(&crate::results::tables::axes(&self.loaded), &self.rows)
+        dynamo_sim_view::nines::csv(&dynamo_sim_results::tables::axes(&self.loaded), &self.rows)
     }
 
     /// Returns the estimates as the command line prints them, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        view::terminal::render_nines(
+        dynamo_sim_view::terminal::render_nines(
             &crate::api::run::replay::title(&self.loaded, &self.notices, width),
             &self.goal,
             &self.rows,

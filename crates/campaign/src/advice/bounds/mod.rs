@@ -9,14 +9,13 @@ mod reading;
 mod requirement;
 mod verdict;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use crate::check::expectation::BoundKind;
-use crate::encoding::rounded_option;
+use dynamo_sim_core::check::expectation::BoundKind;
+use dynamo_sim_data::encoding::rounded_option;
 pub use reading::Reading;
 pub(super) use reading::is_guaranteed_zero;
 pub use requirement::{Requirement, format_query, requirements};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 pub use verdict::InterimAnalysis;
 
 /// The verdict on whether a setting meets one bound, or all bounds.

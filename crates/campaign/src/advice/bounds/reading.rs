@@ -2,14 +2,15 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use dynamo_sim_core::check::PropertyResult;
+use dynamo_sim_core::check::expectation::{BoundKind, Query};
+use dynamo_sim_core::measure::metrics::{Kind, MetricOp};
+use dynamo_sim_core::measure::{Metric, MetricValue};
+
 use super::requirement::{Requirement, Target};
 use crate::aggregate::{Distributions, Row};
-use crate::check::PropertyResult;
-use crate::check::expectation::{BoundKind, Query};
 use crate::harms::HarmKind;
 use crate::harms::refutation::is_refuted;
-use crate::measure::metrics::{Kind, MetricOp};
-use crate::measure::{Metric, MetricValue};
 use crate::runs::facts::RunFacts;
 use crate::runs::result::RunSummary;
 use crate::statistics::estimate::EventCount;

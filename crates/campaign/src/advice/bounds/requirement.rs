@@ -1,16 +1,17 @@
 //! Collects the expectations that apply to every setting as bounds.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::{Metric, humanize};
+use dynamo_sim_scenario::Loaded;
+
 use super::reading::Reading;
 use super::{Bound, comparison_symbol};
-use crate::check::Property;
-use crate::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
 use crate::harms::zero_guarantees;
-use crate::measure::metrics::Unit;
-use crate::measure::{Metric, humanize};
 use crate::nines::Risks;
 use crate::runs::facts::RunFacts;
 use crate::runs::result::RunSummary;
-use crate::scenario::Loaded;
 use crate::statistics::latencies::Percentile;
 use crate::verdicts::bound_rule;
 use crate::verdicts::bound_rule::ClientSubset;
@@ -290,6 +291,6 @@ pub fn format_query(query: &Query) -> String {
 
 /// Formats the clients, nodes or step that a query is narrowed to.
 pub(super) fn format_scope(query: &Query) -> Option<String> {
-    let narrow = crate::check::expectation::QueryFilter { window: None, ..query.narrow.clone() };
+    let narrow = dynamo_sim_core::check::expectation::QueryFilter { window: None, ..query.narrow.clone() };
     narrow.to_string().strip_prefix(' ').map(String::from)
 }

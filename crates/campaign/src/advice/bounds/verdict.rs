@@ -9,14 +9,15 @@
 //! The metrics in the first two rows are not checked per run, because with enough seeds some run would violate any
 //! bound on a varying quantity.
 
+use dynamo_sim_core::check::expectation::{BoundKind, Query, SeedAggregation};
+use dynamo_sim_core::measure::metrics::{GaugeStat, Kind, Unit};
+use dynamo_sim_core::measure::{Metric, MetricValue, humanize};
+
 use super::reading::{Reading, is_guaranteed_zero};
 use super::requirement::{Requirement, Target};
 use super::{BoundFit, Fit};
 use crate::advice::latency::PooledLatency;
-use crate::check::expectation::{BoundKind, Query, SeedAggregation};
 use crate::harms::total::missed_problem_note;
-use crate::measure::metrics::{GaugeStat, Kind, Unit};
-use crate::measure::{Metric, MetricValue, humanize};
 use crate::nines::{NEAR_LIMIT_MESSAGE, safety_factor};
 use crate::statistics::cell::{Cell, MissingReason, Statistic};
 use crate::statistics::estimate::{

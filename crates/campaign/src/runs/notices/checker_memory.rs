@@ -1,7 +1,7 @@
 //! Warns when the checker's bounded memory may have caused violations to go uncounted.
 
-use crate::cluster::notice::{Notice, NoticeKind};
-use crate::measure::RunMetrics;
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::measure::RunMetrics;
 
 /// Returns a notice if violations of session guarantees may be undercounted, because the checker forgets old session
 /// history. A read that misses its session's own write is also stale, so this can happen only if some stale read missed

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
-use super::kind::NoticeKind;
-use crate::cluster::config::{Action, Fault, RunConfig, StepTrigger, WindowSpan};
-use crate::cluster::notice::Notice;
-use crate::cluster::outcome::{FaultResult, RunOutcome};
-use crate::measure::humanize::{pluralize, truncated_list, with_commas};
-use crate::protocol::config::StampClock;
-use crate::runs::names::{describe_step, step_name};
-use crate::scenario::Setting;
-use crate::version::Scheme;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, StepTrigger, WindowSpan};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::cluster::outcome::{FaultResult, RunOutcome};
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
+use dynamo_sim_core::protocol::config::StampClock;
+use dynamo_sim_core::version::Scheme;
+use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_scenario::Setting;
+
+use crate::runs::names::describe_step;
 
 const MAX_LISTED_FAULTS: usize = 5;
 
@@ -124,7 +125,7 @@ pub fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSet<Strin
     true
 }
 
-fn action_kind(setting: &Setting, name: &str) -> Option<Discriminant<crate::scenario::spec::Action>> {
+fn action_kind(setting: &Setting, name: &str) -> Option<Discriminant<dynamo_sim_scenario::spec::Action>> {
     let mut steps = setting.spec.script.iter().enumerate();
     let found =
         steps.find(|(index, step)| step.name.as_ref().map_or(format!("step-{index}"), ToString::to_string) == name);

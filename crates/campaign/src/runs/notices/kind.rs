@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-pub use crate::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_data::encoding::Named;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::encoding::Named;
 
 /// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
 /// list.

@@ -1,18 +1,18 @@
 //! Notices about overload, predicted before a run or measured after it, and about misleading measurements.
 
-use crate::runs::names::is_unnamed;
+use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
+use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
+use dynamo_sim_core::measure::metrics::{MetricOp, Stat};
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope, humanize};
+use dynamo_sim_core::protocol::config::{Fanout, Quorum, Storage};
+use dynamo_sim_core::workload::config::{Arrival, GroupConfig, KeyDistribution, OperationKind};
+use dynamo_sim_scenario::spec::Store;
 
-use super::kind::{Notice, NoticeKind, NoticeSubject};
 use super::phases::{Phase, predict_phases};
-use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::kernel::ids::GroupId;
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::humanize::{self, pluralize, with_commas};
-use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::{Metric, RunMetrics, Scope};
-use crate::protocol::config::{Fanout, Quorum, Storage};
-use crate::scenario::spec::Store;
-use crate::workload::config::{Arrival, GroupConfig, KeyDistribution, OperationKind};
+use crate::runs::names::is_unnamed;
 
 /// The utilization at which a disk or a link starts to cause long waits.
 pub(crate) const HIGH_UTILIZATION: f64 = 0.8;
@@ -461,12 +461,12 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Work
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use dynamo_sim_scenario::build::run_config;
+    use dynamo_sim_scenario::load;
+    use dynamo_sim_scenario::source::Memory;
 
+    use super::*;
     use crate::runs::simulate::simulate;
-    use crate::scenario::build::run_config;
-    use crate::scenario::load;
-    use crate::scenario::source::Memory;
 
     const SCENARIO: &str = r#"{ "version": 1, "duration": "20s",
       "cluster": { "nodes": 6, "storage": { "read": "1ms", "write": "2ms" } },

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::config::{Action, RunConfig, StepTrigger};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::{SimTime, Span};
-use crate::protocol::admin::Admin;
-use crate::workload::rate_at;
+use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::workload::rate_at;
 
 /// The maximum number of repetitions of a step to examine. Later ones are assumed to be alike.
 const MAX_REPETITIONS: u32 = 1_000;

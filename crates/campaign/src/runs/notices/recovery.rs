@@ -1,12 +1,14 @@
 //! Checks whether a run was long enough for the cluster to recover from its faults.
 
-use crate::cluster::config::RunConfig;
-use crate::cluster::outcome::FaultResult;
-use crate::kernel::time::{SimTime, Span};
-use crate::measure::checker_metrics::MIN_SETTLE;
-use crate::measure::{Metric, MetricValue, RunMetrics, Scope};
-use crate::protocol::config::Flush;
-use crate::runs::names::{is_unnamed, step_name};
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::outcome::FaultResult;
+use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::measure::checker_metrics::MIN_SETTLE;
+use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics, Scope};
+use dynamo_sim_core::protocol::config::Flush;
+use dynamo_sim_data::narration::names::step_name;
+
+use crate::runs::names::is_unnamed;
 
 /// Returns the name of a fault or membership change from which the cluster had not recovered when the load ended: it
 /// was still active, its hints or transfers were pending, or clients had barely started to read the stale copies that

@@ -1,10 +1,11 @@
 //! Classifies a column of a latency table by its heading.
 
+use dynamo_sim_core::workload::OpKind;
+
 use super::keywords::{parse_op_kind, ycsb_name_in_heading, ycsb_operation};
 use crate::files::heading::{Heading, is_unit};
 use crate::files::quantile_labels::parse_named_quantile;
 use crate::quantity::{Dimension, ParsedUnit};
-use crate::workload::OpKind;
 
 /// Words that mark a column as something other than a latency. `SUMMARY_WORDS` mark statistics that do not describe the
 /// latency distribution well enough.

@@ -9,6 +9,9 @@ mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_core::workload::OpKind;
 pub use levels::Quorums;
 
 use super::column_role::{ColumnContent, ColumnRole, is_one_of};
@@ -21,11 +24,8 @@ use crate::files::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, is_summ
 use crate::files::table::TableLine;
 use crate::files::{FileErrors, Parsed};
 use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::humanize::{pluralize, truncated_list};
 use crate::quantity::{self, DecimalMark, Dimension, ParseContext, QuantityError};
 use crate::text::excerpt;
-use crate::workload::OpKind;
 
 /// The values that were read for one latency series.
 #[derive(Default)]

@@ -1,7 +1,8 @@
 //! Parses the names that load generators use for operations and consistency levels.
 
+use dynamo_sim_core::workload::OpKind;
+
 use crate::quantity::parse_unambiguous_count;
-use crate::workload::OpKind;
 
 /// Normalizes a possible consistency level to the spelling of scenarios. The scenario later checks that the level
 /// exists.

@@ -3,13 +3,14 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
+
 use super::column_role::{is_one_of, split_words};
 use super::keywords::{parse_op_kind, ycsb_operation};
 use crate::files::heading::Heading;
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::files::table::TableLine;
-use crate::kernel::time::Span;
-use crate::workload::OpKind;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LoadGenerator {

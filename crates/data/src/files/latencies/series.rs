@@ -1,8 +1,8 @@
 //! Measured latency quantiles and their resolution.
 
-use crate::kernel::math::{ln, sqrt};
-use crate::kernel::time::Span;
-use crate::workload::OpKind;
+use dynamo_sim_core::kernel::math::{ln, sqrt};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
 
 /// The consistency levels and the request rate of a measurement, where they differ from the scenario's.
 #[derive(Clone, Debug, Default, PartialEq)]

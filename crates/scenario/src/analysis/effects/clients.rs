@@ -1,10 +1,10 @@
 //! Queries about the behaviour of a client group, whether it is defined by a mix or by a trace.
 
-use crate::kernel::time::Span;
-use crate::protocol::config::Hedge;
-use crate::spec::{Action, Arrival, ClientGroup, DistSpec, Mix, Spec, TraceContents};
-use crate::spec::{DriverKind, FailuresKnown};
-use crate::workload::config::ContextRule;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::Hedge;
+use dynamo_sim_core::workload::config::ContextRule;
+
+use crate::spec::{Action, Arrival, ClientGroup, DistSpec, DriverKind, FailuresKnown, Mix, Spec, TraceContents};
 
 impl ClientGroup {
     pub fn detects_failures_immediately(&self) -> bool {

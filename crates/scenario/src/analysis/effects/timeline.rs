@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::clients::duration_bounds;
-use crate::kernel::time::Span;
 use crate::name_table::{NameTable, step_indices};
 use crate::spec::{Action, Spec, Step, TurnBy, any_fault};
 use crate::values::names::{Select, Selector};

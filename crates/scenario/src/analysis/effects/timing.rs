@@ -4,12 +4,14 @@
 //! decides how it affects timing. Queueing delay has no bound here. Instead, the run itself checks whether its queues
 //! have drained by the end, and is inconclusive if they have not.
 
+use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::{Connections, Leg};
+use dynamo_sim_core::protocol::config;
+use dynamo_sim_core::protocol::config::{HeartbeatMode, WriteCoordinator};
+
 use crate::decode::defaults;
 use crate::distributions::delay_for_leg;
-use crate::kernel::math::ln;
-use crate::kernel::time::Span;
-use crate::network::{Connections, Leg};
-use crate::protocol::config::{self, HeartbeatMode, WriteCoordinator};
 use crate::spec::admission::AdmissionLimits;
 use crate::spec::*;
 

@@ -1,8 +1,9 @@
 //! Determines which kinds of faults and membership changes a scenario can contain.
 
+use dynamo_sim_core::protocol::config::Flush;
+
 use super::KeySetFacts;
 use crate::name_table::{NodeInfo, any_action};
-use crate::protocol::config::Flush;
 use crate::spec::*;
 
 impl KeySetFacts<'_> {

@@ -1,9 +1,10 @@
 //! Determines whether a run is long enough for tombstones or hints to expire, or for hints to reach their limit.
 
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::cluster::DRAIN_LIMIT;
+use dynamo_sim_core::kernel::time::Span;
+
 use super::KeySetFacts;
-use crate::check::assumptions::ViolatedPrecondition;
-use crate::cluster::DRAIN_LIMIT;
-use crate::kernel::time::Span;
 use crate::spec::*;
 
 impl KeySetFacts<'_> {

@@ -12,13 +12,14 @@ mod writers;
 
 use std::rc::Rc;
 
+use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
+use dynamo_sim_core::check::properties::Property;
+use dynamo_sim_core::protocol::config::{Quorum, RepairMode, WriteCoordinator};
+
 use super::effects::key_sharing::KeySharingClients;
 use super::effects::{Timeline, Timing};
 use super::quorums::{QuorumRequirement, QuorumRequirements};
-use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
-use crate::check::properties::Property;
 use crate::name_table::{NameTable, any_action};
-use crate::protocol::config::{Quorum, RepairMode, WriteCoordinator};
 use crate::spec::*;
 
 /// Returns the smallest R, the smallest W and the largest N among the scenario's operations, and whether all of them

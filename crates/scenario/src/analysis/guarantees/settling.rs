@@ -1,14 +1,15 @@
 //! Determines whether `settle` is long enough for the properties that must hold eventually.
 
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::checker_metrics::REPAIR_SETTLE_TIME;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::node::EXCHANGE_TIMEOUT;
+use dynamo_sim_core::protocol::config::{Pairs, REPAIR_ROUNDS, TombstoneTtlStart};
+
 use super::KeySetFacts;
-use crate::check::Property;
-use crate::check::assumptions::ViolatedPrecondition;
-use crate::kernel::time::Span;
-use crate::measure::checker_metrics::REPAIR_SETTLE_TIME;
 use crate::name_table::NameTable;
-use crate::network::Leg;
-use crate::node::EXCHANGE_TIMEOUT;
-use crate::protocol::config::{Pairs, REPAIR_ROUNDS, TombstoneTtlStart};
 use crate::spec::*;
 
 impl Spec {

@@ -1,24 +1,25 @@
 //! Decides for each `ViolatedPrecondition` (a violated precondition of a property) whether it applies to a scenario.
 
+use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
+use dynamo_sim_core::check::properties::Property;
+use dynamo_sim_core::kernel::mutant;
+use dynamo_sim_core::kernel::mutant::Mutant;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::config::{
+    Conflicts, Counting, Deliver, GOSSIP_ROUNDS, HintsInFlight, JoinMode, LeftoverPolicy, PendingReplicaPolicy, Quorum,
+    ReplacedNodePolicy,
+};
+use dynamo_sim_core::protocol::level::Scope;
+use dynamo_sim_core::ring::{Assignment, Spread};
+use dynamo_sim_core::version::NextCounter;
+use dynamo_sim_core::workload::config::ContextRule;
+
 use super::KeySetFacts;
 use super::writers::context_rules;
 use crate::analysis::quorums::{QuorumRequirement, ReplicationFactors};
-use crate::check::assumptions::{Guarantee, ViolatedPrecondition};
-use crate::check::properties::Property;
-use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::time::Span;
 use crate::name_table::any_action;
-use crate::network::Leg;
-use crate::protocol::config::GOSSIP_ROUNDS;
-use crate::protocol::config::{
-    Conflicts, Counting, Deliver, HintsInFlight, JoinMode, LeftoverPolicy, PendingReplicaPolicy, Quorum,
-    ReplacedNodePolicy,
-};
-use crate::protocol::level::Scope;
-use crate::ring::{Assignment, Spread};
 use crate::spec::*;
-use crate::version::NextCounter;
-use crate::workload::config::ContextRule;
 
 /// The number of hint scans after which each stand-in has retried every owner, even if one batch was lost.
 const HINT_SCANS: u64 = 3;

@@ -1,10 +1,11 @@
 //! Detects conditions under which last write wins can give a version a greater timestamp than a version that it does
 //! not supersede.
 
+use dynamo_sim_core::network::Leg;
+use dynamo_sim_core::protocol::config::StampClock;
+use dynamo_sim_core::protocol::operation::Outcome;
+
 use super::KeySetFacts;
-use crate::network::Leg;
-use crate::protocol::config::StampClock;
-use crate::protocol::operation::Outcome;
 use crate::spec::*;
 
 impl KeySetFacts<'_> {

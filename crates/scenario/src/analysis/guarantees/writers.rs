@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::version::MergeRule;
+use dynamo_sim_core::workload::config::ContextRule;
+
 use super::{KeySetFacts, is_write};
-use crate::analysis::effects::Timeline;
-use crate::analysis::effects::Timing;
-use crate::kernel::time::Span;
+use crate::analysis::effects::{Timeline, Timing};
 use crate::spec::*;
-use crate::version::MergeRule;
-use crate::workload::config::ContextRule;
 
 /// Returns the causal context rules that the writes use. Updates are omitted, since they send the context they just
 /// read.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::protocol::config::WriteCoordinator;
+
 use super::client_region;
 use crate::name_table::NameTable;
-use crate::protocol::config::WriteCoordinator;
 use crate::spec::{Among, ClientGroup, Reach, Routing, Spec};
 
 /// Returns the regions of a group's coordinators unless its clients fail over, or `None` if they may be anywhere.

@@ -4,15 +4,17 @@ pub mod coordinators;
 pub mod overlap;
 pub mod write_spread;
 
+use dynamo_sim_core::protocol::config::{Quorum, WriteCoordinator};
+use dynamo_sim_core::protocol::level::{
+    Count, Need, Quota, ReplicaCounts, Scope, required_in_region, required_responses,
+};
+use dynamo_sim_core::workload::config::Failover;
 use serde_json::Value as Json;
 
 use super::effects::key_sharing::KeySharingClients;
 use crate::decode::Decode;
 use crate::name_table::NameTable;
-use crate::protocol::config::{Quorum, WriteCoordinator};
-use crate::protocol::level::{Count, Need, Quota, ReplicaCounts, Scope, required_in_region, required_responses};
 use crate::spec::*;
-use crate::workload::config::Failover;
 
 /// The N, R and W that a client group or a step overrides. Unset values are the cluster's.
 #[derive(Clone, Copy, Default, Debug)]

@@ -11,14 +11,15 @@ mod tests;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::protocol::level::{Quota, Scope, required_in_region, required_responses};
+use dynamo_sim_core::ring::{Layout, Spread};
+use dynamo_sim_core::workload::config::Failover;
+use dynamo_sim_data::encoding::is_default;
+
 use super::coordinators::coordinator_regions;
 use super::{QuorumOverride, ReplicationFactors};
-use crate::encoding::is_default;
 use crate::name_table::NameTable;
-use crate::protocol::level::{Quota, Scope, required_in_region, required_responses};
-use crate::ring::{Layout, Spread};
 use crate::spec::{Action, Among, ClientGroup, Routing, Spec};
-use crate::workload::config::Failover;
 
 /// No further ring is examined after this many ranges. Rings of other seeds would repeat the same patterns.
 const ENOUGH_RANGES: usize = 10_000;

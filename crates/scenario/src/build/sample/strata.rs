@@ -7,12 +7,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use dynamo_sim_core::kernel::weights::Stratum;
+use dynamo_sim_core::workload::{SCRAMBLED_RANKS, zipf_sum};
+
 use super::{changes_membership, real_keys_per_declared_key};
 use crate::files::Files;
-use crate::kernel::weights::Stratum;
 use crate::name_table::NameTable;
 use crate::spec::{Arrival, ClientGroup, KeyChoice, Spec};
-use crate::workload::{SCRAMBLED_RANKS, zipf_sum};
 
 /// The minimum number of simulated keys of a client group, in total and on each node. With fewer, the fraction of the
 /// keys that a node holds would be too inaccurate.

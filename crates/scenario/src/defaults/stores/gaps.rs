@@ -5,23 +5,24 @@ mod changes;
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::config::{Action as RunAction, Fault, RunConfig};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::metrics::{FailureReason, MetricOp, Stat};
+use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::network::PartitionSpec;
+use dynamo_sim_core::protocol::admin::{Admin, Task};
+use dynamo_sim_core::protocol::config::{Deletes, Hedge, JoinMode};
+use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::level::Scope as LevelScope;
+use dynamo_sim_core::workload::config::ContextRule;
+
 use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
 use crate::analysis::effects::Timeline;
 use crate::analysis::quorums::QuorumRequirements;
-use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
 use crate::decode::Decode;
-use crate::kernel::time::Span;
-use crate::measure::metrics::{FailureReason, MetricOp, Stat};
-use crate::measure::{Metric, RunMetrics, Scope};
 use crate::name_table::{NameTable, NodeInfo, any_action};
-use crate::network::PartitionSpec;
-use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Hedge, JoinMode};
-use crate::protocol::disk::DiskFate;
-use crate::protocol::level::Scope as LevelScope;
 use crate::spec::{Action, Failures, PutContext, Ring, Spec, TokenChoice, Versioning};
 use crate::values::names::Select;
-use crate::workload::config::ContextRule;
 
 /// How to detect that a gap affects a scenario or a run.
 enum Trigger {

@@ -5,10 +5,11 @@
 
 mod gaps;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::Hedge;
+
 use crate::decode::{Decode, Definitions, words};
 use crate::errors::Errors;
-use crate::kernel::time::Span;
-use crate::protocol::config::Hedge;
 use crate::spec::DriverKind;
 use crate::syntax::json::{Entry, Node, Value};
 

@@ -1,6 +1,7 @@
 //! Searches the schema for "did you mean" suggestions for an unknown field name.
 
-use crate::errors::nearest;
+use dynamo_sim_data::suggestions::nearest;
+
 use crate::metrics::synonyms::synonyms;
 use crate::syntax::schema_cursor::SchemaCursor;
 

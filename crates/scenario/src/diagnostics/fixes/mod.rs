@@ -17,20 +17,21 @@ mod value_translation;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::capitalize;
+use dynamo_sim_data::files::SHOWN_AT_MOST;
+use fix::{Fix, format_fields, node_at};
 use serde_json::Value as Json;
 
 use crate::decode::Decode;
 use crate::decode::unsupported_features::unsupported_feature_message;
 use crate::defaults::with_defaults;
-use crate::errors::{DecodeError, DecodeErrorKind, Errors, SHOWN_AT_MOST};
-use crate::measure::humanize::capitalize;
+use crate::errors::{DecodeError, DecodeErrorKind, Errors};
 use crate::metrics::requirement;
 use crate::name_table::NameTable;
 use crate::shorthand::normalize;
 use crate::spec::Spec;
 use crate::syntax::json::{Node, Origin, Value};
 use crate::syntax::schema_cursor::SchemaCursor;
-use fix::{Fix, format_fields, node_at};
 
 /// The budget for trying out fixes in one scenario, in decoded JSON values. Each trial decodes the whole tree, so
 /// without a limit a large file would take much longer to reject than a small one.

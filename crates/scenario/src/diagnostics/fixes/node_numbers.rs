@@ -1,12 +1,12 @@
 //! Translates nodes that are given by number, as in `[0, 1, 2]`, into the names of the cluster's nodes.
 
+use dynamo_sim_core::measure::humanize::truncated_list;
 use serde_json::Value as Json;
 
 use super::Fixer;
 use super::fix::{Fix, MAX_FRAGMENT_LEN, node_at};
 use crate::display::pretty_print::format_inline;
 use crate::errors::DecodeError;
-use crate::measure::humanize::truncated_list;
 use crate::syntax::json::{Node, Value};
 
 /// The fields, other than selectors, whose names refer to nodes.

@@ -1,11 +1,11 @@
 //! Generates alternative shapes of a value that the user may have intended. The decoder decides which are valid.
 
+use dynamo_sim_data::suggestions::nearest;
 use serde_json::{Value as Json, json};
 
 use super::fix::Fix;
 use super::guessed_overrides::parse_on_off;
 use super::{examples, field_suggestions};
-use crate::errors::nearest;
 use crate::metrics::synonyms::synonyms;
 use crate::shorthand::short_forms::expand_path;
 use crate::syntax::json::{Entry, Node, Origin, Value};

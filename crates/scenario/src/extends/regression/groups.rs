@@ -2,14 +2,14 @@
 //!
 //! [`extract`] removes these settings when the test is written, and `fill_in` restores them when it is read.
 
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_data::input_error::InputError;
 use serde_json::{Value as Json, json};
 
 use super::FIELD;
 use super::requests::RequestAdapter;
 use crate::decode::{Decode, decoded};
 use crate::defaults::with_defaults;
-use crate::input_error::InputError;
-use crate::measure::humanize::truncated_list;
 use crate::shared_schema;
 use crate::shorthand::normalize;
 use crate::spec::{ClientGroup, Update};

@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;
 use super::report::{Report, content_lines, failure_fraction, parse_latency};
 use super::{Resolution, parse_op_kind};
-use crate::files::FileErrors;
 use crate::files::quantile_labels::parse_named_quantile;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::workload::OpKind;
 
 /// cassandra-stress prints milliseconds with one decimal.
 const RESOLUTION: Span = Span(100_000);

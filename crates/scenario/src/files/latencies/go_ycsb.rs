@@ -4,16 +4,17 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text::{contains, excerpt};
+
 use super::Resolution;
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::{strip_failure_suffix, ycsb_operation};
 use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
 use super::ycsb::{BUCKET_WIDTH, add_read_modify_write_failures, centre_in_buckets};
-use crate::files::FileErrors;
 use crate::files::quantile_labels::parse_named_quantile;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::text::{contains, excerpt};
 
 const SUMMARY_MARKER: &str = "- Takes(s):";
 

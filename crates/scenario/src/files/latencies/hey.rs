@@ -1,12 +1,13 @@
 //! Parses a hey report: `99% in 0.0220 secs`. Its percentiles cover all responses, whatever their status, but no
 //! request without a response.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::text::contains;
+
 use super::Resolution;
 use super::keywords::is_success_status;
 use super::report::{Report, failure_fraction, parse_count};
-use crate::files::FileErrors;
-use crate::kernel::time::Span;
-use crate::text::contains;
 
 /// The maximum number of responses that hey records.
 const MAX_RESPONSES: u64 = 1_000_000;

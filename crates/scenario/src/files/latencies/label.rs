@@ -1,11 +1,12 @@
 //! Parses the label with which the user supplies information that a latency file lacks.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::input_error::InputError;
+
 use super::MeasurementSetup;
 use super::keywords::{normalize_level, parse_op_kind};
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
 use crate::values::scalars::{parse_duration, parse_rate};
-use crate::workload::OpKind;
 
 pub(super) const REPEAT_FILE_HINT: &str = "to use both, pass the file twice, once with each label";
 

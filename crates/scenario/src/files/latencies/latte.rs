@@ -1,13 +1,14 @@
 //! Parses a latte report: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
 
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text::{contains, excerpt};
+
 use super::columns::QuantileRow;
 use super::keywords::normalize_level;
 use super::parse_op_kind;
 use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
-use crate::files::FileErrors;
 use crate::files::quantile_labels::parse_named_quantile;
-use crate::input_error::InputError;
-use crate::text::{contains, excerpt};
 
 const FUNCTION_TITLE_PREFIX: &str = "CYCLE LATENCY for ";
 

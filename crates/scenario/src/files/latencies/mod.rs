@@ -15,23 +15,22 @@ mod vegeta;
 mod wrk;
 mod ycsb;
 
-pub use keywords::op_kind_name;
-pub use label::Label;
-pub use series::{LatencySeries, MeasurementPoint, MeasurementSetup, Resolution};
-
 use columns::{QuantileRow, Quorums, RawSeries};
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::files::latencies::{columns, keywords, series};
+use dynamo_sim_data::files::{FileErrors, Parsed, histogram_log};
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text::{ascii_lowercase, excerpt, normalize_text};
+pub use keywords::op_kind_name;
 use keywords::{parse_op_kind, ycsb_operation};
+pub use label::Label;
 use reliability::{Discarded, UnusableSeries};
 use report::Report;
+pub use series::{LatencySeries, MeasurementPoint, MeasurementSetup, Resolution};
 
 use super::quantiles::drop_rounded_repeats;
-use super::{FileErrors, Parsed, histogram_log};
 use crate::files::nodetool::{HistogramKind, Histograms, read_histograms};
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::text::{ascii_lowercase, excerpt, normalize_text};
-use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
 pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, scylla-bench, YCSB, go-ycsb, \

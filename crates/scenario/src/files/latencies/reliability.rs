@@ -1,11 +1,12 @@
 //! Discards the unreliable percentiles of a parsed series: those that failed requests may have distorted, and those
 //! that rest on too few requests.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
+use dynamo_sim_data::input_error::InputError;
+
 use super::USABLE_QUANTILES;
 use super::columns::{QuantileRow, RawSeries};
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::humanize::{pluralize, truncated_list};
 
 pub(super) const NO_LATENCY: &str = "no quantile from P1 to P99.9 has a latency above 0";
 

@@ -2,16 +2,18 @@
 
 use std::borrow::Cow;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity;
+use dynamo_sim_data::quantity::{DecimalMark, Dimension, ParseContext};
+use dynamo_sim_data::text::excerpt;
+
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;
-use crate::files::FileErrors;
 use crate::files::pasted_text::strip_decorations;
 use crate::files::quantile_labels::{parse_named_quantile, parse_quantile};
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::humanize::truncated_list;
-use crate::text::excerpt;
-use crate::values::quantity::{self, DecimalMark, Dimension, ParseContext};
 
 const MAX_OPERATIONS: usize = 256;
 

@@ -1,11 +1,12 @@
 //! Parses scylla-bench output: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text::contains;
+
 use super::keywords::{normalize_level, parse_op_kind};
 use super::report::{Report, failure_fraction, parse_count};
-use crate::files::FileErrors;
-use crate::input_error::InputError;
-use crate::text::contains;
-use crate::workload::OpKind;
 
 /// Parses a report, or returns `None` if the text is not from scylla-bench. Sections are named as in its histogram
 /// logs.

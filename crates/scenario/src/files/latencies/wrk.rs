@@ -1,12 +1,13 @@
 //! Parses wrk and wrk2 reports: `99.000%   19.10ms` below `Latency Distribution`. They cover responses of any status.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::quantity::{Dimension, ParseContext};
+use dynamo_sim_data::text::contains;
+
 use super::USABLE_QUANTILES;
 use super::report::{Report, parse_count};
-use crate::files::FileErrors;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::text::contains;
-use crate::values::quantity::{Dimension, ParseContext};
 
 /// The shortest timeout that wrk2 accepts.
 const MIN_TIMEOUT_NS: f64 = 1e9;

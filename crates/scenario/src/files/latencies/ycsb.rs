@@ -5,16 +5,17 @@ mod not_found;
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::files::FileErrors;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::text::contains;
+
 use super::Resolution;
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::{normalize_level, strip_failure_suffix, ycsb_operation};
 use super::report::{Report, content_lines, failure_fraction, parse_count, parse_latency};
-use crate::files::FileErrors;
 use crate::files::quantile_labels::parse_named_quantile;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::text::contains;
-use crate::workload::OpKind;
 
 const RAW_DATA_MARKER: &str = " latency raw data:";
 

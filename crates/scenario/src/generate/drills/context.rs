@@ -1,14 +1,14 @@
 //! The facts about a cluster that drills depend on: its load, and which node to target.
 
+use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::network::{ClientSite, NodePlace};
+use dynamo_sim_core::ring::shares_any;
 use serde_json::{Value as Json, json};
 
-use crate::cluster::config::RunConfig;
 use crate::files::Files;
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
 use crate::name_table::{NameTable, NodeInfo};
-use crate::network::{ClientSite, NodePlace};
-use crate::ring::shares_any;
 use crate::spec::Spec;
 
 /// A cluster under its steady load, with the node that a drill targets.

@@ -1,15 +1,15 @@
 //! Drills that depend on the real size of the data. Those that last for hours set the scenario's `sample`, so that each
 //! simulated key and operation represents many real ones.
 
+use dynamo_sim_core::cluster::config::StreamingConfig;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::round_significant;
 use serde_json::{Value as Json, json};
 
 use super::full_load::crash_action;
 use super::spare::spare_node_overrides;
 use super::{DrillCase, DrillContext, START, duration_json, until_recovered};
 use crate::build::sample::{mean_value_size, write_fraction};
-use crate::cluster::config::StreamingConfig;
-use crate::kernel::time::Span;
-use crate::measure::humanize::round_significant;
 use crate::rules::key_sampling_error;
 use crate::spec::{Arrival, ClientGroup, Ring};
 

@@ -1,11 +1,11 @@
 //! Drills that last seconds or minutes, and run at full load.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{CrashVisibility, Flush};
 use serde_json::{Value as Json, json};
 
 use super::{DrillCase, DrillContext, LOAD_AFTER_RECOVERY, START, duration_json, until_recovered};
-use crate::kernel::time::Span;
 use crate::name_table::NodeInfo;
-use crate::protocol::config::{CrashVisibility, Flush};
 use crate::spec::{Arrival, KeyChoice};
 
 /// The maximum time that the load waits for recovery.

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::network::ClientSite;
+use dynamo_sim_core::workload::config::Routing;
+
 use super::DrillContext;
 use super::context::loads_by_region;
-use crate::kernel::ids::{NodeId, SegmentId};
 use crate::name_table::NameTable;
-use crate::network::ClientSite;
 use crate::spec::{Action, Spec};
-use crate::workload::config::Routing;
 
 /// Shares and loads that differ by less than this fraction count as equal. Random tokens alone cause such differences.
 const TOLERANCE: f64 = 0.1;

@@ -7,16 +7,15 @@ mod full_load;
 mod locations;
 mod spare;
 
-use serde_json::{Value as Json, json};
-
 pub use context::DrillContext;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::truncated_list;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::suggestions::suggestion;
 pub use locations::target_region;
 use locations::{Locations, Target};
+use serde_json::{Value as Json, json};
 
-use crate::errors::suggestion;
-use crate::input_error::InputError;
-use crate::kernel::time::Span;
-use crate::measure::humanize::truncated_list;
 use crate::values::scalars::{duration_text, parse_duration};
 
 /// The name of the sweep axis whose points are the drills.

@@ -1,11 +1,12 @@
 //! Samples the frequency, length and severity of faults around their defaults, for the fields of `chaos` that the user
 //! leaves unset.
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::Swarm;
 use super::sampler::FieldSampler;
 use crate::Draft;
 use crate::decode::Decode;
-use crate::kernel::time::Span;
 use crate::spec::{Chaos, DiskWeights, DistSpec, FaultSearch, Fraction, Mechanism, ShapeWeights, Spec};
 use crate::syntax::json::Node;
 

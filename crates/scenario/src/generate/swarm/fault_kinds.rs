@@ -1,11 +1,12 @@
 //! Classifies faults as an operator would, and suggests how to add each kind to a check.
 
+use dynamo_sim_core::cluster::config::Fault;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::disk::DiskFate;
+
 use super::Swarm;
 use super::chaos::CRASH_DISK_WEIGHTS;
-use crate::cluster::config::Fault;
 use crate::decode::Decode;
-use crate::kernel::time::Span;
-use crate::protocol::disk::DiskFate;
 use crate::spec::{Chaos, CrashScope, Select};
 
 /// A kind of fault that a check may try.

@@ -16,28 +16,29 @@ mod stores;
 
 use std::borrow::Cow;
 
-use crate::check::Property;
-use crate::check::assumptions::ViolatedPrecondition;
+pub use chaos::CRASH_DISK_WEIGHTS;
+use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::kernel::time::Span;
+pub use fault_kinds::{FaultKind, Remedy};
+pub use pinned::PinnedField;
+use sampler::FieldSampler;
+
 use crate::decode::{Decode, defaults};
 use crate::errors::Errors;
-use crate::kernel::time::Span;
 use crate::name_table::NameTable;
 use crate::shorthand::short_forms::expand_path;
 use crate::source::Source;
 use crate::spec::{Chaos, Expectation, FaultSearch, Spec};
 use crate::syntax::json::Node;
 use crate::{Draft, Loaded};
-pub use chaos::CRASH_DISK_WEIGHTS;
-pub use fault_kinds::{FaultKind, Remedy};
-pub use pinned::PinnedField;
-use sampler::FieldSampler;
 
 /// The name that selects the built-in profile in place of a file name.
 pub const BUILT_IN: &str = "@check";
 
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
-const DEFAULT_SETTLE: Span = crate::measure::checker_metrics::REPAIR_SETTLE_TIME;
+const DEFAULT_SETTLE: Span = dynamo_sim_core::measure::checker_metrics::REPAIR_SETTLE_TIME;
 
 /// The additions that `check` makes to a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,19 +1,19 @@
 //! The main per-seed choices of the built-in profile: the cluster, the clients, their pace, and the fault classes.
 
+use dynamo_sim_core::kernel::math::pow;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{
+    Conflicts, Counting, Deliver, Flush, GossipMode, HeartbeatMode, Pairs, Quorum, RepairMode, StampClock, StandIns,
+    Unavailable, WriteCoordinator,
+};
+use dynamo_sim_core::version::{MergeRule, NextCounter};
+use dynamo_sim_core::workload::config::{ContextRule, LoadBalancingStrategy};
+
 use super::sampler::{FieldSampler, exponential};
 use super::stores::{is_enabled, set_json};
 use crate::decode::defaults;
-use crate::kernel::math::pow;
-use crate::kernel::time::Span;
-use crate::protocol::config::HeartbeatMode;
-use crate::protocol::config::{
-    Conflicts, Counting, Deliver, Flush, GossipMode, Pairs, Quorum, RepairMode, StampClock, StandIns, Unavailable,
-    WriteCoordinator,
-};
 use crate::spec::*;
 use crate::syntax::json::Node;
-use crate::version::{MergeRule, NextCounter};
-use crate::workload::config::{ContextRule, LoadBalancingStrategy};
 
 /// Enables a mechanism or a fault class with its defaults.
 const ON: Mechanism<Map<Node>> = Mechanism::On(Map(Vec::new()));

@@ -3,11 +3,11 @@
 //!
 //! Each is rare, so that most properties stay guaranteed in most seeds. A test lists the fields that no seed samples.
 
+use dynamo_sim_core::kernel::time::Span;
 use serde_json::{Value as Json, json};
 
 use super::sampler::FieldSampler;
 use super::stores::{is_enabled, set_json};
-use crate::kernel::time::Span;
 use crate::syntax::json::Node;
 
 /// Sets a path to one of `values` in `percent` per cent of the seeds. Returns whether it did.

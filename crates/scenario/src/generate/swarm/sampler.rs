@@ -1,10 +1,11 @@
 //! Samples scenario field values for one seed. Each field has its own random stream.
 
+use dynamo_sim_core::kernel::math::pow;
+use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::time::Span;
+
 use crate::decode::Decode;
 use crate::errors::Errors;
-use crate::kernel::math::pow;
-use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::time::Span;
 use crate::spec::{DistSpec, Exponential};
 use crate::syntax::json::Node;
 

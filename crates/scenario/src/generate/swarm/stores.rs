@@ -1,11 +1,11 @@
 //! Samples the mechanisms of Dynamo's descendants for the built-in profile: regions, consistency levels, reads that
 //! contact few replicas, hints at the coordinator, and drivers.
 
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::protocol::config::{Detector, Fanout, Quorum};
 use serde_json::{Value as Json, json};
 
 use super::sampler::FieldSampler;
-use crate::kernel::time::Span;
-use crate::protocol::config::{Detector, Fanout, Quorum};
 use crate::spec::{Map, Mechanism, Store};
 use crate::syntax::json::{Node, Origin};
 

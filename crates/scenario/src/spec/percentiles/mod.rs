@@ -3,18 +3,18 @@
 mod curve;
 mod sparse_quantiles;
 
+use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::humanize::precise_percent;
 use dynamo_sim_data::files::quantile_labels::parse_named_quantile;
 use serde_json::{Value as Json, json};
+pub(crate) use sparse_quantiles::sparse_quantiles_warning;
 
 use super::distribution::{DistSpec, QuantilePoint, Quantiles, Quantity};
-use crate::cluster::notice::NoticeKind;
 use crate::decode::{Decode, Definitions, wrong};
 use crate::errors::Errors;
-use crate::kernel::time::Span;
-use crate::measure::humanize::precise_percent;
 use crate::syntax::json::{Entry, Node, Value};
 use crate::values::numbers::Fraction;
-pub(crate) use sparse_quantiles::sparse_quantiles_warning;
 
 const MAX_FIELDS: usize = 200;
 

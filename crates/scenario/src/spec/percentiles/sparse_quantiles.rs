@@ -1,10 +1,10 @@
 //! Warns about `quantiles` that are too sparse for linear interpolation.
 
+use dynamo_sim_core::kernel::math::normal_quantile;
 use serde_json::json;
 
 use super::{MAX_FIELDS, Percentiles, to_percent};
 use crate::decode::Decode;
-use crate::kernel::math::normal_quantile;
 use crate::spec::distribution::{QuantilePoint, Quantity, check_points};
 use crate::values::numbers::Fraction;
 

@@ -3,16 +3,17 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::aggregate::slice::MetricSlice;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, ZeroMeaning};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_scenario::show::custom_figure::{DataSource, PlottedQuantity};
+use dynamo_sim_scenario::sweep::{find_axis, original_axis_name};
+use dynamo_sim_scenario::values::quantity::find_label;
+
 use super::Subject;
 use crate::figures::common::{distinct, format_list, lowercase_first, value_label};
 use crate::figures::settings::Settings;
-use crate::results::lookup::{Cell, MetricSlice, MissingReason, Statistic, ZeroMeaning};
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity};
-use crate::scenario::sweep::find_axis;
-use crate::scenario::sweep::original_axis_name;
-use crate::scenario::values::quantity::find_label;
-use dynamo_sim_core::check::expectation::Query;
 
 pub(super) struct Baseline<'a> {
     pub label: String,

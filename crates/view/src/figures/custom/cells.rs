@@ -1,24 +1,24 @@
 //! Formats the values of a custom figure as heat map or table cells.
 
-use crate::cell::{NO_DATA, cell_text};
-use crate::figures::metric_labels::QuantityLabels;
 use std::collections::BTreeMap;
+
+use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_core::measure::humanize::with_unit;
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_plot::APPROXIMATE_MARK;
+use dynamo_sim_plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
+use dynamo_sim_plot::legend::LegendSymbol;
+use dynamo_sim_plot::table::{Column, Table, TableRow};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
 
 use super::Subject;
 use super::values::Values;
+use crate::cell::{NO_DATA, cell_text};
 use crate::figures::common::{distinct, not_drawn_note, value_label};
-use crate::figures::metric_labels::RELATIVE_TO;
+use crate::figures::metric_labels::{QuantityLabels, RELATIVE_TO};
 use crate::figures::table_cells::failure_mark;
-use crate::measure::humanize::with_unit;
-use crate::measure::metrics::Unit;
 use crate::numbers::displayed_high;
-use crate::plot::APPROXIMATE_MARK;
-use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
-use crate::plot::legend::LegendSymbol;
-use crate::plot::table::{Column, Table, TableRow};
-use crate::results::lookup::Cell;
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
 
 /// The largest number of grids in a heat map.
 const GRIDS_MAX: usize = 36;

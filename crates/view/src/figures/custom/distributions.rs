@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::humanize::precise_percent;
+use dynamo_sim_core::measure::metrics::{Distribution, OpClass, Unit};
+use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_plot::figure::{Axis, Point, Scale, SeriesStyle};
+use dynamo_sim_results::lookup::{LookupError, MIN_SLOWER_OPERATIONS, MetricReader};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
+
 use super::{Content, Subject, Trace};
 use crate::figures::common::format_list;
-use crate::figures::metric_labels::QuantityLabels;
-use crate::figures::metric_labels::shared_label;
+use crate::figures::metric_labels::{QuantityLabels, shared_label};
 use crate::figures::table_cells::{failure_mark, with_table_mark};
-use crate::measure::humanize::precise_percent;
-use crate::measure::metrics::{Distribution, OpClass, Unit};
-use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
-use crate::results::lookup::MIN_SLOWER_OPERATIONS;
-use crate::results::lookup::{Cell, LookupError, MetricReader, Samples, Statistic};
-use crate::scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The number of evenly spaced quantiles on a line. The tail also gets `POINTS_PER_DECADE` points for each factor of
 /// 10, as between P90 and P99.
@@ -195,7 +196,7 @@ fn cdf_points(samples: &Samples, distribution: Distribution, is_tail: bool) -> V
     if count == 0.0 || last <= 0.0 {
         return Vec::new();
     }
-    let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
+    let ratio = dynamo_sim_core::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
     let tail = std::iter::successors(Some(0.1), |remaining| Some(remaining * ratio))
         .take_while(|remaining| *remaining > (1.0 - last).max(0.5 / count));
     let body = (1..QUANTILE_STEPS).map(|step| succeeded * f64::from(step) / f64::from(QUANTILE_STEPS));

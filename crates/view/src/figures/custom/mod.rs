@@ -13,25 +13,25 @@ mod topics;
 mod values;
 mod zeros;
 
-use super::common::{distinct, format_list, lowercase_first, run_subtitle, sanitize_file_name};
 use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
+use dynamo_sim_plot::grids::Grids;
+use dynamo_sim_plot::table::Table;
+use dynamo_sim_results::lookup::{LookupError, MetricReader, ResultFiles};
+use dynamo_sim_results::reader::Results;
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, Split, XAxis};
+use dynamo_sim_scenario::show::options::{FigureKind, FigureOptions};
 use panels::Layout;
 use values::Values;
 
+use super::common::{distinct, format_list, lowercase_first, run_subtitle, sanitize_file_name};
 use super::metric_labels::RELATIVE_TO;
 use super::request::Request;
 use super::settings::{Settings, qualified_axis_name};
 use super::styles::Styles;
 use crate::figures::metric_labels::QuantityLabels;
-use crate::plot::Drawing;
-use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
-use crate::plot::grids::Grids;
-use crate::plot::table::Table;
-use crate::results::lookup::{LookupError, MetricReader, ResultFiles};
-use crate::results::reader::Results;
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, Split, XAxis};
-use crate::scenario::show::options::{FigureKind, FigureOptions};
 
 /// The source of one line or point: a setting, restricted to one window, client group or region if the figure draws
 /// those separately.

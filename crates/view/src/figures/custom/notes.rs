@@ -1,13 +1,14 @@
 //! Builds a figure's notes on values that cannot be plotted or could mislead.
 
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::measure::humanize::{pluralize, with_unit};
+use dynamo_sim_core::measure::metrics::Distribution;
+use dynamo_sim_scenario::show::custom_figure::PlottedQuantity;
+
 use crate::cell::{cell_text, outlier_seed_range};
 use crate::figures::common::{distinct, format_list, unfinished_note_prefix};
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::table_cells::failure_mark;
-use crate::measure::humanize::{pluralize, with_unit};
-use crate::measure::metrics::Distribution;
-use crate::results::lookup::{Cell, MissingReason, Statistic};
-use crate::scenario::show::custom_figure::PlottedQuantity;
 
 /// Returns the notes on a metric, given its cell for each labelled point.
 pub(super) fn point_notes(quantity: &PlottedQuantity, points: &[(String, Cell)]) -> Vec<String> {

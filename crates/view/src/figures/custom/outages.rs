@@ -1,8 +1,9 @@
 //! Detects outages that latency over time would hide: buckets in which operations fail or closed-loop clients stall.
 
+use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_core::measure::humanize::{duration_ms, precise_percent};
+
 use super::over_time::Bucket;
-use crate::measure::humanize::{duration_ms, precise_percent};
-use crate::results::lookup::MissingReason;
 
 /// A bucket needs this many operations to serve as the reference for a stall. With fewer, a drop by half may be noise.
 const OPERATIONS_MIN: f64 = 100.0;

@@ -1,14 +1,16 @@
 //! Plots time series: one line per setting, with a band over its seeds and its faults shaded.
 
+use dynamo_sim_campaign::runs::series::FaultSpan;
+use dynamo_sim_campaign::statistics::cell::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic};
+use dynamo_sim_core::measure::humanize::duration_ms;
+use dynamo_sim_core::measure::metrics::{GaugeStat, Kind, Metric, OpClass};
+use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle, Shade};
+use dynamo_sim_results::lookup::series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
+use dynamo_sim_results::lookup::{LookupError, MetricReader, ResultFiles};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
+
 use super::{Content, Subject, Trace, outages};
 use crate::figures::common::{axis, distinct, format_list, unfinished_note_prefix};
-use crate::measure::humanize::duration_ms;
-use crate::measure::metrics::{GaugeStat, Kind, Metric, OpClass};
-use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle, Shade};
-use crate::results::lookup::MIN_REPORTED_FAILURE_RATE;
-use crate::results::lookup::series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
-use crate::results::lookup::{Cell, FaultSpan, LookupError, MetricReader, MissingReason, ResultFiles, Statistic};
-use crate::scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
 
 /// Time axis units with their length in milliseconds. The first that fits five times into the runs is used.
 const TIME_UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];

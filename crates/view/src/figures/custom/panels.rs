@@ -1,18 +1,18 @@
 //! Arranges traces into lines and panels. Metrics with the same unit share a panel.
 
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind, PanelRow};
+use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
+use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
+
 use super::{Content, Trace};
 use crate::figures::common::{PANELS_MAX, SERIES_MAX, distinct, format_list, not_drawn_note, series};
 use crate::figures::metric::choose_scale;
-use crate::figures::metric_labels::QuantityLabels;
-use crate::figures::metric_labels::{RELATIVE_TO, shared_label};
+use crate::figures::metric_labels::{QuantityLabels, RELATIVE_TO, shared_label};
 use crate::figures::numeric_axis::NumericAxis;
 use crate::figures::styles::Styles;
-use crate::measure::metrics::Unit;
-use crate::plot::Drawing;
-use crate::plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind, PanelRow};
-use crate::plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
-use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
 
 const GRID_PANELS_MAX: usize = 36;
 

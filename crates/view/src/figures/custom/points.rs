@@ -1,20 +1,20 @@
 //! Plots metrics against a sweep axis, against windows, groups or regions, or against another metric.
 
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ValueWithInterval};
+use dynamo_sim_core::measure::humanize::round_significant;
+use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, XAxis};
+use dynamo_sim_scenario::show::options::FigureKind;
+
 use super::cells::grid_cell;
 use super::values::{Values, is_pooled_column};
 use super::{Content, Subject, Trace};
 use crate::cell::{ZERO_LABELS, zero_label_index};
-use crate::figures::common::{ValueWithInterval, axis, distinct, unfinished_estimate};
+use crate::figures::common::{axis, distinct, unfinished_estimate};
 use crate::figures::metric::{choose_scale, choose_sweep_axis_scale};
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::numeric_axis::NumericAxis;
 use crate::figures::table_cells::failure_mark;
-use crate::measure::humanize::round_significant;
-use crate::plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle};
-use crate::results::lookup::Cell;
-use crate::results::lookup::MissingReason;
-use crate::scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, XAxis};
-use crate::scenario::show::options::FigureKind;
 
 /// Returns a cell's estimate. A metric requested by the name of a pooled column is rounded to that column's precision.
 fn estimate(metric: &PlottedQuantity, value: &Cell) -> Option<ValueWithInterval> {

@@ -1,22 +1,24 @@
 //! Builds topic figures: selects a topic's metrics and shows them in a scorecard.
 
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::humanize::{compact_number, pluralize};
+use dynamo_sim_core::measure::metrics::{Kind as MetricKind, Topic};
+use dynamo_sim_plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
+use dynamo_sim_results::lookup::{LookupError, MetricReader};
+use dynamo_sim_results::settings_table::{Column as StoredColumn, hide_idle};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, XAxis, parse_topic};
+use dynamo_sim_scenario::show::entry::collect_successes;
+use dynamo_sim_scenario::show::options::{FigureKind, FigureOptions};
+
 use super::Subject;
 use super::values::Values;
 use crate::figures::common::{format_list, sanitize_file_name};
 use crate::figures::criteria::{bar_scale_max, metric_bar};
 use crate::figures::scorecard::ROWS_MAX;
 use crate::figures::settings::Settings;
-use crate::measure::Metric;
-use crate::measure::humanize::{compact_number, pluralize};
-use crate::measure::metrics::{Kind as MetricKind, Topic};
-use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
-use crate::results::lookup::{Cell, LookupError, MetricReader, Statistic};
-use crate::results::settings_table::{Column as StoredColumn, hide_idle};
-use crate::scenario::show::custom_figure::{CustomFigure, XAxis, parse_topic};
-use crate::scenario::show::entry::collect_successes;
-use crate::scenario::show::options::{FigureKind, FigureOptions};
 use crate::scope_labels::{describe_filters, hidden_zero_labels};
-use dynamo_sim_core::check::expectation::QueryFilter;
 
 /// Removes from `figure` the metrics of each topic that the results lack or that are uninformative. Returns a column
 /// for every topic metric that the results have, including the uninformative ones.

@@ -2,18 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_campaign::aggregate::slice::MetricSlice;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_results::lookup::{LookupError, MetricReader};
+use dynamo_sim_results::settings_table::Column;
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, DataSource, POOLED_PREFIX, PlottedQuantity};
+use dynamo_sim_scenario::show::options::FigureKind;
+
 use super::baseline::Baseline;
 use super::{Subject, zeros};
 use crate::figures::common::{distinct, format_list, lowercase_first};
 use crate::figures::settings::Settings;
 use crate::figures::table_cells::with_table_mark;
-use crate::results::lookup::{Cell, LookupError, MetricReader, MetricSlice, MissingReason, Statistic};
-use crate::results::settings_table::Column;
-use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom_figure::{CustomFigure, DataSource, POOLED_PREFIX, PlottedQuantity};
-use crate::scenario::show::options::FigureKind;
 use crate::scope_labels::settle_note;
-use dynamo_sim_core::check::expectation::Query;
 
 pub(super) struct Values {
     /// The values, indexed by metric and then by subject.

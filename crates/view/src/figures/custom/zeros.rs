@@ -1,16 +1,17 @@
 //! Distinguishes a harm's two kinds of zero in a custom figure: unobserved and guaranteed.
 
+use dynamo_sim_campaign::statistics::cell::{Cell, ZeroMeaning};
+use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_plot::Drawing;
+use dynamo_sim_plot::facets::LabelPlacement;
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, PlottedQuantity, XAxis};
+use dynamo_sim_scenario::show::options::FigureKind;
+
 use super::Subject;
 use crate::cell::{ZERO_LABELS, unseen_zeros_note, zero_label_index};
 use crate::figures::common::{distinct, format_list};
 use crate::figures::harms::{guarantee_assumptions, harm_kind_for_column};
 use crate::figures::settings::Settings;
-use crate::plot::Drawing;
-use crate::plot::facets::LabelPlacement;
-use crate::results::lookup::{Cell, ZeroMeaning};
-use crate::scenario::show::custom_figure::{CustomFigure, PlottedQuantity, XAxis};
-use crate::scenario::show::options::FigureKind;
-use dynamo_sim_core::check::expectation::QueryFilter;
 
 /// Returns the notes on a figure's zeros. `cells_by_metric` has one cell per subject for each metric.
 pub(super) fn notes(

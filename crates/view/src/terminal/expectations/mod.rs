@@ -6,20 +6,21 @@ mod rows;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::header::{sole_run_property, sole_sweep_property};
-use super::{DIM, RESET, Verbosity, display_width, verdict_symbol, write_paragraph};
-use crate::campaign::Status;
-use crate::campaign::advice::answer::{Answer, Fit};
-use crate::campaign::statistics::estimate::MIN_SEEDS;
-use crate::campaign::verdicts::decision::Decision;
-use crate::measure::humanize::pluralize;
-use crate::outcome_tables::selection::MAX_SHOWN_SETTINGS;
-use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use crate::results::summary::{RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value};
+use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::advice::answer::{Answer, Fit};
+use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_campaign::verdicts::decision::Decision;
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
+use dynamo_sim_results::summary::{RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value};
 use passed::{DisplayedMetrics, unguaranteed_note};
 use rows::ExpectationRow;
+
+use super::header::{sole_run_property, sole_sweep_property};
+use super::{DIM, RESET, Verbosity, display_width, verdict_symbol, write_paragraph};
+use crate::outcome_tables::selection::MAX_SHOWN_SETTINGS;
 
 /// If an expectation has more rows than this, the short output shows only the first and the last.
 const ROWS_MAX: usize = 4;

@@ -1,17 +1,17 @@
 //! Formats expectations as rows: what was measured and where, the value, and the target.
 
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::harms::guarantees::CLIENT_VISIBLE;
-use crate::campaign::verdicts::decision::Decision;
-use crate::measure::humanize::{occurrences, pluralize, with_unit};
-use crate::measure::metrics::Unit;
-use crate::results::summary::expectation_kind::ExpectationKind;
-use crate::results::summary::expectation_text::ExpectationText;
-use crate::results::summary::{
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::guarantees::CLIENT_VISIBLE;
+use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::humanize::{occurrences, pluralize, with_unit};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_results::summary::expectation_kind::ExpectationKind;
+use dynamo_sim_results::summary::expectation_text::ExpectationText;
+use dynamo_sim_results::summary::{
     PropertyOutcome, RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value,
 };
-use crate::scenario::sweep::original_axis_name;
-use dynamo_sim_core::check::Verdict;
+use dynamo_sim_scenario::sweep::original_axis_name;
 
 /// The maximum number of axis values that a row lists.
 const AXIS_VALUES_MAX: usize = 4;

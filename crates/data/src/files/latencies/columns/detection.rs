@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::measure::humanize::truncated_list;
+
 use super::Columns;
 use crate::files::heading::{Heading, is_unit};
 use crate::files::latencies::column_role::{ColumnContent, ColumnRole, is_one_of, split_words};
@@ -11,7 +13,6 @@ use crate::files::samples::likely_value_columns;
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::files::table::TableLine;
 use crate::input_error::InputError;
-use crate::measure::humanize::truncated_list;
 use crate::quantity::{Dimension, ParseContext, ParsedUnit};
 use crate::text::excerpt;
 

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::{Columns, SeriesKey, SeriesMap};
 use crate::files::heading::{Heading, is_unit};
 use crate::files::latencies::column_role::{ColumnContent, ColumnRole, is_one_of, split_words};
 use crate::files::sheet::{QuantityColumn, Sheet};
 use crate::files::table::TableLine;
-use crate::kernel::time::Span;
 use crate::quantity::{Dimension, ParsedUnit};
 
 const MEAN_WORDS: &str = "mean avg average";

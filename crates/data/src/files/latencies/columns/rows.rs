@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::{Columns, SeriesKey, TableSelection, cell, find_column};
 use crate::files::heading::Heading;
 use crate::files::latencies::column_role::is_one_of;
@@ -12,7 +14,6 @@ use crate::files::samples::mixed_metrics_warning;
 use crate::files::sheet::{Sheet, is_missing, is_summary};
 use crate::files::table::TableLine;
 use crate::input_error::InputError;
-use crate::kernel::time::Span;
 use crate::quantity::{self, DecimalMark, ParseContext, parse_unambiguous_count};
 use crate::text::excerpt;
 

@@ -1,5 +1,6 @@
 //! Compares the spread of writes with an enumeration of all quorums in small clusters.
 
+use dynamo_sim_core::ring::NodeSpec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::strategy::ValueTree;
@@ -7,7 +8,6 @@ use proptest::test_runner::TestRunner;
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::ring::NodeSpec;
 use crate::source::Memory;
 use crate::{build, load};
 

@@ -1,12 +1,12 @@
 //! Detects the runs whose membership changes reach a gap.
 
-use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::outcome::{FaultResult, MembershipChangeResult};
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
-use crate::measure::RunMetrics;
-use crate::network::{EndpointSet, PartitionSpec};
-use crate::protocol::admin::Admin;
+use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::outcome::{FaultResult, MembershipChangeResult};
+use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::measure::RunMetrics;
+use dynamo_sim_core::network::{EndpointSet, PartitionSpec};
+use dynamo_sim_core::protocol::admin::Admin;
 
 /// Cassandra's `internode_streaming_tcp_user_timeout`.
 const STREAM_TIMEOUT: Span = Span::from_secs(300);

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::kernel::time::Span;
+
 use super::ReturnCounts;
 use crate::files::latencies::columns::RawSeries;
 use crate::files::latencies::report::Report;
-use crate::kernel::time::Span;
 
 /// Merges the latencies of requests for missing keys into their operation, for example `READ-NOT_FOUND` into `READ`. A
 /// series that the user has selected by `tag` stays separate.

@@ -2,27 +2,28 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat, Unit};
+use dynamo_sim_plot::Style;
+use dynamo_sim_results::outcomes::sample_size::needs_maximum;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, windows};
+use dynamo_sim_results::settings_table::is_seen_by_clients;
+use dynamo_sim_scenario::show::custom_figure::{DataSource, PlottedQuantity};
+
 use super::ranking::Relevance;
-use crate::campaign::harms::CheckHarmKind;
 use crate::cell::cells_agree;
 use crate::figures::common::{SERIES_MAX, uppercase_first};
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::settings::Settings;
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
 use crate::metric_columns::{do_failed_writes_explain_sync, second_table, unequal_runs_note};
 use crate::outcome_tables::by_setting::row_outcomes;
 use crate::outcome_tables::measure::{Measure, add_p90, all_measures, class_label};
 use crate::outcome_tables::selection::{MAX_SHOWN_SETTINGS, shown_settings};
 use crate::outcome_tables::{DetailLevel, run_harms};
 use crate::percentile::stat_label;
-use crate::plot::Style;
-use crate::results::lookup::{Cell, MissingReason, Statistic};
-use crate::results::outcomes::sample_size::needs_maximum;
-use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, windows};
-use crate::results::settings_table::is_seen_by_clients;
-use crate::scenario::show::custom_figure::{DataSource, PlottedQuantity};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
 
 /// The style of a line that is alone in its panel: black and solid, with circles.
 const PLAIN_STYLE: Style = Style::new([6, 0, 0]);

@@ -1,16 +1,17 @@
 //! Arranges the overview's curves in panels, with a row for each window.
 
+use dynamo_sim_plot::facets::{Dot, Facet, Line, PanelRow};
+use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale};
+use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
+use dynamo_sim_results::outcomes::{Window, windows};
+use dynamo_sim_results::summary::SweepSummary;
+
 use super::curves::Curve;
 use crate::figures::common::{axis, uppercase_first};
 use crate::figures::metric::choose_scale;
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::table_cells::MARK_MEANING;
 use crate::outcome_tables::labels::window_label;
-use crate::plot::facets::{Dot, Facet, Line, PanelRow};
-use crate::plot::figure::{Axis, NumberFormat, Point, Scale};
-use crate::plot::legend::{LegendEntry, LegendSymbol};
-use crate::results::outcomes::{Window, windows};
-use crate::results::summary::SweepSummary;
 
 /// A linear axis ends at this multiple of the highest point, even if an interval is longer.
 const HEADROOM: f64 = 1.5;

@@ -4,6 +4,15 @@ mod curves;
 mod grid;
 mod ranking;
 
+use curves::Curve;
+use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_plot::facets::{Facets, LabelPlacement, Line, LineKind};
+use dynamo_sim_plot::figure::{Axis, Scale};
+use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, Split, XAxis};
+use dynamo_sim_scenario::show::options::FigureKind;
+use dynamo_sim_scenario::values::quantity::AxisUnit;
+use grid::PanelGrid;
+
 use super::notes::point_notes;
 use super::values::Values;
 use super::{Subject, points, zeros};
@@ -12,14 +21,6 @@ use crate::figures::common::{SERIES_MAX, distinct, lowercase_first};
 use crate::figures::metric::choose_sweep_axis_scale;
 use crate::figures::numeric_axis::NumericAxis;
 use crate::figures::settings::{Settings, qualified_axis_name};
-use crate::plot::facets::{Facets, LabelPlacement, Line, LineKind};
-use crate::plot::figure::{Axis, Scale};
-use crate::results::lookup::{Cell, Statistic};
-use crate::scenario::show::custom_figure::{CustomFigure, Dimension, Split, XAxis};
-use crate::scenario::show::options::FigureKind;
-use crate::scenario::values::quantity::AxisUnit;
-use curves::Curve;
-use grid::PanelGrid;
 
 pub const NAME: &str = "overview";
 

@@ -1,11 +1,12 @@
 //! Limits the overview to the panels in which the settings differ most.
 
+use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason};
+use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_results::outcomes::Window;
+
 use super::curves::Curve;
 use crate::figures::common::{PANELS_MAX, distinct, format_list, lowercase_first};
 use crate::figures::metric_labels::QuantityLabels;
-use crate::measure::metrics::Unit;
-use crate::results::lookup::{Cell, MissingReason};
-use crate::results::outcomes::Window;
 
 /// A panel with at least this [`spread`] tells the settings apart. It corresponds to a ratio of 1.25.
 const CLEAR_SPREAD: f64 = 0.2;

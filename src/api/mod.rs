@@ -51,6 +51,7 @@ pub use dynamo_sim_campaign::advice::precision::{LatencyEstimate, Precision, Set
 pub use dynamo_sim_campaign::harms::guarantees::PropertyGuarantee;
 pub use dynamo_sim_campaign::harms::total::Harm;
 pub use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+pub use dynamo_sim_compare::{Change, ChangeVerdict};
 pub use dynamo_sim_core::check::Property;
 pub use dynamo_sim_core::check::expectation::Query;
 pub use dynamo_sim_core::check::query::QueryError;
@@ -97,7 +98,6 @@ pub use dynamo_sim_trace::exports::{OperationRow, Operations};
 pub(crate) use dynamo_sim_view::ci::scenarios::{ScenarioMessage, ScenarioReport, SuiteReport};
 #[cfg(feature = "cli")]
 pub(crate) use dynamo_sim_view::ci::{junit_error_report, markdown_error_report};
-pub use dynamo_sim_view::compare::{Change, ChangeVerdict, Changes};
 pub use error::{Error, Problem};
 pub use figures::edits::FigureEdits;
 #[cfg(not(target_family = "wasm"))]
@@ -121,6 +121,7 @@ pub use modeling::import::Import;
 pub use modeling::nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use modeling::predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
 pub use policies::Policies;
+pub use results::changes::Changes;
 pub use results::choose::ChooseOptions;
 pub use results::compare::CompareOptions;
 pub use results::queries::RunValue;

@@ -87,7 +87,7 @@ fn compare_suites(old: &ResultSet, new: &ResultSet, options: &CompareOptions) ->
 fn compare_pair(name: &str, old: &Results, new: &Results, options: &CompareOptions) -> ScenarioReport {
     match old.compare_with(new, options) {
         Ok(changes) => {
-            let mut report = ScenarioReport::from_comparison(name, &changes);
+            let mut report = ScenarioReport::from_comparison(name, &changes.report());
             report.json = changes.json();
             report.details = changes.details(terminal_width());
             report

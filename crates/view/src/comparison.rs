@@ -1,6 +1,7 @@
 //! Formats a comparison of two sets of results, for the terminal and the CI reports.
 
 use dynamo_sim_campaign::statistics::cell::{Statistic, ZeroMeaning};
+use dynamo_sim_compare::{Change, ChangeExt, ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{
@@ -10,10 +11,9 @@ use dynamo_sim_core::measure::metrics::Unit;
 use dynamo_sim_results::settings_table::StoredCell;
 
 use super::cell::{NO_DATA, ZERO_LABELS, cell_text, remarks_suffix, zero_label_index};
-use crate::compare::{Change, ChangeVerdict, Changes};
 
 /// Formats the overall verdict of a comparison.
-pub(super) fn comparison_verdict(changes: &Changes) -> String {
+pub(super) fn comparison_verdict(changes: &ComparisonReport) -> String {
     let worst = changes.rows.iter().map(|row| row.verdict).min();
     let names = row_names(changes.rows.iter().filter(|row| Some(row.verdict) == worst), 3);
     let better = row_names(changes.rows.iter().filter(|row| row.verdict == ChangeVerdict::Better), 3);
@@ -30,7 +30,7 @@ pub(super) fn comparison_verdict(changes: &Changes) -> String {
 
 /// Describes a guarantee that the old configuration gave and the new one does not. A harm that occurred in the new runs
 /// is mentioned in preference to one that has only become possible.
-fn lost_guarantee(changes: &Changes) -> Option<String> {
+fn lost_guarantee(changes: &ComparisonReport) -> Option<String> {
     let mut observed = changes.rows.iter().filter(|row| has_observed_harm_increase(row));
     if let Some(loss) = observed.find_map(|row| row.lost_guarantee.clone()) {
         return Some(loss);
@@ -75,7 +75,7 @@ fn metric_label(path: &str) -> String {
 }
 
 /// Describes what was compared, listing at most `max_edits` changes to the scenario.
-pub(super) fn comparison_heading(changes: &Changes, max_edits: usize) -> String {
+pub(super) fn comparison_heading(changes: &ComparisonReport, max_edits: usize) -> String {
     let (min_seeds, max_seeds) = changes.seeds;
     let from = if min_seeds < max_seeds { format!("{} to ", with_commas(min_seeds as u64)) } else { String::new() };
     let edits = truncated_list(changes.edits.iter().map(String::as_str), max_edits);
@@ -84,7 +84,7 @@ pub(super) fn comparison_heading(changes: &Changes, max_edits: usize) -> String 
 }
 
 /// Splits the rows into those that differ, most urgent first, and the rest.
-pub(super) fn partition_rows(changes: &Changes) -> (Vec<&Change>, Vec<&Change>) {
+pub(super) fn partition_rows(changes: &ComparisonReport) -> (Vec<&Change>, Vec<&Change>) {
     let (mut changed, unchanged): (Vec<_>, Vec<_>) =
         changes.rows.iter().partition(|row| row.verdict <= ChangeVerdict::TooRare);
     // Harms that occurred are listed before harms that have only become possible.
@@ -92,7 +92,7 @@ pub(super) fn partition_rows(changes: &Changes) -> (Vec<&Change>, Vec<&Change>) 
     let has_possible = changed.iter().any(|row| is_only_possible(row));
     changed.sort_by_key(|row| {
         let leads = has_possible && has_observed_harm_increase(row);
-        (!leads, leads && !row.is_permanent_harm, row.verdict)
+        (!leads, leads && !row.is_permanent_harm(), row.verdict)
     });
     changed.extend(&changes.also_changed);
     (changed, unchanged)
@@ -123,12 +123,13 @@ pub(super) fn change_cells(row: &Change) -> [String; 4] {
     };
     let separator = match row.reason.as_str() {
         "" => "",
-        _ if row.reason_is_size => " ",
+        _ if row.reason_is_size() => " ",
         _ => "; ",
     };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);
-    let old = value(row.old, row.old_cell, row.old_runs_with, row.old_guaranteed);
-    [row_name(row), old, value(row.new, row.new_cell, row.new_runs_with, row.new_guaranteed), verdict]
+    let [old_cell, new_cell] = row.cells();
+    let old = value(row.old, old_cell, row.old_runs_with, row.old_guaranteed);
+    [row_name(row), old, value(row.new, new_cell, row.new_runs_with, row.new_guaranteed), verdict]
 }
 
 /// Returns the commands that reproduce the worst runs of `rows`, without duplicates.

@@ -1,5 +1,4 @@
-//! Renders results for people and CI systems, as figures, HTML pages and text, and compares two sets of results.
-//! Nothing here prints.
+//! Renders results for people and CI systems, as figures, HTML pages and text. Nothing here prints.
 //!
 //! All views of a run or a sweep are built only from its stored results, so they cannot disagree.
 
@@ -11,15 +10,12 @@ mod cell;
 pub mod check;
 pub mod check_format;
 pub mod ci;
-pub mod compare;
 mod comparison;
 pub mod exhaustive;
 pub mod figures;
 pub mod fit;
 mod harm_text;
 mod html;
-#[cfg(feature = "cli")]
-pub mod import;
 mod metric_columns;
 pub mod nines;
 mod numbers;

@@ -42,12 +42,12 @@ pub use topic::TopicView;
 
 use super::wrap::wrap_words;
 
-pub(super) const BOLD: &str = "\u{1b}[1m";
+pub const BOLD: &str = "\u{1b}[1m";
 pub(super) const DIM: &str = "\u{1b}[2m";
 const RED: &str = "\u{1b}[31m";
 const GREEN: &str = "\u{1b}[32m";
 const YELLOW: &str = "\u{1b}[33m";
-pub(super) const RESET: &str = "\u{1b}[0m";
+pub const RESET: &str = "\u{1b}[0m";
 
 /// A placeholder for a space at which a line must not be wrapped. It is one column wide, and not whitespace.
 const NO_BREAK_SPACE: &str = "\u{e000}";
@@ -101,7 +101,7 @@ fn wrap_text(text: &str, width: usize) -> Vec<String> {
 }
 
 /// Writes a wrapped paragraph. The first line starts with `prefix`, and the others are indented by `indent`.
-pub(super) fn write_paragraph(out: &mut String, prefix: &str, indent: usize, text: &str, width: usize, style: &str) {
+pub fn write_paragraph(out: &mut String, prefix: &str, indent: usize, text: &str, width: usize, style: &str) {
     for (index, line) in wrap_text(text, width.saturating_sub(indent)).iter().enumerate() {
         let margin = if index == 0 { prefix.to_string() } else { " ".repeat(indent) };
         let (on, off) = if style.is_empty() { ("", "") } else { (style, RESET) };

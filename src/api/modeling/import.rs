@@ -123,6 +123,6 @@ impl Import {
     /// Returns the report of the import as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        dynamo_sim_view::import::text(&self.0.findings, width)
+        super::import_text::text(&self.0.findings, width)
     }
 }

@@ -2,5 +2,7 @@
 
 pub(super) mod fit;
 pub(super) mod import;
+#[cfg(feature = "cli")]
+mod import_text;
 pub(super) mod nines;
 pub(super) mod predict;

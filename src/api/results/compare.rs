@@ -1,9 +1,9 @@
 //! Compares two sets of results to find regressions.
 
 use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_compare::{ComparisonReport, ComparisonSide};
 use dynamo_sim_results::journal::FINISHED;
 use dynamo_sim_results::untrusted::FileReader;
-use dynamo_sim_view::compare::ComparisonSide;
 
 use super::stored_source::StoredSource;
 use crate::api::{Changes, Error, Results};
@@ -72,9 +72,9 @@ impl Results {
         let missing = Vec::from_iter(missing);
         let old = ComparisonSide::new(self.tables()?, journals.0, &sources[0])?;
         let new = ComparisonSide::new(new.tables()?, journals.1, &sources[1])?;
-        let mut changes = Changes::from_sides([&old, &new], options.tolerance).map_err(Error::input)?;
+        let mut changes = ComparisonReport::from_sides([&old, &new], options.tolerance).map_err(Error::input)?;
         changes.left_out.extend(missing);
-        Ok(changes)
+        Ok(Changes::from_report(changes))
     }
 
     fn open_journal(&self) -> Result<Option<Box<dyn FileReader + '_>>, Error> {

@@ -1,6 +1,7 @@
 //! The results of a run or a sweep. Fresh results are also read back from their files, so they equal results that are
 //! opened later.
 
+pub(super) mod changes;
 pub(super) mod choose;
 pub(super) mod compare;
 pub(super) mod latency_breakdown;

@@ -2,6 +2,8 @@
 
 use dynamo_sim_campaign::RunSummaries;
 use dynamo_sim_campaign::runs::result::RunResult;
+#[cfg(feature = "cli")]
+use dynamo_sim_compare::drift::{Drift, main_metrics};
 use dynamo_sim_core::check::ExpectationResult;
 #[cfg(feature = "cli")]
 use dynamo_sim_core::cluster::notice::NoticeKind;
@@ -13,8 +15,6 @@ use dynamo_sim_core::protocol::plugin;
 use dynamo_sim_results::summary::run_summary::build_summary;
 #[cfg(feature = "cli")]
 use dynamo_sim_scenario::Loaded;
-#[cfg(feature = "cli")]
-use dynamo_sim_view::compare::drift::{Drift, main_metrics};
 #[cfg(feature = "cli")]
 use dynamo_sim_view::terminal;
 

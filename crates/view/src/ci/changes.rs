@@ -1,10 +1,10 @@
 //! The CI reports of `compare`.
 
+use dynamo_sim_compare::{Change, ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::measure::humanize::pluralize;
 
 use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase};
-use crate::compare::{Change, ChangeVerdict, Changes};
 use crate::comparison::{
     change_cells, comparison_heading, comparison_verdict, partition_rows, prefix_with_setting, replay_commands,
 };
@@ -12,7 +12,7 @@ use crate::omissions::describe_omissions;
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 
-pub fn markdown(changes: &Changes) -> String {
+pub fn comparison_markdown(changes: &ComparisonReport) -> String {
     let mut page = Markdown::new(changes.status(), &comparison_verdict(changes));
     page.paragraph(&comparison_heading(changes, 6));
     let (changed, unchanged) = partition_rows(changes);
@@ -34,7 +34,7 @@ fn cells_with_emoji(row: &Change) -> [String; 4] {
     [name, old, new, if has_verdict { format!("{} {verdict}", status_emoji(row.verdict.status())) } else { verdict }]
 }
 
-pub fn suite(changes: &Changes) -> Suite {
+pub fn comparison_suite(changes: &ComparisonReport) -> Suite {
     let mut cases: Vec<TestCase> = changes.rows.iter().map(test_case).collect();
     if cases.is_empty() {
         cases.push(TestCase::new("compare", changes.status(), &changes.statement()));

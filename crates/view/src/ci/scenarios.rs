@@ -7,6 +7,7 @@ use std::path::Path;
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_compare::{ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
 use dynamo_sim_data::json_text::pretty;
 use dynamo_sim_data::text::escape_control_chars;
@@ -15,7 +16,6 @@ use serde_json::{Value as Json, json};
 
 use super::markdown::status_emoji;
 use super::{Markdown, Suite, TestCase, changes, check, exhaustive, junit, markdown_error_report, results};
-use crate::compare::{ChangeVerdict, Changes};
 use crate::comparison::{comparison_verdict, prefix_with_setting};
 use crate::omissions::describe_omissions;
 
@@ -129,7 +129,7 @@ impl ScenarioReport {
         ScenarioReport { counted_as: "skipped".into(), is_skipped: true, ..report }
     }
 
-    pub fn from_comparison(name: &str, comparison: &Changes) -> ScenarioReport {
+    pub fn from_comparison(name: &str, comparison: &ComparisonReport) -> ScenarioReport {
         let status = comparison.status();
         let answer = comparison_verdict(comparison);
         let counted_as = match status {
@@ -141,8 +141,8 @@ impl ScenarioReport {
             name,
             status,
             answer.trim_end_matches('.'),
-            changes::suite(comparison),
-            changes::markdown(comparison),
+            changes::comparison_suite(comparison),
+            changes::comparison_markdown(comparison),
         );
         let mut report =
             ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&comparison.left_out);

@@ -3,11 +3,11 @@
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
+use dynamo_sim_compare::{ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_data::text::escape_control_chars;
 
 use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, display_width, write_notices, write_paragraph};
-use crate::compare::{ChangeVerdict, Changes};
 use crate::comparison::{change_cells, comparison_heading, comparison_verdict, partition_rows, replay_commands};
 
 const ROWS_MAX: usize = 8;
@@ -16,7 +16,7 @@ const NOTES_MAX: usize = 3;
 const VERDICT_WIDTH_MIN: usize = 20;
 
 /// Renders a comparison `width` columns wide.
-pub fn render_comparison(changes: &Changes, verbosity: Verbosity, width: usize) -> String {
+pub fn render_comparison(changes: &ComparisonReport, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
     let (color, symbol) = match changes.status() {
         Status::Violated | Status::Failed => (RED, "✗"),
@@ -77,7 +77,7 @@ fn verdict_style(verdict: ChangeVerdict) -> &'static str {
         ChangeVerdict::Worse => RED,
         ChangeVerdict::Undecided | ChangeVerdict::TooRare => YELLOW,
         ChangeVerdict::Better => GREEN,
-        ChangeVerdict::Changed => "",
         ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical => DIM,
+        _ => "",
     }
 }

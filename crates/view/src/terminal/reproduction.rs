@@ -4,12 +4,12 @@ use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_compare::file_diff::{FileDiff, ValueMismatch};
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 use dynamo_sim_data::text::escape_control_chars;
 
 use super::{BOLD, RESET, YELLOW, verdict_symbol, write_paragraph};
-use crate::compare::file_diff::{FileDiff, ValueMismatch};
 
 /// The maximum number of runs or values listed in the short output.
 const LISTED_MAX: usize = 5;

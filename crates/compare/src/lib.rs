@@ -8,10 +8,8 @@ use serde::Serialize;
 
 mod client_groups;
 mod conditions;
-#[cfg(feature = "cli")]
 pub mod drift;
 mod family;
-#[cfg(feature = "cli")]
 pub mod file_diff;
 mod fisher;
 mod guarantees;
@@ -20,7 +18,6 @@ mod matching;
 mod metric_changes;
 mod notices;
 mod pairs;
-mod reports;
 mod run;
 mod second_tier;
 mod setting;
@@ -70,7 +67,7 @@ pub enum ChangeVerdict {
     NoChangeSeen,
     /// The runs have the same events and the same values.
     Identical,
-    /// A cost or a descriptive metric changed significantly. Occurs only in [`Changes::also_changed`].
+    /// A cost or a descriptive metric changed significantly. Occurs only in `Changes::also_changed`.
     Changed,
 }
 
@@ -155,6 +152,30 @@ pub struct Change {
     pub(crate) new_cell: Option<StoredCell>,
 }
 
+/// The parts of a [`Change`] that only the views need.
+pub trait ChangeExt {
+    /// Returns whether the row counts a harm that repair cannot undo, such as lost writes.
+    fn is_permanent_harm(&self) -> bool;
+    /// Returns whether `reason` starts with the size of the change and continues the verdict.
+    fn reason_is_size(&self) -> bool;
+    /// Returns the table cells of the old and the new side, where a number cannot express them.
+    fn cells(&self) -> [Option<StoredCell>; 2];
+}
+
+impl ChangeExt for Change {
+    fn is_permanent_harm(&self) -> bool {
+        self.is_permanent_harm
+    }
+
+    fn reason_is_size(&self) -> bool {
+        self.reason_is_size
+    }
+
+    fn cells(&self) -> [Option<StoredCell>; 2] {
+        [self.old_cell, self.new_cell]
+    }
+}
+
 impl Change {
     /// Sets the displayed values from each side's table cell. The significance test may have used different values,
     /// such as the means of per-run values.
@@ -171,10 +192,8 @@ impl Change {
 }
 
 /// The result of comparing two stored results.
-#[doc(alias = "ComparisonReport")]
 #[derive(Clone, PartialEq, Debug, Serialize)]
-#[non_exhaustive]
-pub struct Changes {
+pub struct ComparisonReport {
     /// The directory of the old results; `old` if they are in memory.
     pub old: String,
     pub new: String,
@@ -190,16 +209,14 @@ pub struct Changes {
     /// What was not compared, and why.
     pub notes: Vec<String>,
     /// The notes about guarantees that the new side may lack, without setting names.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// The settings and directories that have no verdict.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<Omission>,
     /// Whether a metric was skipped because the two builds count it differently.
     #[serde(skip_serializing_if = "is_default")]
-    pub(crate) recounted: bool,
+    pub recounted: bool,
 }
 
 /// Maps each note to its position within a setting's notes (most urgent first) and to the settings that have it.
@@ -208,7 +225,7 @@ type NoteIndex = BTreeMap<String, (usize, BTreeSet<String>)>;
 const DRILLS_NOTE: &str = "problems such as stale reads are counted from the start of the fault, over the period \
                            that both drills cover; latencies are measured during the fault unless a window is named";
 
-impl Changes {
+impl ComparisonReport {
     /// Returns violated if any row is worse. Otherwise returns inconclusive if any row is undecided, there are no rows
     /// or a sweep is unfinished, and passed if not.
     pub fn status(&self) -> Status {
@@ -217,7 +234,7 @@ impl Changes {
     }
 
     /// Returns the omission for a directory whose results a later, unfinished sweep was about to replace.
-    pub(crate) fn unfinished_sweep(&self) -> Option<&Omission> {
+    pub fn unfinished_sweep(&self) -> Option<&Omission> {
         self.left_out.iter().find(|omission| omission.excuse == OmissionKind::Unexcused)
     }
 
@@ -257,7 +274,6 @@ impl Changes {
     }
 
     /// Returns a caveat about what this number of seeds cannot show.
-    #[doc(hidden)]
     pub fn caveat(&self) -> Option<String> {
         let has_outlier = self.rows.iter().any(|row| row.verdict == ChangeVerdict::Undecided && row.replay.is_some());
         let more_seeds_hint = if has_outlier { " More seeds may give a verdict." } else { "" };
@@ -279,8 +295,7 @@ impl Changes {
     ///
     /// # Errors
     /// Fails if the sides have no setting in common, or their runs cannot be read.
-    #[doc(hidden)]
-    pub fn from_sides(sides: [&ComparisonSide<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
+    pub fn from_sides(sides: [&ComparisonSide<'_>; 2], tolerance: f64) -> Result<ComparisonReport, StoredError> {
         let names = [0, 1].map(|index| match sides[index].results.path().display().to_string() {
             path if path.is_empty() => SIDE_NAMES[index].into(),
             path => path,
@@ -311,7 +326,7 @@ impl Changes {
         let left_out = only_new
             .into_iter()
             .map(|name| Omission::new(name, "the old results have no matching setting", OmissionKind::ExcludedByUser));
-        let mut changes = Changes {
+        let mut changes = ComparisonReport {
             old,
             new,
             edits: input_diff::diff_inputs(sides),

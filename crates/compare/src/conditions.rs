@@ -101,7 +101,7 @@ impl TestConditions {
         }
     }
 
-    /// Changes verdicts to undecided where the test conditions, rather than the cluster, may explain them.
+    /// ComparisonReport verdicts to undecided where the test conditions, rather than the cluster, may explain them.
     pub(super) fn mark_confounded(&self, rows: &mut [Measurement]) {
         let [old_settle, new_settle] = self.settle.unwrap_or_default();
         let is_repair_row = |measurement: &&Measurement| {

@@ -1,10 +1,10 @@
 //! Formats the findings of `import` for the terminal.
 
-use super::terminal::{BOLD, RESET, write_paragraph};
 use dynamo_sim_import::{Finding, Findings};
+use dynamo_sim_view::terminal::{BOLD, RESET, write_paragraph};
 
 /// Formats the findings by category, one per line: subject, text, and source in parentheses.
-pub fn text(findings: &Findings, width: usize) -> String {
+pub(super) fn text(findings: &Findings, width: usize) -> String {
     const MAX_SUBJECT_WIDTH: usize = 22;
     let lists = [
         ("Imported", &findings.taken),

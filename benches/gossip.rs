@@ -10,18 +10,10 @@ use dynamo_sim::ring::{
     agreement,
 };
 use dynamo_sim::version::Scheme;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::{Endpoint, NodeId, OpId};
-use dynamo_sim_core::kernel::queue::Queue;
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::node::Node;
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::node::outputs::{BackgroundTimer, Input, Output, Outputs};
-use dynamo_sim_core::node::shared::Shared;
-use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::kernel::{Dist, Endpoint, NodeId, OpId, Purpose, Queue, SimTime, Span, Stream};
+use dynamo_sim_core::node::{BackgroundTimer, Input, Message, Node, Output, Outputs, Shared};
 use dynamo_sim_core::protocol::config::*;
-use dynamo_sim_core::protocol::membership_rules::RuleSet;
+use dynamo_sim_core::protocol::{Admin, RuleSet};
 
 enum Event {
     Message { from: NodeId, to: NodeId, op: OpId, message: Message },

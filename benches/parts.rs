@@ -10,13 +10,9 @@
 use std::hint::black_box;
 use std::time::Instant;
 
-use dynamo_sim_core::kernel::digest::Digest;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::event_queue::{Due, EventQueue};
-use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, NodeId};
-use dynamo_sim_core::kernel::queue::Queue;
-use dynamo_sim_core::kernel::rng::{Keyed, Purpose, Stream};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::kernel::{
+    Digest, Dist, Due, Endpoint, EventQueue, GroupId, Keyed, NodeId, Purpose, Queue, SimTime, Span, Stream,
+};
 use dynamo_sim_core::network::{Config, EndpointSet, Envelope, FaultId, Leg, LinkRule, Network, PartitionSpec};
 
 /// Prints the nanoseconds per call: the median of as many batches as fit into a second, but at least five.

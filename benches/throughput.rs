@@ -10,17 +10,10 @@
 
 #![expect(clippy::disallowed_macros, reason = "a bench prints what it measured")]
 
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::digest::Digest;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::event_queue::{Due, EventQueue};
-use dynamo_sim_core::kernel::rng::derive;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::measure::Recorder;
-use dynamo_sim_core::measure::histogram::Histogram;
+use dynamo_sim_core::check::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::{Observer, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::{Digest, Dist, Due, EventQueue, SimTime, Span, derive};
+use dynamo_sim_core::measure::{Histogram, Recorder};
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::Memory;

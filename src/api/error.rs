@@ -3,11 +3,10 @@
 use std::fmt;
 
 use dynamo_sim_core::protocol::plugin;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_results::error::StoredError;
+use dynamo_sim_data::InputError;
+use dynamo_sim_results::StoredError;
 use dynamo_sim_results::files::OutputError;
-use dynamo_sim_scenario::errors::Errors;
-use dynamo_sim_scenario::syntax::json::Origin;
+use dynamo_sim_scenario::{Errors, Origin};
 
 /// The error type of the public API.
 ///

@@ -8,12 +8,10 @@ use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
-pub(super) use dynamo_sim_campaign::runs::abort::Abort;
-use dynamo_sim_campaign::runs::result::{Checks, RunResult};
-use dynamo_sim_campaign::runs::simulate::simulate_while;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+pub(super) use dynamo_sim_campaign::runs::Abort;
+use dynamo_sim_campaign::runs::{Checks, RunResult, simulate_while};
+use dynamo_sim_core::cluster::{Observer, RunConfig};
+use dynamo_sim_core::kernel::{SimTime, Span};
 
 /// The embedding program, which controls threads, cancellation and progress reports. A host never changes a result.
 ///

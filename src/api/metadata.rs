@@ -3,14 +3,14 @@
 use std::path::Path;
 
 #[cfg(all(debug_assertions, feature = "cli"))]
-use dynamo_sim_core::kernel::mutant;
+use dynamo_sim_core::kernel::Mutant;
 #[cfg(all(debug_assertions, feature = "cli"))]
-use dynamo_sim_core::kernel::mutant::Mutant;
+use dynamo_sim_core::kernel::mutant;
 use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::protocol::coverage::CoveragePoint;
-use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_core::protocol::CoveragePoint;
+use dynamo_sim_data::pretty;
 use dynamo_sim_results::files::write_new;
-pub use dynamo_sim_results::provenance::{BUILD, program};
+pub use dynamo_sim_results::{BUILD, program};
 
 use super::{Error, Listing};
 
@@ -26,7 +26,7 @@ pub fn results_schema() -> String {
 
 /// Returns the paths of the fields that [`Scenario::set`](crate::Scenario::set) can override.
 pub fn field_paths() -> Vec<String> {
-    dynamo_sim_scenario::overrides::paths::fields(&dynamo_sim_scenario::schema()).into_iter().collect()
+    dynamo_sim_scenario::fields(&dynamo_sim_scenario::schema()).into_iter().collect()
 }
 
 /// Returns the paths of all metrics.
@@ -37,13 +37,13 @@ pub fn metric_paths() -> Vec<String> {
 /// Returns the sections of `list --metrics`: each heading with its metrics and their one-line descriptions.
 pub fn metrics_by_topic() -> Vec<(String, Vec<Listing>)> {
     let listings = |entries: Vec<(String, String)>| entries.into_iter().map(|(name, about)| Listing { name, about });
-    let sections = dynamo_sim_core::measure::metrics::catalogue().into_iter();
+    let sections = dynamo_sim_core::measure::catalogue().into_iter();
     sections.map(|section| (section.heading, listings(section.entries).collect())).collect()
 }
 
 /// Returns the names of the standard figures.
 pub fn figure_names() -> impl Iterator<Item = &'static str> {
-    dynamo_sim_scenario::show::built_in::BuiltIn::names()
+    dynamo_sim_scenario::show::BuiltIn::names()
 }
 
 /// Returns the coverage points, which are the rare states that runs count, each with a one-line description.
@@ -87,8 +87,7 @@ pub(crate) fn plant_bug(id: &str) -> Option<String> {
 /// Returns a tip on what to do instead of passing a flag such as `--nodes` with these values.
 #[cfg(feature = "cli")]
 pub(crate) fn suggest_override(name: &str, values: &[&str], allows_axis: bool) -> Option<String> {
-    use dynamo_sim_scenario::diagnostics::fixes::flags;
-    use dynamo_sim_scenario::diagnostics::fixes::flags::FlagReplacement;
+    use dynamo_sim_scenario::{FlagReplacement, flags};
 
     Some(match flags::suggest_override(name, values, allows_axis)? {
         FlagReplacement::Override(option, argument) => match dynamo_sim_results::command::quoted(&argument) {

@@ -44,58 +44,51 @@ pub use check::distributed::CheckPlan;
 pub use check::exhaustive::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
 pub use check::{Check, CheckOptions, FailingRun};
 pub use dynamo_sim_campaign::Status;
-pub use dynamo_sim_campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
-pub use dynamo_sim_campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
-pub use dynamo_sim_campaign::advice::load_limit::LoadLimit;
-pub use dynamo_sim_campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
-pub use dynamo_sim_campaign::harms::guarantees::PropertyGuarantee;
-pub use dynamo_sim_campaign::harms::total::Harm;
-pub use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+pub use dynamo_sim_campaign::advice::{
+    Answer, Bound, BoundFit, DominatedSetting, Fit, Frontier, LatencyEstimate, LoadLimit, Precision, SettingFit,
+    SettingPrecision, TradeOff,
+};
+pub use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind, PropertyGuarantee};
 pub use dynamo_sim_compare::{Change, ChangeVerdict};
-pub use dynamo_sim_core::check::Property;
-pub use dynamo_sim_core::check::expectation::Query;
-pub use dynamo_sim_core::check::query::QueryError;
-pub use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
-pub use dynamo_sim_core::kernel::ids::NodeId;
+pub use dynamo_sim_core::check::{Property, Query, QueryError};
+pub use dynamo_sim_core::cluster::Component as LatencyComponent;
+pub use dynamo_sim_core::kernel::NodeId;
 #[cfg(feature = "cli")]
 pub(crate) use dynamo_sim_core::measure::humanize::{duration_ms, pluralize};
-pub use dynamo_sim_core::protocol::plugin::fail_policy;
-pub use dynamo_sim_core::protocol::policy::{
+pub use dynamo_sim_core::protocol::{
     ConsistencyLevel, Entry, Evidence, FailureDetector, Levels, Load, Member, Merge, Peer, PeerSelection,
     PlacementRequest, PolicyContext, Reconciliation, Replica, ReplicaPlacement, ReplicaSelection, Request, RequestKind,
-    RequestResult, Response, Round, Sibling, Turn,
+    RequestResult, Response, Round, Sibling, Turn, fail_policy,
 };
 pub use dynamo_sim_import::{Finding, ImportOptions};
-pub use dynamo_sim_results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use dynamo_sim_results::files::OutputError;
 #[cfg(feature = "cli")]
 pub(crate) use dynamo_sim_results::files::{replace as replace_file, sorted_entries};
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_results::folders::destination::{FolderKind, FolderRequest};
+pub(crate) use dynamo_sim_results::folders::SuiteFolder;
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_results::folders::finder::has_results_nearby;
+pub(crate) use dynamo_sim_results::folders::has_results_nearby;
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_results::folders::latest::{Versions, mark_as_latest};
+pub(crate) use dynamo_sim_results::folders::numbered_names;
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_results::folders::names::numbered_names;
+pub(crate) use dynamo_sim_results::folders::{FolderKind, FolderRequest};
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_results::folders::pairing::{PairStatus, Pairing};
+pub(crate) use dynamo_sim_results::folders::{PairStatus, Pairing};
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_results::folders::suite::SuiteFolder;
-pub use dynamo_sim_results::lookup::series::SeriesPoint;
-pub use dynamo_sim_results::merge::Coverage;
-pub use dynamo_sim_results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown};
-pub use dynamo_sim_scenario::policies::Parameters;
-pub use dynamo_sim_scenario::values::numbers::Seeds;
+pub(crate) use dynamo_sim_results::folders::{Versions, mark_as_latest};
+pub use dynamo_sim_results::lookup::SeriesPoint;
+pub use dynamo_sim_results::summary::{ComponentTime, LatencyBand, LatencyBreakdown};
+pub use dynamo_sim_results::{CaseAssumptions, CaseRow, CaseTable, Coverage, StaleReads};
+pub use dynamo_sim_scenario::Parameters;
+pub use dynamo_sim_scenario::values::Seeds;
 pub use dynamo_sim_search::check::CheckHarm;
 pub use dynamo_sim_search::fit::{
     ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, Warning as FitWarning,
     WarningKind as FitWarningKind,
 };
-pub use dynamo_sim_trace::Kind as EventKind;
-pub use dynamo_sim_trace::exports::{OperationRow, Operations};
+pub use dynamo_sim_trace::{Kind as EventKind, OperationRow, Operations};
 #[cfg(feature = "cli")]
-pub(crate) use dynamo_sim_view::ci::scenarios::{ScenarioMessage, ScenarioReport, SuiteReport};
+pub(crate) use dynamo_sim_view::ci::{ScenarioMessage, ScenarioReport, SuiteReport};
 #[cfg(feature = "cli")]
 pub(crate) use dynamo_sim_view::ci::{junit_error_report, markdown_error_report};
 pub use error::{Error, Problem};

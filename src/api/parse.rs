@@ -13,7 +13,7 @@
 
 use core::time::Duration;
 
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::suggestion;
 use dynamo_sim_scenario::metrics::requirement;
 use dynamo_sim_scenario::values::{numbers, scalars};
 

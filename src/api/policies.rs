@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use dynamo_sim_scenario::policies::PolicySet;
+use dynamo_sim_scenario::PolicySet;
 
 use super::{
     FailureDetector, Levels, Merge, Parameters, PeerSelection, Reconciliation, ReplicaPlacement, ReplicaSelection,

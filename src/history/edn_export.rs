@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_core::cluster::{Observer, RunConfig};
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::narration::TraceFormatter;
 use dynamo_sim_trace::recording::{Recording, SpanKind};
 
 use crate::history::export::{Nemesis, to_edn_with};

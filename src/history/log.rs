@@ -7,16 +7,12 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::{Outcome, logical_write};
+use dynamo_sim_core::cluster::{FinishedOperation, Interest, Observation, Observer, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, Map, OpId, SimTime};
+use dynamo_sim_core::protocol::{NodeEvent, Outcome, logical_write};
 use dynamo_sim_core::version::{Scheme, Version, WriteId};
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::TraceFormatter;
 use dynamo_sim_trace::op_kind_name;
 use serde_json::{Value as Json, json};
 

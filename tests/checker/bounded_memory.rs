@@ -1,10 +1,10 @@
 //! Tests that the online checker's memory stays bounded.
 
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions, RetainedState};
+use dynamo_sim_core::check::{Checker, CheckerOptions, RetainedState};
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::checker_metrics::CheckerMetrics;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::measure::CheckerMetrics;
 
 use crate::common::config;
 

@@ -4,11 +4,8 @@
 //! coordinator A at 0 ms is on A at 1 ms and on B and C at 2 ms; its client gets the response at 4 ms.
 
 use dynamo_sim_campaign::{Checks, RunResult, simulate};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::properties::PropertyResult;
-use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::check::{Property, PropertyResult, Query, QueryFilter, ViolatedPrecondition};
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::source::Memory;
 use dynamo_sim_scenario::{load, metrics};

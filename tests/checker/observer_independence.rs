@@ -3,17 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::version::{Scheme, Version};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::check::{Checker, CheckerOptions, Property};
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::inspector::Inspector;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Inspector, Interest, Observation, Observer, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, SimTime};
 use dynamo_sim_core::measure::Recorder;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::protocol::{NodeEvent, operation_of};
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::load;
@@ -60,7 +55,7 @@ fn online_checker_neither_changes_run_nor_depends_on_observers() {
         let ((violations, metrics), (other_violations, other_metrics)) = (judge.finish(), other.finish());
         assert_eq!(violations, other_violations, "seed {seed}");
         assert_eq!(format!("{metrics:?}"), format!("{other_metrics:?}"), "seed {seed}");
-        assert_eq!(metrics.lost[dynamo_sim_core::measure::metrics::LossCause::Unexplained as usize], 0, "seed {seed}");
+        assert_eq!(metrics.lost[dynamo_sim_core::measure::LossCause::Unexplained as usize], 0, "seed {seed}");
         violated += Property::ALL.iter().filter(|property| violations.of(**property).is_some()).count();
     }
     assert!(violated > 30, "crashes that lose disks break something: {violated}");

@@ -1,6 +1,6 @@
 //! Tests which writes count as overwritten and which as lost under last write wins.
 
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::check::ViolatedPrecondition;
 
 use crate::checker::observer_independence::check_against_full_history;
 use crate::common::{

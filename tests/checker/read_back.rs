@@ -8,10 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::version::Scheme;
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{KeyId, OpId, SimTime, Span};
+use dynamo_sim_core::protocol::{Outcome, operation_of};
 use dynamo_sim_core::workload::OpKind;
 use serde_json::{Value as Json, json};
 

@@ -1,6 +1,6 @@
 //! Tests that the online checker measures the time from the end of a fault until all replicas are restored.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::bounded_memory::run_checker;
 

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_results::files::sorted_entries;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::{self, Setting};

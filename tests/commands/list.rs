@@ -1,6 +1,6 @@
 //! Tests that `list` prints scenarios, built-in examples and coverage points.
 
-use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_core::protocol::CoveragePoint;
 
 use crate::common::{PAIR, assert_command_refused, assert_line, folder, run, status, text};
 

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::math::{exp, ln, sqrt};
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
-use dynamo_sim_core::measure::models::scene::{questions, trial_setup};
-use dynamo_sim_core::measure::models::wars::{Deployment, Estimate, Legs, Prediction, all_pairs, simulate};
+use dynamo_sim_core::kernel::{Dist, Purpose, Stream, exp, ln, sqrt};
+use dynamo_sim_core::measure::{Deployment, Estimate, Legs, Prediction, all_pairs, questions, simulate, trial_setup};
 use dynamo_sim_core::network::DelaySampler;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::load;
@@ -140,7 +137,7 @@ fn brute_force(delays: &LegDelays, wiring: ModelVariant, trials: usize) -> Stati
     let mut columns: [[Vec<f64>; 4]; 4] = Default::default();
     for _ in 0..trials {
         let (write_coordinator, read_coordinator) = (random.below(3) as usize, random.below(3) as usize);
-        let mut draw = |sampler: &dynamo_sim_core::kernel::dist::Sampler, replica: usize, coordinator: usize| {
+        let mut draw = |sampler: &dynamo_sim_core::kernel::Sampler, replica: usize, coordinator: usize| {
             let ms = sampler.sample(random.bits()) as f64 / 1e6;
             if wiring == ModelVariant::OwnLegsAreFree && replica == coordinator { 0.0 } else { ms }
         };
@@ -396,9 +393,8 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
         let far = |replica: u64, site: u64| if replica == site { 0 } else { 75_000_000 };
         let mut trial: Vec<[u64; 4]> = Vec::new();
         for replica in 0..3 {
-            let mut draw = |sampler: &dynamo_sim_core::kernel::dist::Sampler, site| {
-                sampler.sample(random.bits()) + far(replica, site)
-            };
+            let mut draw =
+                |sampler: &dynamo_sim_core::kernel::Sampler, site| sampler.sample(random.bits()) + far(replica, site);
             trial.push([draw(&write, writer), draw(&other, writer), draw(&other, reader), draw(&other, reader)]);
         }
         let mut acks: Vec<u64> = trial.iter().map(|legs| legs[0] + legs[1]).collect();

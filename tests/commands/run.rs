@@ -155,7 +155,7 @@ fn manifest_lists_hash_of_every_file() {
 
 #[test]
 fn histogram_log_decodes_and_matches_latency_table() {
-    use dynamo_sim_data::files::histogram_log::decode_base64;
+    use dynamo_sim_data::files::decode_base64;
     use hdrhistogram::serialization::Deserializer;
     use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
     let folder = run_under_load(3);

@@ -96,7 +96,7 @@ pub fn edit_sealed_manifest(results: &Path, edit: impl FnOnce(&mut Json)) {
     let mut manifest = read_json(results.join("manifest.json"));
     manifest.as_object_mut().expect("an object").shift_remove("xxh3");
     edit(&mut manifest);
-    write(&results.join("manifest.json"), dynamo_sim_results::run_dir::sealed(&manifest));
+    write(&results.join("manifest.json"), dynamo_sim_results::sealed(&manifest));
 }
 
 /// Replaces a result file and updates its hash in the manifest.

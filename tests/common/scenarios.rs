@@ -4,7 +4,7 @@ use std::path::Path;
 
 use dynamo_sim_campaign::aggregate::Record;
 use dynamo_sim_campaign::{Campaign, simulate};
-use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::source::{Disk, Memory, Source};
 use dynamo_sim_scenario::{Loaded, load};

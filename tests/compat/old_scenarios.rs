@@ -16,7 +16,7 @@ use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, r
 /// Loads a scenario, configures a run of each setting, and returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
     let loaded = load(source, &[]).map_err(|errors| errors.to_string())?;
-    Ok(dynamo_sim_core::cluster::notice::texts(&Campaign::from_scenario(loaded, None)?.first_runs()?.1))
+    Ok(dynamo_sim_core::cluster::texts(&Campaign::from_scenario(loaded, None)?.first_runs()?.1))
 }
 
 fn scenario_folder(scenario: &Json) -> Folder {

@@ -5,8 +5,7 @@ use std::fs;
 
 use dynamo_sim_campaign::aggregate::stored_window_metrics;
 use dynamo_sim_core::measure::Metric;
-use dynamo_sim_results::provenance::{BUILD, Build};
-use dynamo_sim_results::run_dir::sealed;
+use dynamo_sim_results::{BUILD, Build, sealed};
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 

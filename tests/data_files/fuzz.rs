@@ -7,12 +7,10 @@ use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use dynamo_sim::History;
-use dynamo_sim_scenario::decode::decoded;
-use dynamo_sim_scenario::errors::Errors;
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::source::Memory;
 use dynamo_sim_scenario::spec::{Fraction, Position, Rate, Seeds, SignedSpan, Size, Spec, Throughput};
-use dynamo_sim_scenario::syntax::json::{Node, Origin};
+use dynamo_sim_scenario::{Errors, Node, Origin, decoded};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, fixture_file};
@@ -123,7 +121,7 @@ fn fuzzed_quantities_do_not_panic_and_round_trip() {
     fuzz("quantities", &seeds.split('|').map(Vec::from).collect::<Vec<_>>(), 10_000, |bytes| {
         let text = serde_json::Value::from(String::from_utf8_lossy(bytes));
         // A value that parses must survive encoding and parsing again.
-        fn is_readable<T: dynamo_sim_scenario::decode::Decode + std::fmt::Debug>(text: &serde_json::Value) -> bool {
+        fn is_readable<T: dynamo_sim_scenario::Decode + std::fmt::Debug>(text: &serde_json::Value) -> bool {
             decoded::<T>(text)
                 .inspect(|value| assert_eq!(decoded::<T>(&value.encode()).as_ref(), Some(value)))
                 .is_some()

@@ -1,10 +1,9 @@
 //! Tests distributions that are given by percentiles, such as those of a dashboard.
 
-use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::kernel::Dist;
 use serde_json::{Value as Json, json};
 
-use crate::common::measurement_files;
-use crate::common::{TestRng, config, run_text};
+use crate::common::{TestRng, config, measurement_files, run_text};
 
 fn scenario_with_read_time(read: Json) -> String {
     let clients = json!([{ "rate": "100/s", "mix": { "get": 1, "put": 1 } }]);

@@ -1,7 +1,7 @@
 //! Tests that traces, round-trip times and percentiles are read in the formats in which they are published.
 
 use dynamo_sim::{Scenario, Status};
-use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::cluster::texts;
 
 use crate::common::data_files::{QUANTILES, ROUND_TRIPS, TRACE, config_debug_string, load_with_data};
 use crate::common::{assert_terms, folder, root};

@@ -1,6 +1,6 @@
 //! Tests the parsing of round-trip tables, samples, histogram logs and traces from other tools.
 
-use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::cluster::texts;
 
 use crate::common::data_files::{ROUND_TRIPS, SAMPLES, TRACE, config_debug_string, fixture_file, load_with_data};
 use crate::common::{assert_terms, build_run_config, folder};
@@ -17,7 +17,7 @@ fn notices(scenario: &str, data: impl Into<Vec<u8>>) -> String {
 /// Returns the time in milliseconds and the key of each trace operation. A looped trace gives two rounds.
 fn operations(scenario: &str, data: impl Into<Vec<u8>>) -> Vec<(f64, String)> {
     let config = build_run_config(&load_with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);
-    let dynamo_sim_core::workload::config::Arrival::Trace(trace) = &config.groups[0].arrival else { panic!("a trace") };
+    let dynamo_sim_core::workload::Arrival::Trace(trace) = &config.groups[0].arrival else { panic!("a trace") };
     let rounds = 0..if trace.period.is_some() { 2 } else { 1 };
     let rows = rounds.flat_map(|round| trace.rows.iter().map(move |row| (row, round)));
     rows.filter_map(|(row, round)| {

@@ -1,7 +1,7 @@
 //! Tests that an expectation passes only if a run could have violated it, and the checker could have seen that.
 
 use dynamo_sim::{Property, Scenario, Status};
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
+use dynamo_sim_core::check::{Checker, CheckerOptions};
 use dynamo_sim_core::cluster;
 use dynamo_sim_core::measure::Metric;
 use serde_json::{Value as Json, json};

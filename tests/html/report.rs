@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::check::ViolatedPrecondition;
 use serde_json::{Value as Json, json};
 
 use super::browser::{embedded_data, eval_in_page};

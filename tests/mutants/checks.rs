@@ -12,14 +12,11 @@ use dynamo_sim::version::{
 use dynamo_sim_core::check::linear::models::{Register, RegisterCall};
 use dynamo_sim_core::check::linear::search::check;
 use dynamo_sim_core::check::linear::{HistoryVerdict, Operation};
-use dynamo_sim_core::check::properties::{Rings, judge};
-use dynamo_sim_core::check::{Property, PropertyResult};
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::{ActorId, Endpoint, GroupId, KeyId, NodeId, SegmentId};
-use dynamo_sim_core::kernel::mutant::Mutant;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::network::faults::{FaultId, PartitionSpec};
-use dynamo_sim_core::network::{Config as NetworkConfig, EndpointSet, Envelope, Leg, MessageFate, Network};
+use dynamo_sim_core::check::{Property, PropertyResult, Rings, judge};
+use dynamo_sim_core::kernel::{ActorId, Dist, Endpoint, GroupId, KeyId, Mutant, NodeId, SegmentId, SimTime};
+use dynamo_sim_core::network::{
+    Config as NetworkConfig, EndpointSet, Envelope, FaultId, Leg, MessageFate, Network, PartitionSpec,
+};
 use dynamo_sim_core::node::Slots;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::load;
@@ -62,9 +59,7 @@ fn wipe_voids_durability_guarantee() -> Result<(), String> {
     let text =
         r#"{ "version": 2, "cluster": { "nodes": 3 }, "duration": "2s", "script": [{ "at": "1s", "wipe": "all" }] }"#;
     match crate::common::load_text(text, &[]).base.guarantee(dynamo_sim::Property::NoLostAcknowledgedWrites) {
-        dynamo_sim_core::check::assumptions::Guarantee::Guaranteed => {
-            Err("writes are said to survive the loss of all disks".into())
-        }
+        dynamo_sim_core::check::Guarantee::Guaranteed => Err("writes are said to survive the loss of all disks".into()),
         _ => Ok(()),
     }
 }

@@ -14,19 +14,18 @@ mod common;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rayon::prelude::*;
-
+use checks::checks_for;
 use dynamo_sim_campaign::{Checks, simulate};
 use dynamo_sim_core::check::{Property, PropertyResult};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::mutant::{self, CaughtBy, Mutant};
-use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{CaughtBy, Mutant, mutant};
+use dynamo_sim_scenario::generate::{Additions, Swarm};
 use dynamo_sim_scenario::source::Memory;
+use rayon::prelude::*;
 
 use crate::common::{
     Folder, assert_one_with_terms, assert_terms, build_run_config, folder, load_text, search_size, text,
 };
-use checks::checks_for;
 
 /// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations per client in about 60 s.
 const PROFILE: &str = r#"{

@@ -1,8 +1,7 @@
 //! Minimal scenarios in which a mechanism must satisfy its contract, as checked by the auditor.
 
 use dynamo_sim_campaign::{Checks, simulate};
-use dynamo_sim_core::check::audit::Auditor;
-use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::check::{Auditor, Property, PropertyResult};
 
 use crate::common::{build_run_config, load_text};
 

@@ -10,11 +10,8 @@ use std::process::Command;
 use dynamo_sim_campaign::aggregate::{Record, Row};
 use dynamo_sim_campaign::simulate;
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::cluster::precomputed::Precomputed;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer, Precomputed, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::measure::Recorder;
 
 use crate::common::{

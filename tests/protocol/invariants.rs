@@ -6,13 +6,9 @@ use std::collections::BTreeMap;
 use dynamo_sim::version::siblings::same_versions;
 use dynamo_sim::version::vector_clock::Dot;
 use dynamo_sim::version::{ClockScope, Scheme, Siblings, Version, WriteId};
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer, RunConfig, Simulation};
+use dynamo_sim_core::kernel::{KeyId, NodeId, SimTime};
+use dynamo_sim_core::protocol::{NodeEvent, Outcome};
 
 use crate::common::config;
 
@@ -77,7 +73,7 @@ fn check_conservation(simulation: &mut Simulation, violations: &mut Vec<String>)
         violations.push(format!("messages: {traffic:?}, {arrived} arrived, {in_flight} under way"));
     }
     // Hints.
-    let mut totals = dynamo_sim_core::protocol::stats::Stats::default();
+    let mut totals = dynamo_sim_core::protocol::Stats::default();
     simulation.nodes().iter().for_each(|node| totals.add(&node.stats));
     let pending: u64 = simulation.nodes().iter().map(|node| node.hints().len()).sum();
     let removed = totals.hints_delivered + totals.hints_expired + totals.hints_lost + totals.hints_replaced;

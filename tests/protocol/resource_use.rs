@@ -4,11 +4,13 @@
 //! `scripts/instructions.sh` measures instruction counts.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_sim::{CheckOptions, Error, Host, Progress, Run, Scenario, ShrinkOptions};
-use dynamo_sim_core::cluster::{self, outcome::RunOutcome};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::RunOutcome;
+use dynamo_sim_core::kernel::{SimTime, Span};
 use dynamo_sim_core::network::Leg;
 
 use crate::common::{assert_terms, config, folder, has_terms, load_text};

@@ -2,8 +2,8 @@
 //! The `kernel::rng` tests cover individual samples.
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::workload::OpKind;
 
 use crate::common::{build_run_config, load_text};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::Scenario;
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::{Purpose, Stream};
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, combined_output, copy, folder, read, root};

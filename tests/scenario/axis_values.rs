@@ -57,7 +57,7 @@ fn plot_selects_settings_by_equal_quantity() {
 fn expectation_selects_settings_by_equal_quantity() {
     let expect = r#"[{"metric":"get.latency.mean","where":{"disk":["10ms","1000us"]},"versus":{"where":{"disk":"0.5ms"},"as":"ratio"},"below":1}]"#;
     let loaded = crate::common::load_text(SCENARIO, &[("expect", expect)]);
-    assert_eq!(dynamo_sim_campaign::verdicts::expect::expectations(&loaded).unwrap()[0].settings, [1, 3]);
+    assert_eq!(dynamo_sim_campaign::verdicts::expectations(&loaded).unwrap()[0].settings, [1, 3]);
     let (folder, sweep) = (disk_sweep_folder(), format!("sweep a.json --set expect={expect} --where disk=500us"));
     folder.assert_exit(&format!("{sweep} --where disk=0.01s"), 1, &["violated"]);
     folder.assert_exit(&format!("{sweep} --where disk=1ms"), 0, &["ignoring 1 expectation"]);

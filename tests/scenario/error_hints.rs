@@ -1,7 +1,7 @@
 //! Tests that the hints in error messages work, and that unambiguous variants are accepted without one.
 
 use dynamo_sim::NodeId;
-use dynamo_sim_core::workload::config::Routing;
+use dynamo_sim_core::workload::Routing;
 
 use crate::common::advice::{REGIONS, SCENARIO, between, invoke, project};
 use crate::common::{Invocation, load_text};

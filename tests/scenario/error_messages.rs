@@ -1,7 +1,7 @@
 //! Tests the errors for invalid scenarios: their locations, and the values and suggestions that they contain.
 
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::check::ViolatedPrecondition;
+use dynamo_sim_core::cluster::texts;
 use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::{Disk, Memory};
 

@@ -9,11 +9,11 @@ use std::fmt::{self, Debug, Formatter, Write};
 
 use dynamo_sim::history;
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::runs::simulate::simulate_prefix;
+use dynamo_sim_campaign::runs::simulate_prefix;
 use dynamo_sim_campaign::{Campaign, Checks, simulate};
 use dynamo_sim_core::check::Property;
+use dynamo_sim_results::Header;
 use dynamo_sim_results::journal::{self, Codec, DamagePolicy, Journal};
-use dynamo_sim_results::provenance::Header;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::source::Memory;
 use dynamo_sim_scenario::{Loaded, load, schema};

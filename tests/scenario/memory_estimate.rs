@@ -69,7 +69,7 @@ fn trace_estimate_counts_only_replayed_rows() {
 mod drawn {
     use std::process::{Command, Stdio};
 
-    use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+    use dynamo_sim_core::kernel::{Purpose, Stream};
     use serde_json::{Value as Json, json};
 
     use crate::common::{Process, combined_output, folder, load_text, program, program_from_env, status, wait_until};

@@ -1,6 +1,6 @@
 //! Tests that overrides, axes and the fixes suggested by errors preserve the user's intent.
 
-use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::cluster::texts;
 use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::Memory;
 use serde_json::{Value as Json, json};

@@ -2,11 +2,10 @@
 
 use std::path::PathBuf;
 
-use dynamo_sim_core::cluster::notice::NoticeKind;
-use dynamo_sim_scenario::decode::{Decode, decoded};
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_scenario::source::{Disk, Memory};
 use dynamo_sim_scenario::spec::Spec;
-use dynamo_sim_scenario::{Loaded, load, memory_estimate, schema};
+use dynamo_sim_scenario::{Decode, Loaded, decoded, load, memory_estimate, schema};
 use serde_json::Value;
 
 use crate::common::{assert_only_error, assert_terms, json_files_below, load_file};

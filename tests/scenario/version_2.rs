@@ -1,7 +1,7 @@
 //! Tests version 2 of the scenario format, which differs from version 1 in three defaults.
 
 use dynamo_sim::Scenario;
-use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_scenario::Decode;
 use serde_json::{Value as Json, json};
 
 use crate::common::{OverrideList, TestRng, copy_fixtures, load_text, scenario_digest, search_size};

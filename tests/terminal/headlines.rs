@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::{Purpose, Stream};
 
 use super::scorecard;
 use crate::common::{SHOP, assert_line, copy_fixtures, folder, status, text};

@@ -6,18 +6,14 @@
 
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind};
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::advice::axes::Contender;
-use dynamo_sim_campaign::advice::bounds::{Reading, Requirement};
-use dynamo_sim_campaign::advice::evidence::{Evidence, RunMeasurements};
-use dynamo_sim_campaign::advice::frontier::dominators;
-use dynamo_sim_campaign::advice::latency::{Estimator, PooledLatency};
-use dynamo_sim_campaign::advice::sampling::Sampling;
-use dynamo_sim_campaign::advice::sequential_test::SequentialTest;
+use dynamo_sim_campaign::advice::{
+    Contender, Estimator, Evidence, PooledLatency, Reading, Requirement, RunMeasurements, Sampling, SequentialTest,
+    dominators,
+};
 use dynamo_sim_campaign::aggregate::{Aggregate, Distributions};
-use dynamo_sim_campaign::statistics::estimate::{EventCount, TAIL_95};
-use dynamo_sim_core::check::expectation::{BoundKind, Query, QueryFilter};
-use dynamo_sim_core::kernel::math::{exp, normal_quantile, sqrt};
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_campaign::statistics::{EventCount, TAIL_95};
+use dynamo_sim_core::check::{BoundKind, Query, QueryFilter};
+use dynamo_sim_core::kernel::{Purpose, Stream, exp, normal_quantile, sqrt};
 use dynamo_sim_core::measure::Metric;
 use rayon::prelude::*;
 

@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 use dynamo_sim_campaign::simulate;
 use dynamo_sim_campaign::statistics::{MedianInterval, level, median_interval, paired};
-use dynamo_sim_core::kernel::math::{beta_p_inverse, ln, pow};
+use dynamo_sim_core::kernel::{beta_p_inverse, ln, pow};
 use dynamo_sim_core::measure::share::percent;
 use dynamo_sim_core::measure::{Metric, Scope};
 use dynamo_sim_scenario::build::run_config;

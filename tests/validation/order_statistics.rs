@@ -3,9 +3,9 @@
 //! Agreement shows that the protocol queries and counts the right replicas, and responds at the right time.
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::workload::OpKind;
 
 use crate::common::config;

@@ -7,9 +7,8 @@
 use std::fmt::Write;
 
 use dynamo_sim_campaign as campaign;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::freshness::Freshness;
-use dynamo_sim_core::measure::tally::DurationStats;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{DurationStats, Freshness};
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::Disk;

@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_core::kernel::math::exp;
+use dynamo_sim_core::kernel::exp;
 use rayon::prelude::*;
 
 use super::intervals::assert_page_part;

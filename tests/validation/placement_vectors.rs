@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim::ring::*;
-use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::kernel::{NodeId, SegmentId};
 
 fn config(nodes: u32, kind: RingKind) -> Config {
     Config {

@@ -21,12 +21,14 @@ pub mod advice;
 pub mod aggregate;
 pub mod harms;
 pub mod nines;
-pub mod plan;
+mod plan;
 pub mod runs;
 pub mod statistics;
 pub mod verdicts;
 
 pub use advice::replication::{ClientLevels, LEVEL_SEPARATOR, Replication, replica_count_label};
+pub use plan::backfill::{Backfill, MissingData};
+pub use plan::rounds::RoundPlanner;
 pub use plan::{Campaign, MAX_RUNS, Results, SummaryOptions};
 pub use runs::result::{Checks, RunResult, RunSummary};
 pub use runs::simulate::simulate;

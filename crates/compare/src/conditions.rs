@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::verdicts::sampled::{SamplingCaveat, is_sampled};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_campaign::verdicts::{SamplingCaveat, is_sampled};
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::Metric;
-use dynamo_sim_scenario::analysis::effects::Fingerprint;
+use dynamo_sim_scenario::analysis::Fingerprint;
 use dynamo_sim_scenario::spec::Spec;
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};

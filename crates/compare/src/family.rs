@@ -1,7 +1,6 @@
 //! Groups nearly equivalent metrics, such as all delete latencies, so that they share one row.
 
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_core::measure::{Metric, OpClass};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) struct RowFamily {

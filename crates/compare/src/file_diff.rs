@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use dynamo_sim_results::error::StoredError;
+use dynamo_sim_results::StoredError;
 use dynamo_sim_results::reader::Table;
-use dynamo_sim_scenario::policies::HASH_PREFIX;
+use dynamo_sim_scenario::HASH_PREFIX;
 use serde_json::Value as Json;
 
 /// The JSON keys that are not compared. Their text depends on how the results were produced (for example, merged from

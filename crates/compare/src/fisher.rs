@@ -1,6 +1,6 @@
 //! Fisher's exact test on the numbers of affected runs.
 
-use dynamo_sim_core::kernel::math::{exp, ln};
+use dynamo_sim_core::kernel::{exp, ln};
 
 /// Returns the one-sided p-value: the probability that at least `affected[1]` of all affected runs would be on the new
 /// side by chance, if the sides did not differ. Both arrays are `[old, new]`.

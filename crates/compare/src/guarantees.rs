@@ -3,14 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::Deletes;
-use dynamo_sim_scenario::analysis::quorums::ReplicationFactors;
-use dynamo_sim_scenario::analysis::quorums::overlap::{GroupQuorums, Overlap, Quorums};
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_campaign::harms::{Origin, PropertyGuarantee, Reason, guarantees_by_group};
+use dynamo_sim_core::check::{Property, ViolatedPrecondition};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Deletes;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::analysis::{GroupQuorums, Overlap, Quorums, ReplicationFactors};
 use dynamo_sim_scenario::spec::{ClientGroup, Spec};
 
 use super::client_groups::Predecessors;

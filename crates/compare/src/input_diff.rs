@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_scenario::Draft;
-use dynamo_sim_scenario::syntax::hashing::without_addresses;
-use dynamo_sim_scenario::values::quantity::same_label;
+use dynamo_sim_scenario::values::same_label;
+use dynamo_sim_scenario::{Draft, without_addresses};
 use serde_json::Value as Json;
 
 use super::ComparisonSide;

@@ -4,13 +4,15 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+pub use drift::{Drift, main_metrics};
+pub use file_diff::{FileDiff, ValueMismatch};
 use serde::Serialize;
 
 mod client_groups;
 mod conditions;
-pub mod drift;
+mod drift;
 mod family;
-pub mod file_diff;
+mod file_diff;
 mod fisher;
 mod guarantees;
 mod input_diff;
@@ -31,14 +33,12 @@ mod write_quorums;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::harms::total::few_seeds_warning;
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::harms::few_seeds_warning;
+use dynamo_sim_campaign::statistics::{Cell, MIN_SEEDS};
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
 use dynamo_sim_data::encoding::is_default;
-use dynamo_sim_results::error::{Cause, StoredError};
-use dynamo_sim_results::settings_table::StoredCell;
+use dynamo_sim_results::{Cause, StoredCell, StoredError};
 use matching::{SettingMatches, unify_axis_spellings};
 use setting::SettingComparison;
 pub use side::ComparisonSide;
@@ -416,7 +416,7 @@ fn merge_notes(comparisons: &[SettingComparison<'_>]) -> Vec<String> {
     for comparison in comparisons {
         let mut texts = Vec::new();
         if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
-            texts.extend(dynamo_sim_scenario::derived_defaults::peer_timeout::describe_change([old, new]));
+            texts.extend(dynamo_sim_scenario::describe_change([old, new]));
         }
         texts.extend_from_slice(&comparison.notes);
         for (position, text) in texts.into_iter().enumerate() {

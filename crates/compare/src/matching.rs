@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_scenario::generate::drills::target_region;
-use dynamo_sim_scenario::name_table::NameTable;
-use dynamo_sim_scenario::values::quantity::same_label;
+use dynamo_sim_core::check::REGION_PREFIX;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::generate::target_region;
+use dynamo_sim_scenario::values::same_label;
 
 use super::side::{DRILL_AXIS, StoredSetting};
 

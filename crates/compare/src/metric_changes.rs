@@ -3,12 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
-use dynamo_sim_campaign::statistics::cell::find_missing_reason;
-use dynamo_sim_campaign::statistics::estimate::{MIN_SEEDS, mean_and_error};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{Direction, FilterDimension, MetricOp, Unit};
+use dynamo_sim_campaign::aggregate::{OperationSubset, Row};
+use dynamo_sim_campaign::statistics::{MIN_SEEDS, find_missing_reason, mean_and_error};
+use dynamo_sim_core::measure::{Direction, FilterDimension, Metric, MetricOp, Unit};
 use dynamo_sim_data::packed_run::Values;
 
 use super::pairs::RECOVERY_RESOLUTION_MS;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::runs::notices::kind::dedup_key;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_campaign::runs::dedup_key;
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 
 /// Returns the notices in `new` that have no counterpart in `old`, ignoring the numbers in them.
 ///

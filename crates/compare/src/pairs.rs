@@ -2,20 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::aggregate::slice::MetricSlice;
+use dynamo_sim_campaign::aggregate::MetricSlice;
 use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_campaign::statistics::estimate::{EventCount, MIN_SEEDS, TAIL_95, mean_and_error};
-use dynamo_sim_campaign::statistics::latencies::LatencyPool;
-use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::kernel::math::sqrt;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::buckets::{RankedLatencies, SparseHistogram};
+use dynamo_sim_campaign::statistics::{
+    Cell, EventCount, LatencyPool, MIN_SEEDS, ReduceOptions, Statistic, TAIL_95, mean_and_error,
+};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::kernel::sqrt;
 use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, precise_percent};
-use dynamo_sim_core::measure::metrics::{MetricOp, Stat};
 use dynamo_sim_core::measure::share::student_t_critical;
-use dynamo_sim_scenario::show::catalog::NameCatalog;
+use dynamo_sim_core::measure::{Metric, MetricOp, RankedLatencies, SparseHistogram, Stat};
+use dynamo_sim_scenario::show::NameCatalog;
 
 use super::family::RowFamily;
 use super::fisher::fisher_p_value;

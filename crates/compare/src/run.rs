@@ -3,18 +3,12 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use dynamo_sim_campaign::aggregate::groups::GroupCounts;
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
-use dynamo_sim_campaign::aggregate::{Distributions, Row};
-use dynamo_sim_campaign::harms::refutation::refuting_metrics;
-use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
-use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
-use dynamo_sim_campaign::statistics::estimate::EventCount;
-use dynamo_sim_campaign::statistics::latencies::{LatencyPool, Percentile, Population};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_campaign::aggregate::{Distributions, GroupCounts, OperationSubset, Row};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator, refuting_metrics};
+use dynamo_sim_campaign::runs::RegionTimeline;
+use dynamo_sim_campaign::statistics::{EventCount, LatencyPool, Percentile, Population};
+use dynamo_sim_core::check::{Property, Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat};
 
 use super::metric_changes::{self, MetricsBySubset};
 

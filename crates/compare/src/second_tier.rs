@@ -3,17 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
+use dynamo_sim_campaign::aggregate::OperationSubset;
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::kernel::math::sqrt;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_campaign::statistics::Cell;
+use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};
+use dynamo_sim_core::kernel::sqrt;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::measure::metrics::{Direction, FilterDimension, OpClass, Unit};
 use dynamo_sim_core::measure::share::student_t_critical;
+use dynamo_sim_core::measure::{Direction, FilterDimension, Metric, OpClass, RankedLatencies, Unit};
 
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
 use super::conditions::TestConditions;

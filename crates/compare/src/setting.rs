@@ -3,15 +3,15 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
-use dynamo_sim_campaign::harms::guarantees::{PropertyGuarantee, guarantees_by_group};
-use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator, LOST_IS_NOT_STALE};
+use dynamo_sim_campaign::aggregate::OperationSubset;
+use dynamo_sim_campaign::harms::{
+    CheckHarmKind, Denominator, LOST_IS_NOT_STALE, PropertyGuarantee, guarantees_by_group,
+};
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::measure::humanize::{duration_ms, truncated_list};
-use dynamo_sim_results::error::StoredError;
 use dynamo_sim_results::reader::Results;
-use dynamo_sim_results::upgrade::contents::ResurrectionCounting;
+use dynamo_sim_results::{ResurrectionCounting, StoredError};
 use dynamo_sim_scenario::spec::{Arrival, ClientGroup, Spec};
 
 use super::client_groups::{differ_only_in_name, match_groups};

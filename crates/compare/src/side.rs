@@ -3,18 +3,15 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::harms::guarantees::{PropertyGuarantee, guarantees};
-use dynamo_sim_campaign::harms::refutation::withdraw;
-use dynamo_sim_core::cluster::notice::Notice;
-use dynamo_sim_core::measure::metrics::OpClass;
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_results::error::StoredError;
+use dynamo_sim_campaign::harms::{PropertyGuarantee, guarantees, withdraw};
+use dynamo_sim_core::cluster::Notice;
+use dynamo_sim_core::measure::{Metric, MetricValue, OpClass};
 use dynamo_sim_results::journal::{FINISHED, FinishedJournal};
 use dynamo_sim_results::reader::Results;
 use dynamo_sim_results::untrusted::FileReader;
-use dynamo_sim_results::{command, reader};
+use dynamo_sim_results::{StoredError, command, reader};
 use dynamo_sim_scenario::Draft;
-use dynamo_sim_scenario::analysis::quorums::write_spread::WriteSpread;
+use dynamo_sim_scenario::analysis::WriteSpread;
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::source::Source;
 use dynamo_sim_scenario::spec::Spec;

@@ -1,8 +1,8 @@
 //! Tests the verdicts on runs with known values, and their error rates on resampled simulations.
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::statistics::estimate::EventCount;
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_campaign::statistics::EventCount;
+use dynamo_sim_core::kernel::{Purpose, Stream};
 use dynamo_sim_results::reader::Results;
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};

@@ -2,13 +2,10 @@
 //! See `docs/methods/compare.md` for the error rates.
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_campaign::statistics::estimate::{MIN_SEEDS, TAIL_95, mean_and_error};
-use dynamo_sim_campaign::statistics::latencies::LatencyPool;
-use dynamo_sim_core::measure::buckets::RankedLatencies;
+use dynamo_sim_campaign::statistics::{Cell, LatencyPool, MIN_SEEDS, TAIL_95, mean_and_error};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_unit};
-use dynamo_sim_core::measure::metrics::Unit;
 use dynamo_sim_core::measure::share::student_t_critical;
+use dynamo_sim_core::measure::{RankedLatencies, Unit};
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::family::RowFamily;

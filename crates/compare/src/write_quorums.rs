@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread, write_spreads};
+use dynamo_sim_scenario::analysis::{DomainCounts, WriteSpread, write_spreads};
 use dynamo_sim_scenario::build::ring_layout;
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::spec::{ClientGroup, Spec};

@@ -204,7 +204,7 @@ impl Staleness {
     }
 
     /// Reserves capacity for `keys` keys.
-    pub fn reserve(&mut self, keys: usize) {
+    pub(crate) fn reserve(&mut self, keys: usize) {
         self.newest.reserve(keys);
     }
 

@@ -6,8 +6,7 @@
 use std::io::Write;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::kernel::{KeyId, Map};
 use dynamo_sim_core::version::{Version, WriteId};
 use flate2::Compression;
 use flate2::write::DeflateEncoder;

@@ -2,8 +2,7 @@
 
 use std::io::Write;
 
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::number::{push_decimal, push_plain};
+use dynamo_sim_core::measure::{Metric, push_decimal, push_plain};
 
 use crate::files::cell_escape::escape_formula;
 

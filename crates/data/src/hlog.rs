@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use dynamo_sim_core::measure::histogram::Histogram;
+use dynamo_sim_core::measure::Histogram;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 

@@ -173,7 +173,7 @@ impl<'a> Unpacker<'a> {
     }
 
     /// Returns whether the whole text has been read.
-    pub fn is_at_end(&self) -> bool {
+    pub(crate) fn is_at_end(&self) -> bool {
         self.0.len() == 0
     }
 
@@ -189,7 +189,7 @@ impl<'a> Unpacker<'a> {
     }
 
     /// Reads an integer.
-    pub fn read_u64(&mut self) -> Option<u64> {
+    pub(crate) fn read_u64(&mut self) -> Option<u64> {
         let mut number = 0u64;
         let mut shift = 0;
         loop {

@@ -5,14 +5,10 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::buckets::SparseHistogram;
-use dynamo_sim_core::measure::freshness::{Freshness, Threshold};
-use dynamo_sim_core::measure::histogram::{Histogram, LARGEST};
-use dynamo_sim_core::measure::metrics::OpClass;
-use dynamo_sim_core::measure::samples::Samples;
-use dynamo_sim_core::measure::series::BucketValue;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{
+    BucketValue, Freshness, Histogram, LARGEST, Metric, MetricValue, OpClass, Samples, SparseHistogram, Threshold,
+};
 
 use crate::packed::{Packer, Unpacker};
 

@@ -1,8 +1,8 @@
 //! Packs the sums of critical paths into text for a journal.
 
-use dynamo_sim_core::cluster::critical_path::Component;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::measure::tail::{BucketSums, OperationSums};
+use dynamo_sim_core::cluster::Component;
+use dynamo_sim_core::kernel::NodeId;
+use dynamo_sim_core::measure::{BucketSums, OperationSums};
 
 use crate::packed::{Packer, Unpacker};
 use crate::packed_run::is_plausible_count;

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::number::decimal;
-use dynamo_sim_core::measure::series::BucketValue;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{BucketValue, Metric, MetricValue, decimal};
 
 use crate::csv_writer::CsvWriter;
 use crate::files::cell_escape::unescape_formula;

@@ -3,8 +3,8 @@
 
 use core::time::Duration;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::Store;
 use serde_json::json;
 

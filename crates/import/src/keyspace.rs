@@ -3,13 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::quantity::parse_unambiguous_count;
-use dynamo_sim_data::suggestions::spelling_hint;
-use dynamo_sim_scenario::files::nodetool::{HistogramKind, percent_to_fraction};
-use dynamo_sim_scenario::files::pasted_text::SourceLine;
-use dynamo_sim_scenario::values::scalars::parse_duration;
+use dynamo_sim_data::{InputError, spelling_hint};
+use dynamo_sim_scenario::files::{HistogramKind, SourceLine, percent_to_fraction};
+use dynamo_sim_scenario::values::parse_duration;
 use serde_json::{Value as Json, json};
 
 use super::ImportOptions;

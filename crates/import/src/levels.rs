@@ -1,8 +1,8 @@
 //! Warns about consistency levels that the imported cluster cannot meet even when it is healthy.
 
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_scenario::analysis::quorums::QuorumRequirements;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::analysis::QuorumRequirements;
 use dynamo_sim_scenario::spec::Spec;
 
 use super::Finding;

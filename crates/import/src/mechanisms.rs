@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_scenario::defaults::stores::Store;
-use dynamo_sim_scenario::values::scalars::Throughput;
+use dynamo_sim_scenario::Store;
+use dynamo_sim_scenario::values::Throughput;
 use serde_json::{Value as Json, json};
 
 use super::keyspace::TABLETS_NOTE;

@@ -3,15 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::math::pow;
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::{NodeId, Purpose, Stream, pow};
 use dynamo_sim_core::ring::{Config, Layout, Ring, RingKind, shares_any};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::Loaded;
-use dynamo_sim_scenario::analysis::quorums::ReplicationFactors;
+use dynamo_sim_scenario::analysis::ReplicationFactors;
 use dynamo_sim_scenario::build::run_config;
-use dynamo_sim_scenario::files::pasted_text::SourceLine;
+use dynamo_sim_scenario::files::SourceLine;
 use dynamo_sim_scenario::spec::TokenChoice;
 use serde_json::{Map, Value as Json, json};
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::files::pasted_text::SourceLine;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::files::SourceLine;
 
 use super::read::nodes::{NodeRow, NodeTable};
 

@@ -1,12 +1,11 @@
 //! Imports storage service times from `nodetool tablehistograms`.
 
-use dynamo_sim_core::kernel::math::{ln, pow};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Span, ln, pow};
 use dynamo_sim_core::measure::humanize::round_significant;
-use dynamo_sim_scenario::defaults::stores::Store;
-use dynamo_sim_scenario::files::nodetool::{HistogramKind, Histograms, Percentiles};
+use dynamo_sim_scenario::Store;
+use dynamo_sim_scenario::files::{HistogramKind, Histograms, Percentiles};
 use dynamo_sim_scenario::spec::ValueOrigin;
-use dynamo_sim_scenario::values::scalars::Size;
+use dynamo_sim_scenario::values::Size;
 use serde_json::{Value as Json, json};
 
 use super::keyspace::Schema;

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_core::measure::humanize::{pluralize, round_significant};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::files::pasted_text::SourceLine;
-use dynamo_sim_scenario::values::scalars::Size;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::files::SourceLine;
+use dynamo_sim_scenario::values::Size;
 use serde_json::{Map, Value as Json, json};
 
 use super::ImportOptions;

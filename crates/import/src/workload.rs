@@ -6,11 +6,11 @@ use std::ops::RangeInclusive;
 
 use dynamo_sim_core::measure::humanize;
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::quantity::parse_unambiguous_count;
 use dynamo_sim_data::text::excerpt;
 use dynamo_sim_scenario::rules::MAX_SESSIONS;
-use dynamo_sim_scenario::values::scalars::Size;
+use dynamo_sim_scenario::values::Size;
 use serde_json::{Value as Json, json};
 
 use super::clients::DEFAULT_KEY_COUNT;

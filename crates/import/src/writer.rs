@@ -2,14 +2,11 @@
 
 use std::fmt::Display;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::defaults::stores::{Store, apply_store_defaults};
-use dynamo_sim_scenario::errors::Errors;
 use dynamo_sim_scenario::spec::{Spec, ValueOrigin};
-use dynamo_sim_scenario::syntax::json::{Node, Origin};
-use dynamo_sim_scenario::values::scalars::duration_text;
+use dynamo_sim_scenario::values::duration_text;
+use dynamo_sim_scenario::{Decode, Errors, Node, Origin, Store, apply_store_defaults};
 use serde_json::{Value as Json, json};
 
 use super::{Finding, Findings};

@@ -30,14 +30,14 @@ pub struct Bitmap {
 }
 
 impl Bitmap {
-    pub fn white(width: usize, height: usize) -> Bitmap {
+    pub(crate) fn white(width: usize, height: usize) -> Bitmap {
         let tiles_across = (2 * width).div_ceil(TILE_SIZE);
         let tiles = vec![None; tiles_across * (2 * height).div_ceil(TILE_SIZE)];
         Bitmap { width, height, tiles_across, tiles }
     }
 
     /// Writes the red, green and blue of each pixel in row `y` of the picture.
-    pub fn read_row(&self, y: usize, pixels: &mut [[u8; 3]]) {
+    pub(crate) fn read_row(&self, y: usize, pixels: &mut [[u8; 3]]) {
         pixels.as_flattened_mut().fill(255);
         let tiles = &self.tiles[2 * y / TILE_SIZE * self.tiles_across..][..self.tiles_across];
         for (column, tile) in tiles.iter().enumerate() {

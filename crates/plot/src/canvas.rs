@@ -22,7 +22,7 @@ impl Color {
     }
 
     /// Returns this colour with the opacity `alpha`.
-    pub const fn with_alpha(self, alpha: f64) -> Color {
+    pub(crate) const fn with_alpha(self, alpha: f64) -> Color {
         Color { alpha, ..self }
     }
 }

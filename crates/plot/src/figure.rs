@@ -154,7 +154,7 @@ pub struct Shade {
 }
 
 /// Returns the corners of a step line through the points, on which each value holds until the next point.
-pub fn stairs(points: &[(f64, f64)]) -> Vec<(f64, f64)> {
+pub(crate) fn stairs(points: &[(f64, f64)]) -> Vec<(f64, f64)> {
     let steps = points.windows(2).flat_map(|pair| [pair[0], (pair[1].0, pair[0].1)]);
     steps.chain(points.last().copied()).collect()
 }

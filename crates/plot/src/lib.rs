@@ -11,7 +11,7 @@ mod bars;
 mod bitmap;
 mod canvas;
 mod clip;
-pub mod data;
+mod data;
 mod drawing;
 mod edit;
 pub mod facets;
@@ -20,7 +20,7 @@ mod font;
 pub mod grids;
 mod intervals;
 mod labels;
-pub mod legend;
+mod legend;
 mod markers;
 mod palette;
 #[cfg(not(target_family = "wasm"))]
@@ -31,26 +31,29 @@ mod reference;
 pub mod scorecard;
 mod seconds;
 mod sheet;
-pub mod stacks;
-pub mod strips;
+mod stacks;
+mod strips;
 mod style;
 mod svg;
 pub mod table;
 
-use drawing::Painter;
-use facets::Facets;
-use figure::Figure;
-use sheet::Frame;
-use svg::Svg;
-
 pub use axis::APPROXIMATE_MARK;
 pub use canvas::{Align, Canvas, CanvasPoint, Color, Dashes, SOLID};
+pub use data::{Coordinate, DataRecord};
+use drawing::Painter;
 pub use drawing::{Caption, Drawing};
+use facets::Facets;
+use figure::Figure;
 pub use font::{SMALL, TITLE, has_glyph, truncate, width, wrapped};
+pub use legend::{LegendEntry, LegendSymbol};
 pub use palette::{BLACK, GRAY, GRID, PAPER};
 pub use reference::ReferencePanels;
+use sheet::Frame;
 pub use sheet::{RenderOptions, Sheet};
+pub use stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
+pub use strips::{Strip, StripChart, StripGroup, TimeSlice};
 pub use style::{STYLE_NAMES, Style};
+use svg::Svg;
 pub use svg::marks;
 
 fn lay_out(figure: &Figure, sheet: &Sheet) -> (CanvasPoint, Painter<'static>) {
@@ -109,7 +112,7 @@ pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
 
 #[cfg(not(target_family = "wasm"))]
 /// Renders an arbitrary drawing of `size` as a PNG file, for the default sheet.
-pub fn png_of(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
+pub(crate) fn png_of(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     png_on_sheet(size, &Sheet::default(), draw)
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use dynamo_sim_scenario::Setting;
-use dynamo_sim_scenario::generate::swarm::{Additions, BUILT_IN};
+use dynamo_sim_scenario::generate::{Additions, BUILT_IN};
 use dynamo_sim_scenario::sweep::describe;
 
 use super::manifest::ManifestFile;

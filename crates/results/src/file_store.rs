@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::error::{Cause, StoredError, io_error};
 use super::line_endings;
 use super::run_dir::{MANIFEST, StoredResults};
 use super::untrusted::{self, FileReader};
-use std::sync::Arc;
 
 /// The files of a run or a sweep. Files from a directory are verified against the hashes in its manifest.
 #[derive(Clone, PartialEq, Debug)]
@@ -63,7 +63,7 @@ impl Store {
         Ok(bytes)
     }
 
-    pub fn read_text(&self, name: &str) -> Result<String, StoredError> {
+    pub(crate) fn read_text(&self, name: &str) -> Result<String, StoredError> {
         io::read_to_string(self.reader(name)?).map_err(io_error(&self.file_path(name)))
     }
 

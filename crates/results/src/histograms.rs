@@ -2,11 +2,9 @@
 //! single run they are derived from `latency.hlog`.
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_core::measure::histogram::Histogram;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
-use dynamo_sim_core::measure::number::decimal;
-use dynamo_sim_data::csv_writer::{to_csv, to_strings};
-use dynamo_sim_data::files::histogram_log::buckets_by_tag;
+use dynamo_sim_core::measure::{Histogram, MetricOp, OpClass, decimal};
+use dynamo_sim_data::files::buckets_by_tag;
+use dynamo_sim_data::{to_csv, to_strings};
 use dynamo_sim_scenario::Loaded;
 
 use super::error::{Cause, StoredError};

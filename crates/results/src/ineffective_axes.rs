@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_core::cluster::notice::Notice;
+use dynamo_sim_core::cluster::Notice;
 use dynamo_sim_scenario::Loaded;
 
 use super::summary::SettingSummary;

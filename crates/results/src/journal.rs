@@ -322,7 +322,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if another build wrote the journal, or if the file cannot be written.
-    pub fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
+    pub(crate) fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
         if lines.build != Build::current() {
             let reason = format!("was written by {}, but you are running {}", lines.build, Build::current());
             return Err(OutputError { path: path.to_path_buf(), reason });

@@ -1,10 +1,10 @@
 //! Recovers structured data that older formats stored only as sentences. The phrases must match stored files, so they
 //! must not change when current messages are reworded.
 
-use dynamo_sim_campaign::runs::notices::kind::NoticeKinds;
-use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_campaign::runs::NoticeKinds;
+use dynamo_sim_campaign::verdicts::Decision;
 use dynamo_sim_core::check::Verdict;
-use dynamo_sim_core::cluster::notice::{NoticeKind, NoticeSubject};
+use dynamo_sim_core::cluster::{NoticeKind, NoticeSubject};
 
 use super::summary::expectation_text::ExpectationText;
 use super::summary::{SingleRunSummary, SweepSummary};

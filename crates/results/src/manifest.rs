@@ -3,9 +3,9 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use dynamo_sim_campaign::SummaryOptions;
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_data::encoding::{Named, is_default, null_as_some};
-use dynamo_sim_scenario::policies::HASH_PREFIX;
+use dynamo_sim_scenario::HASH_PREFIX;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;

@@ -4,11 +4,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::aggregate::Aggregate;
 use dynamo_sim_campaign::{Campaign, MAX_RUNS, Results};
-use dynamo_sim_core::check::Verdict;
-use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::check::{Subject, Verdict};
 
 use super::error::{Cause, StoredError};
 use super::journal::{self, Codec, DamagePolicy};

@@ -5,10 +5,8 @@ use std::io;
 
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::runs::notices::ineffective_faults;
-use dynamo_sim_campaign::runs::notices::kind::{dedup_key, saturated_windows};
-use dynamo_sim_campaign::runs::notices::load::format_windows;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+use dynamo_sim_campaign::runs::{dedup_key, format_windows, ineffective_faults, saturated_windows};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::axis_paths;

@@ -10,11 +10,11 @@ pub mod recovery;
 pub mod sample_size;
 mod window;
 
-use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, falls_among_failures};
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_campaign::harms::{Harm, HarmKind};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic, falls_among_failures};
+use dynamo_sim_core::measure::{MetricOp, OpClass, Stat};
 use dynamo_sim_data::encoding::is_default;
+pub use sample_size::{PercentileBasis, common_percentile, needs_maximum};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use window::Window;

@@ -3,11 +3,10 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use dynamo_sim_campaign::runs::names::scope;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat, Unit};
-use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics, Scope};
+use dynamo_sim_campaign::runs::scope;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{GroupId, NodeId};
+use dynamo_sim_core::measure::{Metric, MetricOp, MetricValue, OpClass, RunMetrics, Scope, Stat, Unit};
 use dynamo_sim_data::encoding::{Named, is_default, null_as_infinity};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -161,7 +160,7 @@ impl RunOverview {
         let mut regions = Vec::new();
         if config.region_totals && config.region_names.len() > 1 {
             for (index, name) in config.region_names.iter().enumerate() {
-                regions.push((name, dynamo_sim_campaign::runs::names::region_group_id(config, index)));
+                regions.push((name, dynamo_sim_campaign::runs::region_group_id(config, index)));
             }
         }
 

@@ -3,9 +3,9 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use dynamo_sim_campaign::advice::latency::COMPARED_PERCENTILES;
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_campaign::advice::COMPARED_PERCENTILES;
+use dynamo_sim_campaign::harms::Harm;
+use dynamo_sim_core::measure::{OpClass, Stat};
 use dynamo_sim_data::encoding::{is_default, rounded_option};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

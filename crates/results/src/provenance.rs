@@ -6,13 +6,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::{Campaign, SummaryOptions};
-use dynamo_sim_core::kernel::digest::ContextHash;
-use dynamo_sim_scenario::generate::swarm::Generator;
-use dynamo_sim_scenario::policies::HASH_PREFIX;
-use dynamo_sim_scenario::source::dialect::InDialect;
-use dynamo_sim_scenario::source::{Dialect, Memory, Source};
+use dynamo_sim_core::kernel::ContextHash;
+use dynamo_sim_scenario::HASH_PREFIX;
+use dynamo_sim_scenario::generate::Generator;
+use dynamo_sim_scenario::source::{Dialect, InDialect, Memory, Source};
 
 /// The build ID, which identifies what this source simulates and measures. It is a hash of the metric names and of the
 /// files in `tests/golden` that record the expected runs, metrics and stores. When these change, a test in

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::config::{Action as Built, Step};
+use dynamo_sim_core::cluster::{Action as Built, Step};
 use dynamo_sim_core::measure::humanize::with_commas;
-use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::protocol::Admin;
 use dynamo_sim_scenario::build::{run_config, suppresses_faults};
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::spec::Spec;

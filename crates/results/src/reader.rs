@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use csv::{Position, StringRecord};
-use dynamo_sim_data::files::cell_escape::unescape_formula;
-use dynamo_sim_data::files::column_index::ColumnIndex;
+use dynamo_sim_data::files::{ColumnIndex, unescape_formula};
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;

@@ -2,10 +2,9 @@
 
 use std::io::BufReader;
 
-use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::plan::backfill::{Backfill, MissingData};
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue, RunFacts};
+use dynamo_sim_campaign::runs::{Fact, FactValue, RunFacts};
+use dynamo_sim_campaign::{Backfill, Campaign, MissingData};
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
-use dynamo_sim_core::measure::number::decimal;
-use dynamo_sim_data::csv_writer::{to_csv, to_strings};
+use dynamo_sim_campaign::runs::RegionTimeline;
+use dynamo_sim_core::measure::decimal;
+use dynamo_sim_data::{to_csv, to_strings};
 
 use super::reader::Table;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::aggregate::{Record, Rows};
 use dynamo_sim_core::kernel::mutant;
 use dynamo_sim_scenario::show::ShowConfig;

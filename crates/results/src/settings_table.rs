@@ -13,17 +13,13 @@ mod varying;
 use std::io;
 
 use dynamo_sim_campaign::Results;
-use dynamo_sim_campaign::advice::answer::BoundFit;
-use dynamo_sim_campaign::advice::axes::is_fit_axis;
-use dynamo_sim_campaign::advice::evidence::{ALL, find_pooled};
-use dynamo_sim_campaign::advice::latency::{COMPARED_PERCENTILES, PooledLatency};
-use dynamo_sim_campaign::advice::precision::LatencyEstimate;
+use dynamo_sim_campaign::advice::{
+    ALL, BoundFit, COMPARED_PERCENTILES, LatencyEstimate, PooledLatency, find_pooled, is_fit_axis,
+};
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, UnfinishedDuration};
-use dynamo_sim_campaign::statistics::latencies::Percentile;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, Stat, Unit};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Percentile, Statistic, UnfinishedDuration};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, Stat, Unit};
 use dynamo_sim_data::encoding::{is_default, rounded_option};
 use dynamo_sim_scenario::Loaded;
 pub(super) use mechanisms::{MetricColumns, metric_columns};

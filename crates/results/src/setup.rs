@@ -4,14 +4,11 @@ use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::ClientLevels;
 use dynamo_sim_core::measure::humanize::{compact_number, pluralize, span};
-use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_core::protocol::Quorum;
 use dynamo_sim_data::encoding::is_default;
-use dynamo_sim_scenario::Loaded;
-use dynamo_sim_scenario::analysis::effects::Timeline;
-use dynamo_sim_scenario::decode::defaults;
-use dynamo_sim_scenario::display::step_descriptions;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::analysis::Timeline;
 use dynamo_sim_scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
+use dynamo_sim_scenario::{Loaded, NameTable, defaults, step_descriptions};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

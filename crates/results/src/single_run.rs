@@ -1,14 +1,11 @@
 //! Evaluates a single finished run and builds its result files.
 
 use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::RunResult;
 use dynamo_sim_campaign::{Campaign, RunSummaries};
-use dynamo_sim_core::check::ExpectationResult;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::notice::Notice;
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_core::measure::{MetricValue, Scope};
+use dynamo_sim_core::check::{ExpectationResult, Query, QueryFilter};
+use dynamo_sim_core::cluster::{Notice, RunConfig};
+use dynamo_sim_core::measure::{MetricValue, Scope, Unit};
 
 use super::lookup::tidy_tables::TidyTable;
 use crate::summary::run_summary::build_summary;

@@ -3,30 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use dynamo_sim_campaign::advice::answer::Answer;
-use dynamo_sim_campaign::advice::axes::{Contender, Role};
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::{Answer, Contender, Role, Sampling};
 use dynamo_sim_campaign::aggregate::{Aggregate, headline};
-use dynamo_sim_campaign::harms::guarantees::guarantees;
-use dynamo_sim_campaign::harms::refutation::refuting_metrics;
-use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
-use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::harms::{CheckHarmKind, guarantees, refuting_metrics, ruled_out_by};
+use dynamo_sim_campaign::runs::RunSummary;
 use dynamo_sim_campaign::statistics::{level, median_interval, neighbours, paired};
-use dynamo_sim_campaign::verdicts::checklist::OmissionKind;
-use dynamo_sim_campaign::verdicts::sampled::is_sampled;
+use dynamo_sim_campaign::verdicts::{OmissionKind, is_sampled};
 use dynamo_sim_campaign::{Campaign, ClientLevels, Replication, Results};
 use dynamo_sim_core::check::{ExpectationResult, Property};
-use dynamo_sim_core::cluster::notice::Notice;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
-use dynamo_sim_core::measure::number::decimal;
-use dynamo_sim_data::csv_writer::{CsvWriter, to_csv, to_strings};
+use dynamo_sim_core::cluster::Notice;
+use dynamo_sim_core::measure::{FailureReason, LossCause, Metric, MetricOp, OpClass, Unit, decimal};
 use dynamo_sim_data::encoding::Named;
-use dynamo_sim_data::json_text::pretty;
-use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_data::{CsvWriter, Numbers, pretty, to_csv, to_strings};
 use dynamo_sim_scenario::spec::{Arrival, Axis};
 use dynamo_sim_scenario::sweep::{AxisValue, original_axis_name, points_of};
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::values::AxisUnit;
 use dynamo_sim_scenario::{Loaded, Setting};
 use serde_json::{Map, json};
 

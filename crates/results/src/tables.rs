@@ -3,35 +3,26 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
-use dynamo_sim_campaign::advice::Advice;
-use dynamo_sim_campaign::advice::evidence::find_pooled;
-use dynamo_sim_campaign::advice::latency::{COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
+use dynamo_sim_campaign::advice::{Advice, COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency, find_pooled};
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_campaign::statistics::{MedianInterval, median_interval};
+use dynamo_sim_campaign::harms::{Harm, HarmKind};
+use dynamo_sim_campaign::statistics::{Cell, MedianInterval, Statistic, median_interval};
 use dynamo_sim_campaign::{RunSummaries, Status};
 use dynamo_sim_core::check::ExpectationResult;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::freshness::Freshness;
-use dynamo_sim_core::measure::metrics::OpClass;
-use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::share::LEVEL;
-use dynamo_sim_core::measure::tally::DurationStats;
-use dynamo_sim_core::measure::{Metric, RunMetrics};
+use dynamo_sim_core::measure::{DurationStats, Freshness, Metric, OpClass, RunMetrics, decimal};
 use dynamo_sim_core::network::TrafficClass;
-use dynamo_sim_data::csv_writer::{CsvWriter, to_csv, to_strings};
 use dynamo_sim_data::encoding::round_for_storage;
-use dynamo_sim_data::narration::names::step_name;
-use dynamo_sim_data::run_columns::{metric_values, present_values};
+use dynamo_sim_data::narration::step_name;
+use dynamo_sim_data::{CsvWriter, metric_values, present_values, to_csv, to_strings};
 use dynamo_sim_scenario::sweep::is_column;
 use dynamo_sim_scenario::{Loaded, Setting};
 
 const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 /// The suffix of the column that is 1 if a percentile's interval is approximate, and 0 if not.
 pub const APPROXIMATE_SUFFIX: &str = ".approximate";
@@ -145,12 +136,7 @@ pub fn hlog(config: &RunConfig, measured: &RunMetrics) -> Vec<u8> {
     let to = core::time::Duration::from_nanos(measured.end().load_ended_at.unwrap_or(measured.end().ended_at).0);
     let distributions = Vec::from_iter(latencies(measured));
     let tagged: Vec<_> = distributions.iter().map(|(labels, stats)| (labels.join("."), stats.histogram())).collect();
-    dynamo_sim_data::hlog::write(
-        "latency in nanoseconds, from the intended start",
-        from,
-        to.saturating_sub(from),
-        &tagged,
-    )
+    dynamo_sim_data::write("latency in nanoseconds, from the intended start", from, to.saturating_sub(from), &tagged)
 }
 
 /// The columns of `staleness.csv`.
@@ -390,10 +376,10 @@ mod tests {
     #[test]
     fn write_read_pairs_are_reported_at_finer_times() {
         let mut freshness = Freshness::default();
-        freshness.record(Span::ZERO, dynamo_sim_core::kernel::time::SimTime::ZERO, true);
+        freshness.record(Span::ZERO, dynamo_sim_core::kernel::SimTime::ZERO, true);
         let mut shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1]), (14, Span::from_ms(1)));
-        freshness.record_threshold(dynamo_sim_core::measure::freshness::Threshold::From(Span::ZERO), 20);
+        freshness.record_threshold(dynamo_sim_core::measure::Threshold::From(Span::ZERO), 20);
         shown = staleness_times(&freshness);
         assert_eq!((shown.len(), shown[1], shown[49]), (50, Span(10_000), Span::from_ms(10_000)));
         assert!(shown.is_sorted() && AFTER_MS.iter().all(|ms| shown.contains(&Span::from_ms(*ms))));

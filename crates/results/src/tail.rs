@@ -1,8 +1,8 @@
 //! Writes the latency breakdown as `tail.csv`.
 
-use dynamo_sim_core::measure::number::decimal;
-use dynamo_sim_data::csv_writer::to_csv;
+use dynamo_sim_core::measure::decimal;
 use dynamo_sim_data::tidy_csv::TidyCsvWriter;
+use dynamo_sim_data::to_csv;
 use dynamo_sim_scenario::Loaded;
 
 use super::summary::latency_breakdown::TailSummary;

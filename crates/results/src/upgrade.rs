@@ -6,33 +6,25 @@
 //! on averages of runs and may have been reached too early, so they are recomputed from the journal. Before format 7
 //! the table of cases was not stored, so it is also computed from the journal.
 
-pub mod contents;
+pub(crate) mod contents;
 pub(super) mod rows;
 mod topic_metrics;
 
 use std::sync::Arc;
 
-use dynamo_sim_campaign::advice::Advice;
-use dynamo_sim_campaign::advice::axes::{AxisInfo, Contender};
-use dynamo_sim_campaign::advice::bounds::{Bound, COMPARISONS, Requirement, requirements};
-use dynamo_sim_campaign::advice::evidence::{ALL, AdviceRequest, Evidence};
-use dynamo_sim_campaign::advice::frontier::Frontier;
-use dynamo_sim_campaign::advice::quorum_guarantees::QuorumGuarantees;
-use dynamo_sim_campaign::advice::ranking::RankBy;
-use dynamo_sim_campaign::advice::sampling::Sampling;
-use dynamo_sim_campaign::advice::sequential_test::SequentialTest;
+use dynamo_sim_campaign::advice::{
+    ALL, Advice, AdviceRequest, AxisInfo, Bound, COMPARISONS, Contender, Evidence, Frontier, QuorumGuarantees, RankBy,
+    Requirement, Sampling, SequentialTest, requirements,
+};
 use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row};
-use dynamo_sim_campaign::harms::guarantees::guarantees;
-use dynamo_sim_campaign::harms::refutation::refuting_metrics;
-use dynamo_sim_campaign::runs::result::{Checks, RunSummary};
-use dynamo_sim_campaign::verdicts::expect::expectations;
+use dynamo_sim_campaign::harms::{guarantees, refuting_metrics};
+use dynamo_sim_campaign::runs::{Checks, RunSummary};
+use dynamo_sim_campaign::verdicts::expectations;
 use dynamo_sim_campaign::{Campaign, ClientLevels, Replication, Status};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::{PropertyResult, Verdict};
-use dynamo_sim_core::measure::metrics::{MetricOp, Stat, Unit};
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_core::protocol::config::QuorumSettings;
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_core::check::{PropertyResult, Query, QueryFilter, Verdict};
+use dynamo_sim_core::measure::{Metric, MetricOp, MetricValue, Stat, Unit};
+use dynamo_sim_core::protocol::QuorumSettings;
+use dynamo_sim_scenario::values::AxisUnit;
 use dynamo_sim_scenario::{Draft, Loaded};
 
 use super::journal::{self, Codec, DamagePolicy};

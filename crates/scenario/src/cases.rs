@@ -23,7 +23,7 @@ pub fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str
         "before" | "during" | "after" => has_disruption || is_random,
         _ => name == "recovery" && has_disruption,
     };
-    let is_fault_metric = metric.narrowing() == dynamo_sim_core::measure::metrics::FilterDimension::Step;
+    let is_fault_metric = metric.narrowing() == dynamo_sim_core::measure::FilterDimension::Step;
     let changes_membership = case.script.iter().any(|step| step.action.disturbs() && !step.action.is_fault());
     let has_faults = case.script.iter().any(|step| step.action.is_fault()) || is_random;
     if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {
@@ -49,7 +49,7 @@ fn has_step(case: &Spec, predicate: fn(&Step) -> bool, name: &str) -> bool {
 
 /// Reports two errors that would otherwise pass silently: a case that was skipped as invalid, and a bound that applies
 /// to no case.
-pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
+pub(crate) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
     let Some(axis) = base.sweep.axes.iter().find(|axis| axis.cases) else { return };
     let is_same_choice = |left: &[AxisValue], right: &[AxisValue]| {
         base.sweep.axes.iter().zip(left.iter().zip(right)).all(|(axis, (left, right))| axis.cases || left == right)

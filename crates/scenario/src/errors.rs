@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_data::files::SHOWN_AT_MOST;
 use dynamo_sim_data::text::{escape_control_chars, lone_cr_to_lf};
@@ -193,7 +193,7 @@ impl Errors {
     }
 
     /// Removes and returns all stored errors.
-    pub fn take_problems(&mut self) -> Vec<Problem> {
+    pub(crate) fn take_problems(&mut self) -> Vec<Problem> {
         self.details.decode_errors.clear();
         std::mem::take(&mut self.problems)
     }
@@ -210,7 +210,7 @@ impl Errors {
     }
 
     /// Records an error at `path`. Duplicates are dropped, because the settings of a sweep share most of their fields.
-    pub fn error_at(&mut self, path: String, origin: &Origin, message: impl Into<String>) {
+    pub(crate) fn error_at(&mut self, path: String, origin: &Origin, message: impl Into<String>) {
         if self.is_full() {
             self.dropped_count += 1;
             return;
@@ -226,12 +226,12 @@ impl Errors {
     }
 
     /// Adds to the count of errors that were not stored.
-    pub fn count_more(&mut self, errors: usize) {
+    pub(crate) fn count_more(&mut self, errors: usize) {
         self.dropped_count += errors;
     }
 
     /// Records an error at `path`, looking up its source location in `tree`.
-    pub fn error_in(&mut self, tree: &Node, path: &str, message: impl Into<String>) {
+    pub(crate) fn error_in(&mut self, tree: &Node, path: &str, message: impl Into<String>) {
         // Locating a path searches each list along it, so it is skipped for errors that are only counted.
         let origin = if self.is_full() { &Origin::Nowhere } else { nearest_place(tree, path) };
         self.error_at(path.to_string(), origin, message);
@@ -379,7 +379,7 @@ fn truncate_middle(text: String, max_chars: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_data::suggestions::nearest;
+    use dynamo_sim_data::nearest;
 
     use super::*;
 

@@ -1,14 +1,11 @@
 //! Resolves and validates expectations: their metric and property names, the units of their bounds, and the sweep
 //! settings that they apply to.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::expectation::{BoundKind, Comparison, SeedAggregation, Tolerance};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::check::{BoundKind, Comparison, Guarantee, Property, SeedAggregation, Tolerance};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::measure::metrics::{FilterDimension, Metric, Unit};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::suggestions::{nearest, suggestion};
+use dynamo_sim_core::measure::{FilterDimension, Metric, Unit};
+use dynamo_sim_data::{InputError, nearest, suggestion};
 
 use super::errors::Errors;
 use super::metrics::synonyms::nearest_by_words;
@@ -242,7 +239,7 @@ fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
     let hint = intended.map_or_else(String::new, |intended| format!("; did you mean `{intended}`?"));
     let text =
         format!("expect.{}: percentiles range from 0 to 100, so `{name}` is close to the minimum{hint}", checker.index);
-    checker.cx.notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Untested, &text);
+    checker.cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Untested, &text);
 }
 
 /// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
@@ -256,7 +253,7 @@ fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Reso
                 "{path}: this metric is a fraction between 0 and 1, so the bound can never {outcome}; did you \
                      mean \"{value}%\"?"
             );
-            checker.cx.notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Untested, &text);
+            checker.cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Untested, &text);
         }
     }
 }

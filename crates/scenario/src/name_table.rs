@@ -40,7 +40,7 @@ pub struct NameTable {
 }
 
 /// The maximum number of nodes in a run.
-pub const MAX_NODES: u64 = 100_000;
+pub(crate) const MAX_NODES: u64 = 100_000;
 
 impl NameTable {
     /// Collects the names of a scenario.
@@ -135,7 +135,7 @@ impl NameTable {
         };
         let region = node.region.as_ref().map(|region| region.to_string());
         if let Some(region) = region.as_ref().filter(|region| !self.regions.contains(region)) {
-            let hint = dynamo_sim_data::suggestions::suggestion(region, self.regions.iter().map(String::as_str));
+            let hint = dynamo_sim_data::suggestion(region, self.regions.iter().map(String::as_str));
             self.conflicts.push((format!("{path}.region"), format!("unknown region {region:?}{hint}")));
             return (region.clone(), String::new());
         }
@@ -247,7 +247,7 @@ impl NameTable {
     }
 
     /// Returns the names of the selected client groups and scripted clients.
-    pub fn clients_of<'a>(&'a self, selector: &'a Selector) -> BTreeSet<&'a str> {
+    pub(crate) fn clients_of<'a>(&'a self, selector: &'a Selector) -> BTreeSet<&'a str> {
         let mut selected = BTreeSet::new();
         for part in &selector.0 {
             match part {
@@ -291,7 +291,7 @@ pub(super) fn step_indices(spec: &Spec) -> BTreeMap<&str, usize> {
 }
 
 /// Returns whether `predicate` holds for any action in the script, or any action that `failures` may generate.
-pub fn any_action(spec: &Spec, predicate: impl Fn(&Action) -> bool) -> bool {
+pub(crate) fn any_action(spec: &Spec, predicate: impl Fn(&Action) -> bool) -> bool {
     spec.script.iter().any(|step| predicate(&step.action))
         || spec.failures.iter().flat_map(Failures::placeholder_actions).any(|action| predicate(&action))
 }

@@ -5,8 +5,10 @@
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 
 pub mod check;
-pub mod diagnosis;
+mod diagnosis;
 pub mod exhaustive;
 pub mod fit;
 pub mod predict;
 pub mod shrink;
+
+pub use diagnosis::{Diagnosis, Examiner, Narration};

@@ -2,10 +2,9 @@
 
 use std::cmp::Reverse;
 
-use dynamo_sim_core::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
-use dynamo_sim_core::cluster::observation::FinishedOperation;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::{Component, CriticalPaths, FinishedOperation, Segment, time_by_component};
+use dynamo_sim_core::kernel::{SimTime, Span};
+use dynamo_sim_core::protocol::Outcome;
 use serde_json::{Value as Json, json};
 
 use super::filter::LineTags;

@@ -1,7 +1,7 @@
 //! Trace lines about internal work of a node that metrics count but that sends no message of its own, such as a skipped
 //! anti-entropy round. They are shown only if the filter's `all` is set.
 
-use dynamo_sim_core::protocol::node_event::TraceDetail;
+use dynamo_sim_core::protocol::TraceDetail;
 use serde_json::json;
 
 use super::filter::{Kind, LineTags};

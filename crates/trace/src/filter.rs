@@ -4,12 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::narration::names::{OpSelector, TraceFormatter, parent_op};
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, SimTime};
+use dynamo_sim_data::narration::{OpSelector, TraceFormatter, parent_op};
+use dynamo_sim_data::{InputError, suggestion};
 use smallvec::SmallVec;
 
 use super::recent_ops::RecentOps;

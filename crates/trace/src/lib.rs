@@ -11,9 +11,9 @@
 
 mod critical_path;
 mod detail_events;
-pub mod diagram;
+mod diagram;
 pub mod explain;
-pub mod exports;
+mod exports;
 mod filter;
 mod line;
 mod losses;
@@ -26,28 +26,23 @@ mod steps;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use dynamo_sim_campaign::runs::simulate::EVENTS_PER_POLL;
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::critical_path::CriticalPaths;
-use dynamo_sim_core::cluster::known_keys::InitialValue;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer, ResendKind};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+pub use diagram::Diagram;
+pub use diagram::violations::{Violation, collect_violations};
+use dynamo_sim_campaign::runs::EVENTS_PER_POLL;
+use dynamo_sim_core::cluster::{
+    CriticalPaths, FinishedOperation, InitialValue, Interest, Observation, Observer, ResendKind, RunConfig, RunOutcome,
+    Simulation,
+};
+use dynamo_sim_core::kernel::{KeyId, Map, NodeId, OpId, SessionId, SimTime, Span};
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::admin::Admin;
-use dynamo_sim_core::protocol::operation::Outcome;
-use dynamo_sim_core::protocol::policy::ConsistencyLevel;
+use dynamo_sim_core::protocol::{Admin, ConsistencyLevel, Outcome};
 use dynamo_sim_core::ring::View;
 use dynamo_sim_core::staleness::Staleness;
 use dynamo_sim_core::version::Version;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::formatting::{format_duration, format_outcome};
-use dynamo_sim_data::narration::key_filter::KeyFilter;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::{KeyFilter, TraceFormatter, format_duration, format_outcome};
 use explain::WriteTracker;
+pub use exports::{OperationRow, Operations, perfetto_json, record_operations};
 pub use filter::{Kind, TraceFilter};
 use filter::{LineTags, ResolvedFilter};
 use line::{ColumnWidths, Line};
@@ -92,7 +87,7 @@ pub struct Trace<'a> {
     active_cuts: u32,
     /// The scheduled arrival time of each in-flight message, by message number. Used only if the network has
     /// connections.
-    arrival_times: dynamo_sim_core::kernel::map::Map<u32, SimTime>,
+    arrival_times: dynamo_sim_core::kernel::Map<u32, SimTime>,
     paused: Vec<bool>,
     /// Each node's view of the membership.
     views: Vec<View>,

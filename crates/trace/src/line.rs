@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::narration::formatting::format_trace_line;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_data::narration::format_trace_line;
 use serde_json::{Value as Json, to_writer};
 
 use super::filter::Kind;

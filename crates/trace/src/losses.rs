@@ -5,11 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::kernel::{KeyId, NodeId, SimTime};
+use dynamo_sim_core::measure::LossCause;
 use dynamo_sim_core::version::Version;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::TraceFormatter;
 use serde_json::json;
 
 use super::Trace;

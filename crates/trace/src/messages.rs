@@ -1,13 +1,10 @@
 //! Trace lines about messages: one when a message is sent, and one when it arrives if that adds information.
 
-use dynamo_sim_core::cluster::observation::{Header, Reception};
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Header, Reception};
+use dynamo_sim_core::kernel::{KeyId, OpId, SimTime};
 use dynamo_sim_core::network::{Leg, MessageFate, TrafficClass};
-use dynamo_sim_core::node::anti_entropy::ExchangeMessage;
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::node::transfer::{LeftoverMessage, TransferMessage};
-use dynamo_sim_data::narration::formatting::{drop_reason_keyword, drop_reason_label, format_instant};
+use dynamo_sim_core::node::{ExchangeMessage, LeftoverMessage, Message, TransferMessage};
+use dynamo_sim_data::narration::{drop_reason_keyword, drop_reason_label, format_instant};
 use serde_json::{Value as Json, json};
 use smallvec::SmallVec;
 

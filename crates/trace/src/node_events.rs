@@ -1,13 +1,11 @@
 //! Trace lines about node events: storage, hints, failure detection and membership.
 
-use dynamo_sim_core::cluster::inspector::{Inspector, NodeInspector};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{Inspector, NodeInspector};
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, Span};
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
-use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::protocol::{AdmissionEvent, AppliedBy, NodeEvent, operation_of};
 use dynamo_sim_core::version::Version;
-use dynamo_sim_data::narration::formatting::{format_duration, format_outcome, join_truncated};
+use dynamo_sim_data::narration::{format_duration, format_outcome, join_truncated};
 use serde_json::{Value as Json, json};
 
 use super::filter::{Kind, LineTags};

@@ -2,9 +2,8 @@
 
 use std::collections::VecDeque;
 
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_data::narration::names::parent_op;
+use dynamo_sim_core::kernel::{KeyId, Map, NodeId, OpId};
+use dynamo_sim_data::narration::parent_op;
 use smallvec::SmallVec;
 
 /// The number of operations to remember, so that memory does not grow with the run.
@@ -81,7 +80,7 @@ impl RecentOps {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::kernel::ids::SessionId;
+    use dynamo_sim_core::kernel::SessionId;
 
     use super::*;
 

@@ -2,14 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{KeyId, OpId, SimTime};
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::narration::formatting::join_truncated;
-use dynamo_sim_data::narration::names::TraceFormatter;
-use dynamo_sim_data::narration::notable_keys::{NotableCriteria, find_notable_keys};
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::narration::{NotableCriteria, TraceFormatter, find_notable_keys, join_truncated};
 
 use super::filter::{Kind, LineTags, ResolvedFilter, TraceFilter};
 use super::losses::{Loss, collect_losses};

@@ -1,8 +1,7 @@
 //! Trace lines about the script: its steps, its faults, and the nodes that these faults stop.
 
-use dynamo_sim_core::cluster::config::Action;
-use dynamo_sim_core::cluster::inspector::Inspector;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Action, Inspector};
+use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::measure::humanize::pluralize;
 use serde_json::json;
 

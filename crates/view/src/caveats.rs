@@ -1,8 +1,8 @@
 //! Groups the notices and assumptions of a run or a sweep by how much they affect its conclusions.
 
-use dynamo_sim_campaign::harms::total::few_seeds_warning;
-use dynamo_sim_campaign::runs::notices::kind::{busy_resource, saturated_windows};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+use dynamo_sim_campaign::harms::few_seeds_warning;
+use dynamo_sim_campaign::runs::{busy_resource, saturated_windows};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 
 use super::omissions::describe_omissions;

@@ -1,7 +1,7 @@
 //! Formats a statistics [`Cell`] consistently in all views. Each view only supplies its number format.
 
-use dynamo_sim_campaign::harms::total::unseen_upper_limit;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ZeroMeaning};
+use dynamo_sim_campaign::harms::unseen_upper_limit;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, ZeroMeaning};
 use dynamo_sim_core::measure::humanize::{UNFINISHED, pluralize, precise_percent};
 
 pub(super) const NO_DATA: &str = "–";

@@ -8,20 +8,18 @@ mod summary;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::harms::refutation::wrong_rule_message;
-use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator, wrong_rule_message};
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
-use dynamo_sim_core::check::{Property, Verdict};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_campaign::verdicts::{Decision, ExpectationDecision};
+use dynamo_sim_core::check::{Expectation, Property, Subject, Verdict};
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::{capitalize, pluralize, precise_percent, truncated_list, with_commas};
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::generate::swarm::{FaultKind, PinnedField, Remedy};
+use dynamo_sim_scenario::Decode;
+use dynamo_sim_scenario::generate::{FaultKind, PinnedField, Remedy};
+use dynamo_sim_search::Diagnosis;
 use dynamo_sim_search::check::{
     CheckHarm, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
 };
-use dynamo_sim_search::diagnosis::Diagnosis;
 use fixes::{effect_to_json, fix_line};
 pub(super) use scope::describe_pinned_fields;
 use serde_json::{Value as Json, json};
@@ -128,7 +126,7 @@ impl Report<'_> {
     }
 
     /// Formats only the harms and faults, for reports that show the verdicts elsewhere.
-    pub fn survey_text(&self) -> String {
+    pub(crate) fn survey_text(&self) -> String {
         let harms = self.harms.iter().flat_map(harm_lines);
         join_paragraphs([
             harms.chain(self.unasserted_violation_lines()).chain(self.absent_harm_lines()).collect(),

@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_campaign::verdicts::decision::ExpectationDecision;
+use dynamo_sim_campaign::verdicts::ExpectationDecision;
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::measure::humanize::{occurrences, pluralize};
-use dynamo_sim_scenario::syntax::json::Node;
+use dynamo_sim_scenario::Node;
 use dynamo_sim_search::check::{Failure, Outcome, Row, Seeds, Violation};
 use serde_json::{Value as Json, json};
 

@@ -1,14 +1,13 @@
 //! Formats a comparison of two sets of results, for the terminal and the CI reports.
 
-use dynamo_sim_campaign::statistics::cell::{Statistic, ZeroMeaning};
+use dynamo_sim_campaign::statistics::{Statistic, ZeroMeaning};
 use dynamo_sim_compare::{Change, ChangeExt, ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{
     compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas,
 };
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_results::settings_table::StoredCell;
+use dynamo_sim_core::measure::{Metric, Unit};
+use dynamo_sim_results::StoredCell;
 
 use super::cell::{NO_DATA, ZERO_LABELS, cell_text, remarks_suffix, zero_label_index};
 

@@ -7,18 +7,16 @@ mod text;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::{Checklist, CommandScope, Handling, Omission, OmissionKind};
 use dynamo_sim_core::check::Expectation;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_scenario::defaults::version_1::converted_json;
-use dynamo_sim_scenario::generate::swarm::{FaultKind, PinnedField};
+use dynamo_sim_scenario::generate::{FaultKind, PinnedField};
 use dynamo_sim_scenario::spec::{CrashScope, Routing, Spec};
-use dynamo_sim_scenario::sweep::combinations::axis_labels;
-use dynamo_sim_scenario::sweep::describe;
-use dynamo_sim_scenario::{Loaded, Setting};
-use dynamo_sim_search::diagnosis::Narration;
+use dynamo_sim_scenario::sweep::{axis_labels, describe};
+use dynamo_sim_scenario::{Loaded, Setting, converted_json};
+use dynamo_sim_search::Narration;
 use dynamo_sim_search::exhaustive::{FaultKindSet, Goal, GoalOutcome, Limits, Scope, SearchOutcome};
-use dynamo_sim_search::shrink::regression::with_control_operations;
+use dynamo_sim_search::shrink::with_control_operations;
 use serde_json::{Value as Json, json};
 
 /// The result of an exhaustive check for one property in one setting. A story is one execution that the check explores.

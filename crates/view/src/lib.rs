@@ -19,9 +19,9 @@ mod html;
 mod metric_columns;
 pub mod nines;
 mod numbers;
-pub mod omissions;
+mod omissions;
 mod outcome_tables;
-pub mod page;
+mod page;
 mod percentile;
 pub mod playback;
 #[cfg(feature = "cli")]
@@ -35,6 +35,9 @@ pub mod terminal;
 pub mod tidy_table;
 mod topics;
 mod wrap;
+
+pub use omissions::describe_omissions;
+pub use page::render_report;
 
 /// Formats a notice that latencies depend on the assumed delays in `paths`, naming at most `max_listed` of them.
 /// Returns `None` if there are none.

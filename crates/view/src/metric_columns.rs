@@ -1,11 +1,10 @@
 //! Selects the metrics that accompany a sweep's client outcomes, in its second table and in its figures.
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::measure::{Metric, MetricOp};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
-use dynamo_sim_results::settings_table::{Average, Column, is_seen_by_clients};
 use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_results::{Average, Column, is_seen_by_clients};
 
 use super::cell::{are_close, cells_agree};
 use super::percentile::Percentile;

@@ -3,9 +3,9 @@
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
 use dynamo_sim_core::check::ExpectationResult;
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_data::csv_writer::{to_csv, to_strings};
+use dynamo_sim_core::measure::RiskKind;
 use dynamo_sim_data::encoding::round_for_storage;
+use dynamo_sim_data::{to_csv, to_strings};
 use serde_json::{Value as Json, json};
 
 /// Returns the name of the scenario file that shows a setting's most likely data loss.
@@ -99,7 +99,7 @@ pub fn json(
         setting
     };
     json!({
-        "format": 4, "scenario": name, "scenario_hash": hash, "program": dynamo_sim_results::provenance::program(),
+        "format": 4, "scenario": name, "scenario_hash": hash, "program": dynamo_sim_results::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
         "status": SettingRisks::worst_status(rows, limits).key(),
         "expect": limits.iter().map(limit_json).collect::<Vec<_>>(),

@@ -1,7 +1,7 @@
 //! Human-readable formats for percentiles, sizes and ranges.
 
+use dynamo_sim_core::measure::Unit;
 use dynamo_sim_core::measure::humanize::{compact_number, round_significant};
-use dynamo_sim_core::measure::metrics::Unit;
 
 /// Converts the digits of a percentile name to a percentage: `50` stays `50`, `999` is `99.9`, `9999` is `99.99`.
 pub(super) fn percentile_from_digits(digits: &str) -> String {

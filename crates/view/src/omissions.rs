@@ -1,6 +1,6 @@
 //! Describes omissions, which are requested checks that got no verdict. All reports share this text.
 
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 
 /// The maximum number of settings listed in one sentence.
@@ -9,7 +9,7 @@ const MAX_LISTED_SETTINGS: usize = 6;
 const MAX_LISTED_EXCLUSIONS: usize = 3;
 
 /// Puts an omission into words.
-pub trait Explanation {
+pub(crate) trait Explanation {
     /// Formats the explanation that follows the name of the omitted item.
     fn explanation(&self) -> String;
 }

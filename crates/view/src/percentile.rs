@@ -2,12 +2,11 @@
 //!
 //! A plain `P99` covers successful operations, pooled over all runs. Every other variant says so in its label.
 
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
-use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
-use dynamo_sim_results::outcomes::{Outcome, sample_size};
-use dynamo_sim_results::settings_table::{Average, Column};
+use dynamo_sim_core::measure::{OpClass, Stat};
+use dynamo_sim_results::outcomes::{Outcome, PercentileBasis, sample_size};
 use dynamo_sim_results::summary::SweepSummary;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_results::{Average, Column};
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 use super::numbers::percentile_from_digits;
 

@@ -3,14 +3,12 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
-use dynamo_sim_core::measure::models::scene::Question;
-use dynamo_sim_core::measure::models::wars::Estimate;
-use dynamo_sim_core::measure::number::{decimal, plain};
-use dynamo_sim_core::measure::{Metric, humanize};
-use dynamo_sim_data::csv_writer::{to_csv, to_strings};
-use dynamo_sim_results::summary::run_summary::number;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{
+    After, Estimate, Metric, MetricOp, Question, Stat, Unit, VisibilityQuantile, decimal, humanize, plain,
+};
+use dynamo_sim_data::{to_csv, to_strings};
+use dynamo_sim_results::summary::number;
 use dynamo_sim_scenario::sweep::disambiguate_name;
 use dynamo_sim_search::predict::{Numbers, PredictionOptions, Row};
 use serde_json::{Value as Json, json};

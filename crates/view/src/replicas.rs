@@ -1,11 +1,10 @@
 //! Describes the state of the replicas after the faults of a run, for the terminal and the reports.
 
+use dynamo_sim_core::measure::SyncState;
 use dynamo_sim_core::measure::humanize::{duration_ms, pluralize};
-use dynamo_sim_core::measure::sync::SyncState;
+use dynamo_sim_results::Setup;
 use dynamo_sim_results::outcomes::{Outcome, Window};
-use dynamo_sim_results::setup::Setup;
-use dynamo_sim_results::summary::replicas::ReplicaStatus;
-use dynamo_sim_results::summary::{FaultOutcome, SingleRunSummary};
+use dynamo_sim_results::summary::{FaultOutcome, ReplicaStatus, SingleRunSummary};
 
 /// Returns the state and a clause that describes it, or `None` if no fault left a replica behind.
 pub(super) fn describe(run: &SingleRunSummary) -> Option<(SyncState, String)> {

@@ -1,8 +1,8 @@
 //! Describes the scope of a measurement: its time window and its clients.
 
-use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_core::check::QueryFilter;
 use dynamo_sim_core::measure::humanize::with_unit;
-use dynamo_sim_results::settings_table::{Column, ColumnScope};
+use dynamo_sim_results::{Column, ColumnScope};
 
 /// Describes a window, for use within a sentence.
 pub(crate) fn describe_window(window: &str) -> String {

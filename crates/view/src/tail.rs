@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::cluster::Component as LatencyComponent;
+use dynamo_sim_core::measure::OpClass;
 use dynamo_sim_core::measure::humanize::{percent, pluralize};
-use dynamo_sim_core::measure::metrics::OpClass;
-use dynamo_sim_results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, TailSummary};
+use dynamo_sim_results::summary::{LatencyBand, LatencyBreakdown, TailSummary};
 
 use super::scope_labels::describe_window;
 

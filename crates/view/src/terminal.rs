@@ -26,11 +26,11 @@ use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
 pub use comparison::render_comparison;
-use dynamo_sim_campaign::verdicts::checklist::Omission;
+use dynamo_sim_campaign::verdicts::Omission;
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_data::text::escape_control_chars;
-use dynamo_sim_results::summary::script::ScriptLine;
+use dynamo_sim_results::summary::ScriptLine;
 pub use nines::render_nines;
 pub use reproduction::{Replays, Reproduction};
 pub(super) use run::render_run_outcomes;

@@ -1,12 +1,10 @@
 //! The terminal's table as data: one row per setting, phase, clients and measure.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
-use dynamo_sim_core::measure::number::plain;
-use dynamo_sim_data::csv_writer::to_csv;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, plain};
+use dynamo_sim_data::to_csv;
 use dynamo_sim_results::lookup::MetricReader;
 use dynamo_sim_results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
 use dynamo_sim_results::reader::Results;

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_campaign::runs::Checks;
+use dynamo_sim_core::check::{Property, Subject};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::precise_percent;
 use dynamo_sim_search::check::{Check, CheckHarm, Failure, Judge, Overrides, Problem, Seeds};
-use dynamo_sim_search::diagnosis::{Diagnosis, Examiner};
+use dynamo_sim_search::{Diagnosis, Examiner};
 use dynamo_sim_trace::explain::WriteTracker;
 
 use crate::api::{Host, Scenario};

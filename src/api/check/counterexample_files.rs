@@ -4,11 +4,9 @@ use std::path::{Path, PathBuf};
 
 use dynamo_sim_results::command::quoted;
 use dynamo_sim_results::files::{NewFile, output_error, write_batch};
-use dynamo_sim_results::folders::names::numbered_names;
+use dynamo_sim_results::folders::numbered_names;
 use dynamo_sim_results::untrusted;
-use dynamo_sim_scenario::defaults::version_1::converted_json;
-use dynamo_sim_scenario::display::pretty_print;
-use dynamo_sim_scenario::extends::regression;
+use dynamo_sim_scenario::{converted_json, pretty_print, regression};
 use dynamo_sim_view::exhaustive::is_counterexample_about;
 use serde_json::Value as Json;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_results::provenance::{DataHashes, Provenance};
+use dynamo_sim_results::{DataHashes, Provenance};
 use dynamo_sim_search::check::SeedResult;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 

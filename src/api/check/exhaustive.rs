@@ -2,10 +2,9 @@
 //! violate each property.
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::json_text::pretty;
-use dynamo_sim_scenario::generate::swarm::{Additions, PinnedField, Swarm};
-use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_data::{InputError, pretty};
+use dynamo_sim_scenario::generate::{Additions, PinnedField, Swarm};
+use dynamo_sim_scenario::sweep::axis_labels;
 use dynamo_sim_search::exhaustive::{Goal, Limits, Scope, Search, SearchOutcome};
 use dynamo_sim_view::ci;
 use dynamo_sim_view::exhaustive::Report;

@@ -13,19 +13,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use distributed::{Distributor, SeedWork};
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_campaign::verdicts::sampled::is_sampled;
+use dynamo_sim_campaign::runs::Checks;
+use dynamo_sim_campaign::verdicts::is_sampled;
 use dynamo_sim_core::check::Expectation;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::{InputError, pretty};
 use dynamo_sim_results::command;
-use dynamo_sim_scenario::generate::swarm::{Additions, PinnedField, Swarm};
-use dynamo_sim_scenario::syntax::json::Node;
-use dynamo_sim_search::check;
+use dynamo_sim_scenario::Node;
+use dynamo_sim_scenario::generate::{Additions, PinnedField, Swarm};
 use dynamo_sim_search::check::{CheckHarm, Depth, Judge, Outcome, SEEDS, SeedResult, Simulator, Trial, UntriedFault};
-use dynamo_sim_search::diagnosis::Diagnosis;
+use dynamo_sim_search::{Diagnosis, check};
 use dynamo_sim_view::check::Report;
 use dynamo_sim_view::{check_format as report, ci};
 

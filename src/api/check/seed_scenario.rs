@@ -1,10 +1,9 @@
 //! Converts one seed of `check` into a standalone scenario that gives the same run.
 
 use dynamo_sim_scenario::build::run_config;
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::display::pretty_print;
 use dynamo_sim_scenario::spec::Spec;
-use dynamo_sim_search::shrink::faults::without_chaos;
+use dynamo_sim_scenario::{Decode, pretty_print};
+use dynamo_sim_search::shrink::without_chaos;
 
 use crate::api::scenario::derived_source::DerivedSource;
 use crate::api::{Error, Scenario, Status};

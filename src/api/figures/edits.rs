@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::suggestions::nearest;
-use dynamo_sim_plot::data::DataRecord;
-use dynamo_sim_plot::{Drawing, has_glyph};
-use dynamo_sim_scenario::files::reference_curves::{Reference, read as read_reference};
-use dynamo_sim_scenario::show::options::{AxisOverride, StyleOverride};
-use dynamo_sim_view::figures::edits::{parse_rename_rule, rename, restyle};
+use dynamo_sim_data::{InputError, nearest};
+use dynamo_sim_plot::{DataRecord, Drawing, has_glyph};
+use dynamo_sim_scenario::files::{Reference, read as read_reference};
+use dynamo_sim_scenario::show::{AxisOverride, StyleOverride};
+use dynamo_sim_view::figures::{parse_rename_rule, rename, restyle};
 
 use super::reference_curves;
 use crate::api::{Error, Figure, InputFile};

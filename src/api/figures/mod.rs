@@ -15,11 +15,10 @@ use std::sync::Arc;
 
 use dynamo_sim_plot::table::Table;
 use dynamo_sim_plot::{Caption, Drawing, RenderOptions};
-use dynamo_sim_results::provenance::DataHashes;
+use dynamo_sim_results::DataHashes;
 use dynamo_sim_results::summary::SettingSummary;
-pub use dynamo_sim_scenario::show::layout::Layout;
-use dynamo_sim_view::page::render_report;
-use dynamo_sim_view::{figures, table_files};
+pub use dynamo_sim_scenario::show::Layout;
+use dynamo_sim_view::{figures, render_report, table_files};
 
 use super::{Error, Results};
 
@@ -185,10 +184,8 @@ impl Figure {
 
     /// Returns the figure's data as CSV, with a row for each plotted point. A table keeps its own rows.
     pub fn csv(&self) -> Vec<u8> {
-        let rows = self
-            .table()
-            .map_or_else(|_| figures::data_export::rows(&self.drawing, &self.settings), table_files::csv_records);
-        dynamo_sim_data::csv_writer::to_csv(rows)
+        let rows = self.table().map_or_else(|_| figures::rows(&self.drawing, &self.settings), table_files::csv_records);
+        dynamo_sim_data::to_csv(rows)
     }
 
     /// Renders a table as Markdown.

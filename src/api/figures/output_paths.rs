@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use dynamo_sim_results::StoredResults;
 use dynamo_sim_results::files::sorted_entries;
-use dynamo_sim_results::folders::latest::Versions;
-use dynamo_sim_results::run_dir::StoredResults;
+use dynamo_sim_results::folders::Versions;
 use dynamo_sim_results::summary::Summary;
 
 use crate::api::Results;

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_data::suggestions::nearest;
+use dynamo_sim_data::nearest;
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_results::files::{NewFile, create_directory, output_error, replace_all, write_batch};
-use dynamo_sim_scenario::show::built_in::BuiltIn;
+use dynamo_sim_scenario::show::BuiltIn;
 use dynamo_sim_view::figures;
 
 use super::output_paths::{self, Location};

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::LEVEL_SEPARATOR;
 use dynamo_sim_core::measure::humanize::{pluralize, round_significant};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_plot::figure::{Axis, NumberFormat};
 use dynamo_sim_plot::{Drawing, ReferencePanels};
 use dynamo_sim_results::summary::SettingSummary;
-use dynamo_sim_scenario::files::reference_curves::{Amount, Curves, Prediction, Reference, ReferencePoint};
-use dynamo_sim_scenario::values::quantity::same_label;
+use dynamo_sim_scenario::files::{Amount, Curves, Prediction, Reference, ReferencePoint};
+use dynamo_sim_scenario::values::same_label;
 use dynamo_sim_view::figures::{add_predictions, axis_value, unit_size_on_axis};
 
 /// Draws a reference, and returns notices. Returns `None` if this kind of figure does not support this kind of

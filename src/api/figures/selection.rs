@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_results::reader;
 use dynamo_sim_results::summary::{SettingSummary, Summary};
-use dynamo_sim_scenario::show::built_in::BuiltIn;
-use dynamo_sim_scenario::show::custom_figure::{DataSource, PlottedQuantity, parse_topic};
-use dynamo_sim_scenario::show::options::{FigureKind, FigureOptions, StyleOverride, no_window_error, parse_percentile};
-use dynamo_sim_scenario::show::tail;
+use dynamo_sim_scenario::show::{
+    BuiltIn, DataSource, FigureKind, FigureOptions, PlottedQuantity, StyleOverride, no_window_error, parse_percentile,
+    parse_topic, tail,
+};
 use dynamo_sim_view::figures;
 use dynamo_sim_view::figures::Request;
 
@@ -364,7 +364,7 @@ impl Results {
         };
         if !has_failures {
             for label in drawings.iter_mut().flat_map(Drawing::labels_mut) {
-                *label = figures::edits::strip_failures_qualifier(label);
+                *label = figures::strip_failures_qualifier(label);
             }
         }
         let settings: Arc<[SettingSummary]> = match &self.summary {

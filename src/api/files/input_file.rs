@@ -3,9 +3,9 @@
 use std::fmt;
 use std::path::Path;
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::text::{DecodedText, decode, read_file, read_stream};
-use dynamo_sim_scenario::syntax::json::MAX_BYTES;
+use dynamo_sim_scenario::MAX_BYTES;
 
 use crate::api::Error;
 
@@ -49,7 +49,7 @@ impl InputFile {
         InputFile { name: name.into(), hash: decoded.hash(), text: decoded.text }
     }
 
-    /// Returns the file's name and hash, as an entry of [`DataHashes`](dynamo_sim_results::provenance::DataHashes).
+    /// Returns the file's name and hash, as an entry of [`DataHashes`](dynamo_sim_results::DataHashes).
     pub(in crate::api) fn name_and_hash(&self) -> (String, String) {
         (self.name.clone(), format!("{:032x}", self.hash))
     }

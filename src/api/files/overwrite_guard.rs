@@ -5,13 +5,11 @@ use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_results::folders::names::RESULT_FILES;
-use dynamo_sim_results::folders::replacement::is_result_file;
-use dynamo_sim_results::provenance::{DataHashes, data_hashes};
+use dynamo_sim_results::folders::{RESULT_FILES, is_result_file};
 use dynamo_sim_results::tables::APPROXIMATE_SUFFIX;
-use dynamo_sim_results::untrusted;
+use dynamo_sim_results::{DataHashes, data_hashes, untrusted};
 use dynamo_sim_scenario::Loaded;
-use dynamo_sim_view::figures::data_export::LEADING_COLUMNS;
+use dynamo_sim_view::figures::LEADING_COLUMNS;
 
 use super::input_file::data_file_hash;
 use crate::api::{Error, Figure, Results, Scenario};

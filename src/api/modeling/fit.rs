@@ -3,21 +3,20 @@
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_campaign::advice::axes::{BEST_FIT_LABEL, FIT_AXIS, is_fit_axis};
-use dynamo_sim_campaign::runs::abort::Abort;
-use dynamo_sim_core::kernel::math::exp_m1;
+use dynamo_sim_campaign::advice::{BEST_FIT_LABEL, FIT_AXIS, is_fit_axis};
+use dynamo_sim_campaign::runs::Abort;
+use dynamo_sim_core::kernel::exp_m1;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 #[cfg(not(target_family = "wasm"))]
 use dynamo_sim_results::files::{NewFile, mark_provisional, write_batch};
-use dynamo_sim_results::provenance::{DataHashes, data_hashes};
-use dynamo_sim_scenario::analysis::quorums::QuorumOverride;
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::files::latencies;
-use dynamo_sim_scenario::files::latencies::{Label, LatencySeries, MeasurementSetup};
-use dynamo_sim_scenario::generate::rewrite::rewrite_with_overrides;
+use dynamo_sim_results::{DataHashes, data_hashes};
+use dynamo_sim_scenario::Decode;
+use dynamo_sim_scenario::analysis::QuorumOverride;
+use dynamo_sim_scenario::files::{Label, LatencySeries, MeasurementSetup, latencies};
+use dynamo_sim_scenario::generate::rewrite_with_overrides;
 use dynamo_sim_scenario::spec::{Arrival, Spec, ValueOrigin};
-use dynamo_sim_scenario::values::scalars::parse_rate;
+use dynamo_sim_scenario::values::parse_rate;
 use dynamo_sim_search::fit::{
     Batch, Delay, Driver, FitError, FitLimits, FitResult, Latencies, MAX_SERIES, Problem, StopReason,
     background_stalls, skip_unsent_updates,
@@ -551,7 +550,7 @@ impl Calibration {
 
     /// Returns everything except the scenario as one JSON object.
     pub fn json(&self) -> String {
-        dynamo_sim_data::json_text::pretty(&dynamo_sim_view::fit::json(&self.name, &self.fitted))
+        dynamo_sim_data::pretty(&dynamo_sim_view::fit::json(&self.name, &self.fitted))
     }
 
     /// Returns CSV with a row for each measured quantile.

@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use dynamo_sim_import::read::{Contents, FORMATS};
-use dynamo_sim_import::{ImportResult, import};
+use dynamo_sim_import::{Contents, FORMATS, ImportResult, import};
 use dynamo_sim_results::command::quoted;
 use dynamo_sim_scenario::source::Memory;
 

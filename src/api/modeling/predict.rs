@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::cell::Cell;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_search::predict;
 use dynamo_sim_search::predict::{Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
@@ -154,7 +154,7 @@ impl Prediction {
     pub fn text(&self, width: usize) -> String {
         let loaded = &self.campaign.loaded;
         dynamo_sim_view::predict::text(
-            &crate::api::run::replay::title(loaded, &dynamo_sim_core::cluster::notice::texts(&loaded.notices), width),
+            &crate::api::run::replay::title(loaded, &dynamo_sim_core::cluster::texts(&loaded.notices), width),
             &self.rows,
             &self.options,
         )
@@ -163,11 +163,11 @@ impl Prediction {
     /// Returns the whole prediction as one JSON object.
     pub fn json(&self) -> String {
         let loaded = &self.campaign.loaded;
-        dynamo_sim_data::json_text::pretty(&dynamo_sim_view::predict::json(
+        dynamo_sim_data::pretty(&dynamo_sim_view::predict::json(
             &loaded.name,
             &self.rows,
             &self.options,
-            &dynamo_sim_core::cluster::notice::texts(&loaded.notices),
+            &dynamo_sim_core::cluster::texts(&loaded.notices),
         ))
     }
 

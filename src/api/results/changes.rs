@@ -1,10 +1,10 @@
 //! A comparison of two sets of results, and its reports.
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::verdicts::checklist::Omission;
+use dynamo_sim_campaign::verdicts::Omission;
 use dynamo_sim_compare::{Change, ComparisonReport};
 use dynamo_sim_data::encoding::to_text;
-use dynamo_sim_view::ci::changes::{comparison_markdown, comparison_suite};
+use dynamo_sim_view::ci::{comparison_markdown, comparison_suite};
 #[cfg(feature = "cli")]
 use dynamo_sim_view::terminal::{Verbosity, render_comparison};
 use serde::Serialize;

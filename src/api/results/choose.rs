@@ -1,12 +1,10 @@
 //! Chooses a setting from the results of a finished sweep, without simulating.
 
-use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::plan::backfill::MissingData;
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_campaign::statistics::MIN_SEEDS;
+use dynamo_sim_campaign::{Campaign, MissingData};
 use dynamo_sim_results::command::quoted;
-use dynamo_sim_results::merge::MergedRuns;
 use dynamo_sim_results::reevaluate::LoadError;
-use dynamo_sim_results::{journal, reevaluate};
+use dynamo_sim_results::{MergedRuns, journal, reevaluate};
 
 use crate::api::sweep::choose::NO_BOUNDS_ERROR;
 use crate::api::{Error, Policies, Results, Scenario, Sweep};

@@ -1,6 +1,6 @@
 //! Compares two sets of results to find regressions.
 
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind};
 use dynamo_sim_compare::{ComparisonReport, ComparisonSide};
 use dynamo_sim_results::journal::FINISHED;
 use dynamo_sim_results::untrusted::FileReader;

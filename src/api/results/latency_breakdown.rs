@@ -3,9 +3,8 @@
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_results::command::quoted;
 use dynamo_sim_results::reader;
-use dynamo_sim_results::summary::Summary;
-use dynamo_sim_results::summary::latency_breakdown::{LatencyBreakdown, TailSummary};
-use dynamo_sim_scenario::show::tail::format_name;
+use dynamo_sim_results::summary::{LatencyBreakdown, Summary, TailSummary};
+use dynamo_sim_scenario::show::format_name;
 use dynamo_sim_view::figures;
 use dynamo_sim_view::figures::Request;
 
@@ -63,7 +62,7 @@ impl Results {
     }
 
     pub(in crate::api) fn tail_figure(&self, request: &Request, window: &str) -> Result<Drawing, Error> {
-        figures::tail::figure(self.tables()?, self.require_tail(window)?, request, window)
+        figures::figure(self.tables()?, self.require_tail(window)?, request, window)
             .map_err(|error| self.query_error(error.into()))
     }
 

@@ -23,13 +23,11 @@ use std::fmt;
 use std::io::Read;
 use std::path::Path;
 
-use dynamo_sim_results::error::Cause;
-use dynamo_sim_results::file_store::Store;
-use dynamo_sim_results::manifest::ManifestFile;
-use dynamo_sim_results::provenance::Provenance;
-use dynamo_sim_results::run_dir::{MANIFEST, Manifest, RunDir, StoredResults};
 use dynamo_sim_results::summary::{RunExpectation, SUMMARY_FILE, Summary, SweepExpectation, SweepSummary, Value};
-use dynamo_sim_results::{data_copies, journal, ongoing, reader as files, untrusted};
+use dynamo_sim_results::{
+    Cause, MANIFEST, Manifest, ManifestFile, Provenance, RunDir, Store, StoredResults, data_copies, journal, ongoing,
+    reader as files, untrusted,
+};
 #[cfg(feature = "cli")]
 use dynamo_sim_view::terminal;
 #[cfg(feature = "cli")]
@@ -149,7 +147,7 @@ impl Results {
     /// Returns sentences that describe the checks that were requested but not evaluated, such as dropped expectations.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
-        dynamo_sim_view::omissions::describe_omissions(&self.summary.omissions())
+        dynamo_sim_view::describe_omissions(&self.summary.omissions())
     }
 
     fn from_tables(tables: files::Results) -> Result<Results, Error> {
@@ -327,10 +325,10 @@ impl Results {
     }
 
     #[cfg(feature = "cli")]
-    pub(crate) fn ci_report(&self) -> dynamo_sim_view::ci::results::Report<'_> {
+    pub(crate) fn ci_report(&self) -> dynamo_sim_view::ci::Report<'_> {
         // The details of a sweep can exceed the size limit of a report.
         let screen = if self.is_sweep() { self.text(100) } else { self.details(100) };
-        dynamo_sim_view::ci::results::Report {
+        dynamo_sim_view::ci::Report {
             name: self.name(),
             status: self.status(),
             summary: &self.summary,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use dynamo_sim_core::cluster::notice::NoticeSubject;
+use dynamo_sim_core::cluster::NoticeSubject;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_results::command::{assignments, quoted, replay_command};
 use dynamo_sim_results::outcomes::{CLASSES, OPERATIONS_MIN, Outcome, PERCENTILES};

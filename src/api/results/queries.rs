@@ -3,12 +3,11 @@
 use std::fmt::Display;
 
 use dynamo_sim_core::measure::MetricValue;
-use dynamo_sim_results::lookup::tidy_tables::TidyTable;
-use dynamo_sim_results::lookup::{LookupError, MetricReader};
+use dynamo_sim_results::lookup::{LookupError, MetricReader, TidyTable};
 use dynamo_sim_results::reader;
 use dynamo_sim_results::summary::Summary;
 use dynamo_sim_scenario::metrics::parse_query;
-use dynamo_sim_scenario::show::entry::ShowEntry;
+use dynamo_sim_scenario::show::ShowEntry;
 
 use crate::api::scenario::show_error;
 use crate::api::{Error, Results, SeriesPoint};

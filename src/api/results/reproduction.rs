@@ -1,15 +1,11 @@
 //! Repeats all runs of stored results, and compares their digests and files with the stored ones.
 
-use dynamo_sim_compare::drift::Drift;
-use dynamo_sim_compare::file_diff::FileDiff;
+use dynamo_sim_compare::{Drift, FileDiff};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_data::text::escape_control_chars;
-use dynamo_sim_results::journal;
-use dynamo_sim_results::legacy_text::rankings_from_legacy_text;
-use dynamo_sim_results::manifest::REEVALUATED_MARKER;
-use dynamo_sim_results::provenance::Build;
 use dynamo_sim_results::summary::Summary;
-use dynamo_sim_scenario::show::entry::ShowEntry;
+use dynamo_sim_results::{Build, REEVALUATED_MARKER, journal, rankings_from_legacy_text};
+use dynamo_sim_scenario::show::ShowEntry;
 use dynamo_sim_view::terminal::Reproduction;
 
 use crate::api::{Error, Job, Results, Scenario};

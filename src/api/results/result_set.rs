@@ -3,10 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
-use dynamo_sim_results::folders::finder::FoundResults;
-use dynamo_sim_results::folders::pairing::{Candidate, Pairing, pair_results};
-use dynamo_sim_results::folders::suite::{LIST, ResultStatus, SuiteFolder};
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind};
+use dynamo_sim_results::folders::{Candidate, FoundResults, LIST, Pairing, ResultStatus, SuiteFolder, pair_results};
 use dynamo_sim_view::terminal;
 use dynamo_sim_view::terminal::Replays;
 

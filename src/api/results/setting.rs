@@ -9,7 +9,7 @@ use dynamo_sim_results::reader::Table;
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 use dynamo_sim_results::tables::APPROXIMATE_SUFFIX;
 use dynamo_sim_scenario::metrics;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 use dynamo_sim_scenario::sweep::find_axis;
 
 use crate::api::{Error, PropertyGuarantee};

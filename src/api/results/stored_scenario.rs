@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 #[cfg(feature = "cli")]
-use dynamo_sim_compare::drift::main_metrics;
-use dynamo_sim_core::kernel::digest::ContextHash;
-use dynamo_sim_results::provenance::Build;
+use dynamo_sim_compare::main_metrics;
+use dynamo_sim_core::kernel::ContextHash;
+use dynamo_sim_results::Build;
 use dynamo_sim_results::reader::{Results as Tables, Row};
 use dynamo_sim_scenario::Loaded;
 use dynamo_sim_scenario::generate::swarm;

@@ -6,11 +6,10 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use dynamo_sim_data::text::convert_stored;
-use dynamo_sim_results::provenance::DataHashes;
-use dynamo_sim_results::{data_copies, untrusted};
+use dynamo_sim_results::{DataHashes, data_copies, untrusted};
 use dynamo_sim_scenario::files::MAX_COPY_BYTES;
+use dynamo_sim_scenario::hashing;
 use dynamo_sim_scenario::source::{Dialect, Source};
-use dynamo_sim_scenario::syntax::hashing;
 
 use crate::api::files::input_file::data_file_hash;
 use crate::api::{Error, Results, Scenario};

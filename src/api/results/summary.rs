@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use dynamo_sim_results::run_dir::StoredResults;
+use dynamo_sim_results::StoredResults;
 use dynamo_sim_results::summary::{SUMMARY_FILE, Summary};
 
 use crate::api::{Error, Results};

@@ -10,12 +10,9 @@ use std::ops::Deref;
 
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::aggregate::{Aggregate, Record};
-use dynamo_sim_campaign::runs::result::{RunResult, RunSummary};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_results::provenance::Provenance;
-use dynamo_sim_results::single_run::SingleRun;
-use dynamo_sim_results::{ongoing, tables};
+use dynamo_sim_campaign::runs::{RunResult, RunSummary};
+use dynamo_sim_core::cluster::{Observer, RunConfig};
+use dynamo_sim_results::{Provenance, SingleRun, ongoing, tables};
 
 use super::host::Abort;
 use super::sweep::stored_extras::StoredExtras;

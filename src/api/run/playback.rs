@@ -3,8 +3,8 @@
 use core::time::Duration;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_data::InputError;
 use dynamo_sim_results::summary::Summary;
 use dynamo_sim_view::playback;
 use dynamo_sim_view::playback::{
@@ -105,7 +105,7 @@ impl Scenario {
             settings.iter().position(|index| loaded.settings[*index].spec.cluster == loaded.base.cluster).unwrap_or(0);
         let page = PlaybackPage {
             name: &loaded.name,
-            about: dynamo_sim_results::overrides::display_about(loaded),
+            about: dynamo_sim_results::display_about(loaded),
             seeds: &seeds,
             settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
             initial_setting: match runs.first() {
@@ -208,7 +208,7 @@ impl Results {
         }
         let page = PlaybackPage {
             name: self.name(),
-            about: dynamo_sim_results::overrides::display_about(&selection.campaign.loaded),
+            about: dynamo_sim_results::display_about(&selection.campaign.loaded),
             seeds: &[summary.seed],
             settings: vec![&selection.setting().values[..]],
             initial_setting: 0,

@@ -1,18 +1,18 @@
 //! Repeats one run of a scenario or sweep, and compares it with the stored run if there is one.
 
 use dynamo_sim_campaign::RunSummaries;
-use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::RunResult;
 #[cfg(feature = "cli")]
-use dynamo_sim_compare::drift::{Drift, main_metrics};
+use dynamo_sim_compare::{Drift, main_metrics};
 use dynamo_sim_core::check::ExpectationResult;
 #[cfg(feature = "cli")]
-use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::cluster::NoticeKind;
 #[cfg(feature = "cli")]
-use dynamo_sim_core::kernel::digest::ContextHash;
+use dynamo_sim_core::kernel::ContextHash;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_core::protocol::plugin;
 #[cfg(feature = "cli")]
-use dynamo_sim_results::summary::run_summary::build_summary;
+use dynamo_sim_results::summary::build_summary;
 #[cfg(feature = "cli")]
 use dynamo_sim_scenario::Loaded;
 #[cfg(feature = "cli")]
@@ -173,5 +173,5 @@ impl Replay {
 
 #[cfg(feature = "cli")]
 pub(in crate::api) fn title<'a>(loaded: &'a Loaded, notices: &'a [String], width: usize) -> terminal::Title<'a> {
-    terminal::Title { name: &loaded.name, about: dynamo_sim_results::overrides::display_about(loaded), notices, width }
+    terminal::Title { name: &loaded.name, about: dynamo_sim_results::display_about(loaded), notices, width }
 }

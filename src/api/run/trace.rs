@@ -5,15 +5,13 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_trace::diagram::Diagram;
-use dynamo_sim_trace::exports::{Operations, perfetto_json, record_operations};
+use dynamo_sim_core::cluster::{Observer, Simulation};
+use dynamo_sim_core::kernel::{KeyId, SimTime};
+use dynamo_sim_data::InputError;
 use dynamo_sim_trace::recording::{HighlightKind, Recording, record};
-use dynamo_sim_trace::{HighlightFilter, Lines, Loss, Style, TraceFilter};
+use dynamo_sim_trace::{
+    Diagram, HighlightFilter, Lines, Loss, Operations, Style, TraceFilter, perfetto_json, record_operations,
+};
 use dynamo_sim_view::playback::is_idle;
 
 use crate::api::scenario::selection::Selection;

@@ -4,12 +4,10 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::shorthand::short_forms::{axis_name, expand_path, with_omitted_prefix};
 use dynamo_sim_scenario::spec::{Axis, Scalar};
 use dynamo_sim_scenario::sweep::{original_axis_name, points_of};
-use dynamo_sim_scenario::values::quantity::find_label;
-use dynamo_sim_scenario::{Draft, Setting};
+use dynamo_sim_scenario::values::find_label;
+use dynamo_sim_scenario::{Decode, Draft, Setting, axis_name, expand_path, with_omitted_prefix};
 use serde_json::{Value as Json, json};
 
 use super::selection::normalize_filters;

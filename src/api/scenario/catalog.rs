@@ -81,7 +81,7 @@ pub(crate) fn categories() -> impl Iterator<Item = (&'static str, Vec<&'static s
 /// Returns the earlier version of the built-in example `source` whose content is `text`. Returns `None` if `source` is
 /// not an example, or if no release shipped that text for it.
 pub(crate) fn find_earlier_version(source: &dyn dynamo_sim_scenario::source::Source, text: String) -> Option<Memory> {
-    let hash = dynamo_sim_scenario::syntax::hashing::hash_data_file;
+    let hash = dynamo_sim_scenario::hash_data_file;
     let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;
     let line = format!("{stem} {:032x}", hash(&text));
     include_str!("earlier_examples.txt").lines().find(|entry| *entry == line)?;
@@ -106,7 +106,7 @@ pub(crate) fn find(name: &str) -> Option<Memory> {
 
 /// Returns the source of the built-in profile.
 pub(crate) fn profile() -> Memory {
-    Memory::new(dynamo_sim_scenario::generate::swarm::BUILT_IN, include_str!("../../../scenarios/check.json"))
+    Memory::new(dynamo_sim_scenario::generate::BUILT_IN, include_str!("../../../scenarios/check.json"))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use dynamo_sim_results::data_copies;
 use dynamo_sim_results::files::NewFile;
-use dynamo_sim_scenario::generate::rewrite::with_files_renamed;
+use dynamo_sim_scenario::generate::with_files_renamed;
 
 use crate::api::Scenario;
 use crate::api::files::input_file::data_file_hash;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_scenario::policies::PolicySet;
+use dynamo_sim_scenario::PolicySet;
 use dynamo_sim_scenario::source::Source;
 
 /// A generated scenario text that shares the data files and policies of the scenario it was derived from.
@@ -22,7 +22,7 @@ impl Source for DerivedSource {
     fn policies(&self) -> PolicySet {
         self.parent.policies()
     }
-    fn parsed_files(&self) -> Option<&dynamo_sim_data::files::cache::ParseCache> {
+    fn parsed_files(&self) -> Option<&dynamo_sim_data::files::ParseCache> {
         self.parent.parsed_files()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {

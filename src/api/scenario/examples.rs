@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_data::suggestions::{nearest, suggestion};
+use dynamo_sim_data::{nearest, suggestion};
 use dynamo_sim_results::files::{NewFile, sorted_entries, write_batch};
 use dynamo_sim_scenario::Draft;
-use dynamo_sim_scenario::generate::swarm::BUILT_IN;
+use dynamo_sim_scenario::generate::BUILT_IN;
 use dynamo_sim_scenario::source::Memory;
 
 use super::catalog::{categories, find, names, stems};

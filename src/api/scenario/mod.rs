@@ -17,16 +17,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::verdicts::checklist::Omission;
+use dynamo_sim_campaign::verdicts::Omission;
 use dynamo_sim_data::text::read_stream;
 use dynamo_sim_results::command::{assignments, quoted};
 use dynamo_sim_scenario::generate::swarm;
-use dynamo_sim_scenario::shorthand::short_forms::expand_path;
-use dynamo_sim_scenario::show::entry::ShowEntry;
-use dynamo_sim_scenario::source::dialect::{Dialect, InDialect};
-use dynamo_sim_scenario::source::{CachingSource, Disk};
-use dynamo_sim_scenario::syntax::json::MAX_BYTES;
-use dynamo_sim_scenario::{Draft, Loaded, memory_estimate, source as loader};
+use dynamo_sim_scenario::show::ShowEntry;
+use dynamo_sim_scenario::source::{CachingSource, Dialect, Disk, InDialect};
+use dynamo_sim_scenario::{Draft, Loaded, MAX_BYTES, expand_path, memory_estimate, source as loader};
 use serde_json::{Value as Json, json};
 
 use self::source::{SharedSource, UserSource};
@@ -147,7 +144,7 @@ impl Scenario {
 
     pub(super) fn from_loader(source: impl loader::Source + Send + 'static) -> Scenario {
         let policies = source.policies();
-        let merged = dynamo_sim_scenario::extends::resolve_extends(Arc::new(source));
+        let merged = dynamo_sim_scenario::resolve_extends(Arc::new(source));
         let is_example = catalog::is_example(merged.text());
         Scenario {
             source: SharedSource(Arc::new(CachingSource::new(merged, policies, is_example))),
@@ -445,7 +442,7 @@ impl Scenario {
     }
 }
 
-pub(super) fn show_error(name: &str) -> impl Fn(dynamo_sim_data::input_error::InputError) -> Error {
+pub(super) fn show_error(name: &str) -> impl Fn(dynamo_sim_data::InputError) -> Error {
     move |reason| Error::input(format!("cannot show {name:?}: {reason}"))
 }
 

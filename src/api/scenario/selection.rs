@@ -1,11 +1,11 @@
 //! Selects runs from the settings and seeds of a scenario, for traces, replays, playbacks and shrinking.
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_data::InputError;
 use dynamo_sim_results::command::choices;
 use dynamo_sim_scenario::sweep::{AxisValue, find_axis, resolve_axis};
-use dynamo_sim_scenario::values::quantity::find_label;
+use dynamo_sim_scenario::values::find_label;
 use dynamo_sim_scenario::{Loaded, Setting};
 
 use crate::api::{Error, Scenario};
@@ -20,7 +20,7 @@ pub(in crate::api) struct Selection {
     /// The configuration of the first selected setting's run, which `notices` refers to.
     pub config: RunConfig,
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text for a terminal has them"))]
-    pub notices: Vec<dynamo_sim_core::cluster::notice::Notice>,
+    pub notices: Vec<dynamo_sim_core::cluster::Notice>,
 }
 
 impl Selection {
@@ -123,7 +123,7 @@ fn axis_value<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::kernel::dist::Dist;
+    use dynamo_sim_core::kernel::Dist;
     use dynamo_sim_scenario::source::Memory;
 
     use super::*;

@@ -1,9 +1,8 @@
 //! Separates a scenario's SLA limits, which apply only under its own faults, from properties that must hold under any
 //! faults.
 
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
-use dynamo_sim_campaign::verdicts::expect::expectations;
-use dynamo_sim_core::check::expectation::Expectation;
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind, expectations};
+use dynamo_sim_core::check::Expectation;
 use dynamo_sim_scenario::{Draft, Loaded};
 use dynamo_sim_search::exhaustive::is_sla;
 use serde_json::Value as Json;

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_scenario::policies::PolicySet;
-use dynamo_sim_scenario::source as loader;
 use dynamo_sim_scenario::source::file_stem;
+use dynamo_sim_scenario::{PolicySet, source as loader};
 
 use crate::api::Policies;
 

@@ -5,8 +5,8 @@ use dynamo_sim_core::check::Property;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_scenario::source::Edited;
 use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_search::Examiner;
 use dynamo_sim_search::check::Overrides;
-use dynamo_sim_search::diagnosis::Examiner;
 use dynamo_sim_search::shrink::{Case, Target, Verdict};
 use dynamo_sim_trace::explain::WriteTracker;
 

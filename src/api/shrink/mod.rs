@@ -13,15 +13,14 @@ use std::path::{Path, PathBuf};
 use dynamo_sim_core::check::Expectation;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_results::files::{NewFile, mark_provisional, write_batch};
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::generate::rewrite::with_files_renamed;
+use dynamo_sim_scenario::Decode;
+use dynamo_sim_scenario::generate::with_files_renamed;
 use dynamo_sim_scenario::spec::Spec;
-use dynamo_sim_scenario::values::scalars::duration_text;
+use dynamo_sim_scenario::values::duration_text;
 use dynamo_sim_search::check::Overrides;
 use dynamo_sim_search::exhaustive::is_sla;
 use dynamo_sim_search::shrink;
-use dynamo_sim_search::shrink::search::{Verdict, judge_by};
-use dynamo_sim_search::shrink::{Case, ShrinkResult, Size, script};
+use dynamo_sim_search::shrink::{Case, ShrinkResult, Size, Verdict, judge_by, script};
 use regression_tests::{RegressionTest, mark_as_test, test_caveats};
 use serde_json::Value as Json;
 
@@ -245,7 +244,7 @@ impl Scenario {
         let store_file = self.with_store(selection.setting(), &result.spec);
         let doubt = isolated.and_then(|isolated| self.doubt_about_cause(&isolated, &result.spec));
         let is_test = options.as_test;
-        let has_literal_merges = is_test && shrink::regression::has_literal_merges(&start, &result.spec);
+        let has_literal_merges = is_test && shrink::has_literal_merges(&start, &result.spec);
         let counterexample = Counterexample {
             result,
             is_test,
@@ -297,7 +296,7 @@ impl Scenario {
 impl Counterexample {
     /// Returns the scenario as the text of a file.
     pub fn json(&self) -> String {
-        dynamo_sim_scenario::display::pretty_print::format_pretty(&self.file())
+        dynamo_sim_scenario::format_pretty(&self.file())
     }
 
     /// Returns the counterexample as the text of a scenario that finds its data files in `directory`.

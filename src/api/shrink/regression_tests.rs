@@ -5,15 +5,12 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::display::pretty_print;
-use dynamo_sim_scenario::extends::{diff, regression};
-use dynamo_sim_scenario::generate::rewrite::with_files_renamed;
+use dynamo_sim_scenario::generate::with_files_renamed;
 use dynamo_sim_scenario::spec::Spec;
-use dynamo_sim_scenario::sweep::combinations::axis_labels;
-use dynamo_sim_scenario::{Draft, Setting};
+use dynamo_sim_scenario::sweep::axis_labels;
+use dynamo_sim_scenario::{Decode, Draft, Setting, diff, pretty_print, regression};
 use dynamo_sim_search::exhaustive::PROBING_CLIENT;
-use dynamo_sim_search::shrink::requests::original_group_name;
+use dynamo_sim_search::shrink::original_group_name;
 use serde_json::{Value as Json, json};
 
 use crate::api::files::overwrite_guard::is_same_path;
@@ -100,7 +97,7 @@ impl Scenario {
         changes.retain(|field, _| !["$schema", "origins", "expect"].contains(&field.as_str()));
         file.as_object_mut()?.extend(changes);
         file["expect"] = target["expect"].clone();
-        regression::groups::extract(&mut file, &original, group_of);
+        dynamo_sim_scenario::extract(&mut file, &original, group_of);
 
         // If the test sets `within_region`, also set `between_regions`, so that the test still works if regions are
         // later added to the file that it extends.

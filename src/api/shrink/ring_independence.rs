@@ -1,10 +1,9 @@
 //! Prevents a regression test from passing only because the ring of its base scenario has changed.
 
 use dynamo_sim_scenario::build::{current_roles, key_position};
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::extends::regression;
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::spec::{Action, Nodes, Spec};
+use dynamo_sim_scenario::{Decode, regression};
 use serde_json::{Value as Json, json};
 
 use crate::api::{Scenario, Status};

@@ -1,8 +1,7 @@
 //! Writes a shrunk scenario in terms of the user's `store`, instead of spelling out the store's settings.
 
-use dynamo_sim_scenario::Setting;
-use dynamo_sim_scenario::decode::Decode;
 use dynamo_sim_scenario::spec::{FailuresKnown, Routing, Spec};
+use dynamo_sim_scenario::{Decode, Setting};
 use serde_json::{Value as Json, json};
 
 use super::regression_tests::apply_changes;

@@ -4,9 +4,8 @@ use std::path::Path;
 
 use dynamo_sim_core::check::Expectation;
 use dynamo_sim_results::command::{assignments, quoted, shrink_command};
-use dynamo_sim_scenario::Draft;
-use dynamo_sim_scenario::extends::regression;
-use dynamo_sim_scenario::generate::swarm::Additions;
+use dynamo_sim_scenario::generate::Additions;
+use dynamo_sim_scenario::{Draft, regression};
 use dynamo_sim_search::check::{Failure, Violation};
 use serde_json::{Value as Json, json};
 

@@ -2,25 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::advice::axes::{CANDIDATES_AXIS, FIT_AXIS, QUORUM_PATHS, Role, is_fit_axis};
-use dynamo_sim_campaign::advice::precision::FIRST_ANALYSIS_SEEDS;
-use dynamo_sim_campaign::advice::quorum_guarantees::{candidate_levels, candidate_quorums, level_name};
-use dynamo_sim_campaign::advice::ranking::RankBy;
-use dynamo_sim_campaign::advice::sampling::Sampling;
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
-use dynamo_sim_campaign::verdicts::expect::expectations;
+use dynamo_sim_campaign::advice::{
+    CANDIDATES_AXIS, FIRST_ANALYSIS_SEEDS, FIT_AXIS, QUORUM_PATHS, RankBy, Role, Sampling, candidate_levels,
+    candidate_quorums, is_fit_axis, level_name,
+};
+use dynamo_sim_campaign::statistics::MIN_SEEDS;
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind, expectations};
 use dynamo_sim_campaign::{Campaign, MAX_RUNS, Replication};
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_data::suggestions::nearest;
-use dynamo_sim_scenario::analysis::effects::quorum_overrides;
-use dynamo_sim_scenario::analysis::quorums::encode_level;
-use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_data::nearest;
+use dynamo_sim_scenario::analysis::{encode_level, quorum_overrides};
 use dynamo_sim_scenario::metrics::requirement;
-use dynamo_sim_scenario::show::catalog::FAULT_PHASES;
+use dynamo_sim_scenario::show::FAULT_PHASES;
 use dynamo_sim_scenario::spec::{Axis, ReplicaSource};
 use dynamo_sim_scenario::sweep::{find_axis, original_axis_name, resolve_axis};
-use dynamo_sim_scenario::{Draft, Loaded, load};
+use dynamo_sim_scenario::{Decode, Draft, Loaded, load};
 use serde_json::{Value as Json, json};
 
 use crate::api::{Error, Plan, Scenario, Sweep};
@@ -233,7 +229,7 @@ impl Scenario {
         let is_fixed =
             [0, 1, 2].map(|index| unused[index] || self.set.iter().any(|(set, _)| set == QUORUM_PATHS[index]));
         if replication.per_region.is_some() {
-            let regions = dynamo_sim_scenario::name_table::NameTable::of(&probe.loaded.base).regions.len();
+            let regions = dynamo_sim_scenario::NameTable::of(&probe.loaded.base).regions.len();
             return Ok(self.with_levels(regions, file_levels, [is_fixed[1], is_fixed[2]], cases));
         }
         let (config, _) = probe.config(0, probe.seeds.0).map_err(|reason| self.input_error(reason))?;
@@ -347,7 +343,7 @@ impl Scenario {
             // The windows `before`, `during`, `after` and `recovery` exist only if there are faults, but are accepted
             // regardless. Without faults they give no ranking, and the recommendation says so.
             let window = query.narrow.window.clone().filter(|name| !FAULT_PHASES.contains(&name.as_str()));
-            let narrow = dynamo_sim_core::check::expectation::QueryFilter { window, ..query.narrow.clone() };
+            let narrow = dynamo_sim_core::check::QueryFilter { window, ..query.narrow.clone() };
             parts
                 .check_query(&crate::api::Query { narrow, ..query.clone() })
                 .map_err(|reason| Error::input(format!("cannot rank by \"{query}\": {reason}")))?;

@@ -1,9 +1,9 @@
 //! Estimates the CPU time of a plan on this machine by timing the start of some runs.
 
 use dynamo_sim_campaign::aggregate::Record;
-use dynamo_sim_campaign::runs::simulate::simulate_while;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_campaign::runs::simulate_while;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{SimTime, Span};
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::spec::{Map, Spec};
 

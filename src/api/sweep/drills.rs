@@ -4,17 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
-use dynamo_sim_campaign::verdicts::expect::expectations;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind, expectations};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::GroupId;
 use dynamo_sim_core::measure::humanize::round_significant;
-use dynamo_sim_core::measure::metrics::MetricOp;
-use dynamo_sim_core::measure::{Metric, Scope};
-use dynamo_sim_core::workload::config::Arrival::Closed;
-use dynamo_sim_scenario::generate::drills;
-use dynamo_sim_scenario::generate::drills::{DrillContext, REPLACED_FIELDS};
-use dynamo_sim_scenario::generate::rewrite::rewrite_with_overrides;
+use dynamo_sim_core::measure::{Metric, MetricOp, Scope};
+use dynamo_sim_core::workload::Arrival::Closed;
+use dynamo_sim_scenario::generate::{DrillContext, REPLACED_FIELDS, drills, rewrite_with_overrides};
 use dynamo_sim_scenario::spec::{Arrival, Expectation, Must};
 use dynamo_sim_scenario::{Draft, Loaded, metrics};
 use serde_json::Value as Json;
@@ -192,7 +188,7 @@ fn is_bound(expectation: &Expectation) -> bool {
     {
         return false;
     }
-    let is_general = !matches!(expectation.over, Some(dynamo_sim_core::check::expectation::SeedAggregation::Some));
+    let is_general = !matches!(expectation.over, Some(dynamo_sim_core::check::SeedAggregation::Some));
     let Some(metric) = expectation.metric.as_deref().and_then(|path| metrics::parse(path).ok()) else {
         return is_general && expectation.must != Some(Must::Break);
     };
@@ -217,7 +213,7 @@ impl Drills {
     /// Returns sentences that describe the expectations that the drills omit.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
-        dynamo_sim_view::omissions::describe_omissions(&self.scenario.omissions)
+        dynamo_sim_view::describe_omissions(&self.scenario.omissions)
     }
 
     /// Returns the drills as the text of a scenario file. If the file will be saved in another directory, `files_in`
@@ -242,9 +238,8 @@ impl Drills {
         let campaign = self.scenario.build_campaign()?;
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.input_error(reason))?;
         let start = clock();
-        let simulated = dynamo_sim_campaign::runs::simulate::simulate_prefix(&config, &campaign.checks, |_| {
-            clock() - start > TIMING_SECONDS
-        });
+        let simulated =
+            dynamo_sim_campaign::runs::simulate_prefix(&config, &campaign.checks, |_| clock() - start > TIMING_SECONDS);
         let simulated = simulated.min(config.duration.unwrap_or(simulated)).as_ms() / 1e3;
         Ok((clock() - start) * self.operations / (self.rate * simulated).max(1.0))
     }

@@ -3,14 +3,14 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::RoundPlanner;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::plan::rounds::RoundPlanner;
 use dynamo_sim_core::measure::humanize;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::config::Quorum;
-use dynamo_sim_data::json_text::pretty;
-use dynamo_sim_results::reuse::ReusableRuns;
+use dynamo_sim_core::protocol::Quorum;
+use dynamo_sim_data::pretty;
+use dynamo_sim_results::ReusableRuns;
 use dynamo_sim_results::tables::{axes, of_setting};
 use dynamo_sim_scenario::sweep::describe;
 use dynamo_sim_view::terminal;

@@ -17,18 +17,17 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use dynamo_sim_campaign::MAX_RUNS;
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::plan::rounds::RoundPlanner;
-use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::runs::RunSummary;
+use dynamo_sim_campaign::{MAX_RUNS, RoundPlanner};
 use dynamo_sim_results::journal::{Codec, Shelf};
-use dynamo_sim_results::merge::{MergedRuns, merge_journals, read_shard_provenance, withdraw_unpaired};
 use dynamo_sim_results::ongoing::{OpenSweep, QUARANTINED_JOURNAL};
-use dynamo_sim_results::provenance::Provenance;
-use dynamo_sim_results::run_dir::{RunDir, StoredResults};
-use dynamo_sim_results::{journal, ongoing, sweep, untrusted};
-use dynamo_sim_scenario::source::dialect::Dialect;
+use dynamo_sim_results::{
+    MergedRuns, Provenance, RunDir, StoredResults, journal, merge_journals, ongoing, read_shard_provenance, sweep,
+    untrusted, withdraw_unpaired,
+};
+use dynamo_sim_scenario::source::Dialect;
 
 use super::files::overwrite_guard::is_same_path;
 use super::scenario::catalog;

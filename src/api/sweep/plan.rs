@@ -4,18 +4,17 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::runs::RunSummary;
 use dynamo_sim_campaign::{Campaign, Replication};
-use dynamo_sim_core::cluster::notice::{Notice, texts};
+use dynamo_sim_core::cluster::{Notice, texts};
 use dynamo_sim_core::protocol::plugin;
+#[cfg(feature = "cli")]
+use dynamo_sim_results::ReusableRuns;
 use dynamo_sim_results::files::is_provisional;
 #[cfg(feature = "cli")]
-use dynamo_sim_results::folders::destination::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
-use dynamo_sim_results::folders::replacement::{FORCE, Permission, replacement_note};
-use dynamo_sim_results::provenance::{DataHashes, Provenance};
-#[cfg(feature = "cli")]
-use dynamo_sim_results::reuse::ReusableRuns;
-use dynamo_sim_results::run_dir::RunDir;
+use dynamo_sim_results::folders::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
+use dynamo_sim_results::folders::{FORCE, Permission, replacement_note};
+use dynamo_sim_results::{DataHashes, Provenance, RunDir};
 use dynamo_sim_scenario::sweep::describe;
 
 use crate::api::{Error, Host, OutputError, Scenario};

@@ -3,12 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::runs::RunSummary;
 use dynamo_sim_core::protocol::plugin;
-use dynamo_sim_results::journal;
 use dynamo_sim_results::journal::Codec;
-use dynamo_sim_results::provenance::Provenance;
-use dynamo_sim_results::reuse::read_digests;
+use dynamo_sim_results::{Provenance, journal, read_digests};
 
 use crate::api::{Destination, Error, Existing, Job, Plan, Shard};
 

@@ -4,10 +4,7 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_results::journal;
-use dynamo_sim_results::manifest::ManifestFile;
-use dynamo_sim_results::provenance::Provenance;
-use dynamo_sim_results::run_dir::StoredResults;
+use dynamo_sim_results::{ManifestFile, Provenance, StoredResults, journal};
 
 use crate::api::run::HISTORY_FILE;
 use crate::api::{Destination, Existing, Plan};

@@ -2,19 +2,17 @@
 
 use std::path::Path;
 
-use dynamo_sim_campaign::advice::sampling::Sampling;
+use dynamo_sim_campaign::RoundPlanner;
+use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::aggregate::{Aggregate, Record};
-use dynamo_sim_campaign::plan::rounds::RoundPlanner;
-use dynamo_sim_campaign::runs::result::RunSummary;
+use dynamo_sim_campaign::runs::RunSummary;
 use dynamo_sim_core::protocol::plugin;
 use dynamo_sim_results::files::replace;
-use dynamo_sim_results::folders::replacement::{Permission, interrupted_sweep_error};
-use dynamo_sim_results::journal;
+use dynamo_sim_results::folders::{Permission, interrupted_sweep_error};
 use dynamo_sim_results::journal::{Codec, DamagePolicy};
 use dynamo_sim_results::ongoing::{OpenSweep, REPORT, Refusal, ResumeOptions};
-use dynamo_sim_results::provenance::Provenance;
-use dynamo_sim_results::reuse::ReusableRuns;
 use dynamo_sim_results::sweep::unfinished;
+use dynamo_sim_results::{Provenance, ReusableRuns, journal};
 
 use super::stored_extras::StoredExtras;
 use crate::api::host::Abort;

@@ -1,6 +1,6 @@
 //! Tests that known counterexamples have no guarantee, and that a guarantee is withdrawn if a run violates it.
 
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::check::ViolatedPrecondition;
 use serde_json::Value as Json;
 
 use super::conditions::BY_GUARANTEE;

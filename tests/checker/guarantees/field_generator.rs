@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_scenario::generate::{Additions, Swarm};
 use serde_json::{Value as Json, json};
 
 use super::generator::{RandomOption, apply_random_options, one_in, pick};

@@ -1,12 +1,13 @@
 //! Searches random scenarios for a run that violates a guarantee, or in which the checker contradicts itself.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
-use dynamo_sim_campaign::runs::late_writes::LateWrite;
+use dynamo_sim_campaign::runs::{Fact, FactValue, LateWrite};
 use dynamo_sim_campaign::{Campaign, RunResult, RunSummaries, simulate};
-use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
-use dynamo_sim_core::check::{Property, PropertyResult, Verdict};
+use dynamo_sim_core::check::{Guarantee, Property, PropertyResult, Verdict, ViolatedPrecondition};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::Metric;
 use dynamo_sim_scenario::source::Memory;
 use dynamo_sim_scenario::spec::{Action, Spec, Versioning};
 use dynamo_sim_scenario::{Loaded, load};
@@ -15,9 +16,6 @@ use super::{field_generator, generator};
 use crate::commands::check::random_scenarios::{assert_covers_schema, collect_value_paths};
 use crate::common::{entries, load_file, root, search_size, write};
 use crate::protocol::metamorphic::generator::CaseRng;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::Metric;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 const IMPLIED_BY_LINEARIZABILITY: [Property; 3] =
     [Property::Regular, Property::ReadYourWrites, Property::MonotonicReads];

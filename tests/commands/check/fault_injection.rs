@@ -1,6 +1,6 @@
 //! Tests that `check` injects faults where they can have an effect, and counts only effective faults as tried.
 
-use dynamo_sim_core::cluster::config::{Action, Fault};
+use dynamo_sim_core::cluster::{Action, Fault};
 use serde_json::{Value as Json, json};
 
 use super::harms::{find_harm, run_json};

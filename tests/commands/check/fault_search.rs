@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, StepTrigger};
+use dynamo_sim_core::cluster::{Action, Fault, RunConfig, StepTrigger};
 use dynamo_sim_core::network::PartitionSpec;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::DiskFate;
 use dynamo_sim_scenario::generate::swarm;
 use dynamo_sim_scenario::source::Memory;
 

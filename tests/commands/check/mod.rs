@@ -29,7 +29,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_sim::{Host, Progress, Scenario};
-use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_scenario::generate::{Additions, Swarm};
 use dynamo_sim_scenario::source::Memory;
 use serde_json::Value as Json;
 

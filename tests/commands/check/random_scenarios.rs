@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_scenario::generate::{Additions, Swarm};
 use dynamo_sim_scenario::schema;
 use serde_json::Value as Json;
 

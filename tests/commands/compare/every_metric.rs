@@ -1,8 +1,7 @@
 //! Tests the verdict of `compare` for each metric, by making only that metric worse in stored results.
 
 use dynamo_sim::{Results, Status};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{Direction, Unit};
+use dynamo_sim_core::measure::{Direction, Metric, Unit};
 
 use crate::common::{Folder, copy, edit_sealed_manifest, folder, replace_result_file};
 

@@ -52,7 +52,7 @@ fn node_down_affects_half_the_keys_of_six_nodes() {
 fn assert_partition_stale_reads(rate: u32, keys: u32) {
     let shares = drill(&cluster(&["east", "west"], rate, keys), "region-cut").ratios_by_region("stale", "reads");
     let x = f64::from(rate) / 2.0 * 60.0 / f64::from(keys);
-    let expected = (1.0 - (1.0 - dynamo_sim_core::kernel::math::exp(-x)) / x) / 2.0;
+    let expected = (1.0 - (1.0 - dynamo_sim_core::kernel::exp(-x)) / x) / 2.0;
     assert_near("stale", (shares[0] + shares[1]) / 2.0, expected, 0.05);
 }
 

@@ -1,10 +1,9 @@
 //! Tests that a sampled run skips gossip rounds while nothing fails, and still detects faults as a full run does.
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer, RunOutcome};
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::protocol::NodeEvent;
 use serde_json::{Value as Json, json};
 
 use super::{assert_near, cluster, scenario_folder};

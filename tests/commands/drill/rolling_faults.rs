@@ -1,7 +1,7 @@
 //! Tests faults that hit nodes one after another (`in_turn`), and steps that wait for recovery.
 
-use dynamo_sim_core::cluster::config::Action;
-use dynamo_sim_core::cluster::{self, outcome::RunOutcome};
+use dynamo_sim_core::cluster;
+use dynamo_sim_core::cluster::{Action, RunOutcome};
 use serde_json::{Value as Json, json};
 
 use crate::common::config;

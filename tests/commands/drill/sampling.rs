@@ -1,6 +1,6 @@
 //! Tests that runs on a sample of the keys and operations agree with full runs.
 
-use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::KeyId;
 use serde_json::{Value as Json, json};
 
 use super::{assert_near, cluster, fixture_at_rate, scenario_folder};

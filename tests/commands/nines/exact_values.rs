@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use dynamo_sim::{Nines, Scenario};
 use dynamo_sim_core::kernel::math;
-use dynamo_sim_core::measure::models::cut_sets::ln_survival_probability;
+use dynamo_sim_core::measure::ln_survival_probability;
 use serde_json::{Value as Json, json};
 
 use crate::common::{assert_golden, read};

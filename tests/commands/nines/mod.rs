@@ -15,8 +15,8 @@ mod repair_times;
 mod write_loss;
 
 use dynamo_sim::{Bias, Nines, NinesSetting, Risk, Scenario, Status};
-use dynamo_sim_core::cluster::config::{Action, Fault, StepTrigger};
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::cluster::{Action, Fault, StepTrigger};
+use dynamo_sim_core::protocol::DiskFate;
 
 use crate::common::{assert_line, assert_same_files, config, folder};
 
@@ -214,7 +214,7 @@ fn estimates_match_simulation_with_frequent_disk_failures() {
     let runs = dir.table("out/runs.csv");
     let column = |name: &str| runs.iter().map(|row| row[name].parse().unwrap()).collect::<Vec<f64>>();
     let with_loss = column("lost.initial_values").iter().filter(|lost| **lost > 0.0).count() as f64 / RUNS;
-    let losses_per_year = -dynamo_sim_core::kernel::math::ln_1p(-with_loss) * 4.0 * 8_760.0;
+    let losses_per_year = -dynamo_sim_core::kernel::ln_1p(-with_loss) * 4.0 * 8_760.0;
     let failed = 1.0 - column("get.success").iter().sum::<f64>() / RUNS;
     let setting = first_setting(&nines);
     let ratios =

@@ -6,7 +6,7 @@ use std::path::Path;
 use dynamo_sim_plot::figure::{Figure, Point, Scale, Series, SeriesStyle};
 use dynamo_sim_plot::{self as plot, Sheet};
 use dynamo_sim_results::reader::Results;
-use dynamo_sim_results::run_dir::sealed;
+use dynamo_sim_results::sealed;
 use dynamo_sim_view::figures;
 use serde_json::json;
 
@@ -187,7 +187,7 @@ fn coordinates(series: &Series) -> Vec<(f64, f64)> {
 }
 
 /// Returns the data of one figure of the hand-written sweep.
-fn fixture_data(name: &str) -> (Vec<plot::data::DataRecord>, Vec<String>) {
+fn fixture_data(name: &str) -> (Vec<plot::DataRecord>, Vec<String>) {
     let (results, _) = load_figures(write_sweep_fixture);
     let mut drawing =
         figures::drawings(&results).into_iter().find(|drawing| drawing.caption().name == name).expect(name);

@@ -166,7 +166,7 @@ fn latency_distribution_matches_exponential_delay() {
         let tail = points.iter().filter(|point| number(point, "y") < 0.1);
         assert!(tail.count() > 40, "{file} has more than a few quantiles");
         for point in &points {
-            let slower = dynamo_sim_core::kernel::math::exp(-number(point, "x"));
+            let slower = dynamo_sim_core::kernel::exp(-number(point, "x"));
             // Four standard errors of a count among 10,000 reads.
             assert!((number(point, "y") - slower).abs() < 4.0 * (slower / 1e4).sqrt(), "{point:?}: {slower}");
         }

@@ -11,15 +11,13 @@ use std::path::Path;
 use std::process::Output;
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_scenario::build::{BuiltRun, run_config};
-use dynamo_sim_scenario::decode::{Decode, decoded};
-use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::Memory;
 use dynamo_sim_scenario::spec::{Nodes, Seed, Spec};
-use dynamo_sim_search::shrink::record::{Recorder, Request};
-use dynamo_sim_search::shrink::{faults, requests, script};
+use dynamo_sim_scenario::{Decode, decoded, load};
+use dynamo_sim_search::shrink::{Recorder, Request, faults, requests, script};
 use serde_json::{Value as Json, json};
 
 use crate::common::{self, Folder, copy_fixtures, folder_with_scenario, one_line, run, status, text};

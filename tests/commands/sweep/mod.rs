@@ -21,8 +21,8 @@ use dynamo_sim_campaign::aggregate::{Record, Rows};
 #[cfg(unix)]
 use dynamo_sim_campaign::statistics::MedianInterval;
 use dynamo_sim_campaign::statistics::{median_interval, paired};
+use dynamo_sim_results::Header;
 use dynamo_sim_results::journal::{self, Codec, DamagePolicy, Journal, Shelf};
-use dynamo_sim_results::provenance::Header;
 use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::Memory;
 

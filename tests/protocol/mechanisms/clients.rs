@@ -1,8 +1,8 @@
 //! Tests client options: operation mix and timing, request routing, and sibling merging.
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{FinishedOperation, Interest, Observation, Observer};
+use dynamo_sim_core::kernel::SimTime;
 
 use super::{
     LOAD_SCENARIO, SimulatedRun, assert_distinct_runs, assert_each_increases, failed_operations, scripted_scenario,

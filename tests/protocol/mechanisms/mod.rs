@@ -12,10 +12,9 @@ mod membership;
 mod replica_selection;
 
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::cluster::{Observer, RunOutcome};
 use dynamo_sim_core::measure::{Recorder, RunMetrics, Scope};
-use dynamo_sim_core::protocol::stats::Stats;
+use dynamo_sim_core::protocol::Stats;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::metrics;
 

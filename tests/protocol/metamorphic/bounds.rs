@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{NodeId, SimTime};
 use dynamo_sim_core::measure::Scope;
 use dynamo_sim_core::network::Leg;
 use serde_json::{Value as Json, json};

@@ -1,10 +1,9 @@
 //! Tests that a cluster tolerates the faults it is designed for. The auditor cannot check this, because it accepts any
 //! failure that has a cause.
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{NodeId, SimTime};
+use dynamo_sim_core::protocol::NodeEvent;
 use serde_json::{Value as Json, json};
 
 use super::generator::{CaseRng, STORES, cases};

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::{Checks, simulate, verdicts::expect::expectations};
+use dynamo_sim_campaign::verdicts::expectations;
+use dynamo_sim_campaign::{Checks, simulate};
 use dynamo_sim_core::check::PropertyResult;
 use serde_json::{Value as Json, json};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::{Purpose, Stream};
 use serde_json::{Value as Json, json};
 
 /// The paper's Dynamo and each store.

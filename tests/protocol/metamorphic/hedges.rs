@@ -1,8 +1,8 @@
 //! Tests the delay after which a coordinator hedges a read.
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::node::outputs::{BackgroundTimer, Output};
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{SimTime, Span};
+use dynamo_sim_core::node::{BackgroundTimer, Output};
 use serde_json::{Value as Json, json};
 
 use super::generator::{cases, push};

@@ -19,8 +19,8 @@ mod vector_clocks;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::runs::simulate::simulate_observed;
-use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_campaign::runs::simulate_observed;
+use dynamo_sim_core::cluster::Observer;
 use dynamo_sim_core::measure::{RunMetrics, Scope};
 use dynamo_sim_scenario::metrics;
 use serde_json::Value as Json;

@@ -1,7 +1,7 @@
 //! Tests that optimizations do not change metrics. Each is disabled by an option that has no other effect.
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::SimTime;
 use serde_json::json;
 
 use super::generator::{cases, push};

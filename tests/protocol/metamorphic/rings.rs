@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_sim::ring::{
     Assignment, Boundary, Config, HashKind, Layout, NodeSpec, PartitionCount, Ring, RingKind, Spread,
 };
-use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::kernel::{NodeId, SegmentId};
 
 use super::generator::{CaseRng, cases};
 

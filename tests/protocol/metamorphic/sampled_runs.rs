@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use dynamo_sim_campaign::runs::sampling_error::imprecise_quantities;
-use dynamo_sim_core::kernel::ids::GroupId;
-use dynamo_sim_core::measure::metrics::SamplingErrorGroup;
-use dynamo_sim_core::measure::{RunMetrics, Scope};
+use dynamo_sim_campaign::runs::imprecise_quantities;
+use dynamo_sim_core::kernel::GroupId;
+use dynamo_sim_core::measure::{RunMetrics, SamplingErrorGroup, Scope};
 use dynamo_sim_scenario::metrics;
 use serde_json::{Value as Json, json};
 

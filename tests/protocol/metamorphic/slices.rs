@@ -1,7 +1,7 @@
 //! Tests that a metric has the same value as a timeline bucket or a window, and as a stored slice or an expectation.
 
 use dynamo_sim::{Query, Results, Scenario};
-use dynamo_sim_campaign::runs::names::scope;
+use dynamo_sim_campaign::runs::scope;
 use dynamo_sim_campaign::{Campaign, simulate};
 use dynamo_sim_core::measure::Metric;
 use serde_json::{Value as Json, json};

@@ -1,8 +1,8 @@
 //! Tests known values on the smallest cluster, on a large one, and with roles mirrored. A single medium-sized example
 //! may give the right value for the wrong reason.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Outcome;
 use serde_json::{Value as Json, json};
 
 use super::generator::push;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim::version::{Clock, Order};
-use dynamo_sim_core::kernel::ids::{ActorId, NodeId};
+use dynamo_sim_core::kernel::{ActorId, NodeId};
 
 use super::generator::cases;
 

@@ -3,8 +3,7 @@
 
 use std::collections::VecDeque;
 
-use dynamo_sim_core::kernel::math::ln;
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::kernel::{Purpose, Stream, ln};
 use serde_json::json;
 
 use super::{Estimate, Runs, SEEDS, scenario};

@@ -4,7 +4,7 @@
 mod examples;
 
 use dynamo_sim::{NodeId, PlacementRequest, Policies, PolicyContext, ReplicaPlacement, Scenario, Status};
-use dynamo_sim_core::kernel::ids::SegmentId;
+use dynamo_sim_core::kernel::SegmentId;
 use serde_json::{Value as Json, json};
 
 use crate::common::{assert_terms, config, folder, root, search_size};

@@ -5,11 +5,9 @@ mod output;
 mod random_scenarios;
 mod storage;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::critical_path::{CriticalPaths, Segment};
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::{CriticalPaths, Interest, Observation, Observer, RunConfig, Segment};
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::protocol::Outcome;
 
 use crate::common::{Folder, folder};
 

@@ -1,7 +1,7 @@
 //! Tests how the latency breakdown is stored in result files, shards and journals.
 
 use dynamo_sim_core::cluster::run;
-use dynamo_sim_core::measure::tail::TailRecorder;
+use dynamo_sim_core::measure::TailRecorder;
 
 use super::slow_disk;
 use crate::common::{assert_same_files, combined_output, config};

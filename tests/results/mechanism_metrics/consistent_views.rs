@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, precise_percent};
-use dynamo_sim_core::measure::metrics::{Topic, Unit};
+use dynamo_sim_core::measure::{Metric, Topic, Unit};
 use serde_json::Value as Json;
 
 use super::{TOPICS, page_data, topic_line};

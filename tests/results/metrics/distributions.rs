@@ -1,7 +1,7 @@
 //! Tests arbitrary percentiles, distributions and gauges over time against calculated values, and how `plot` draws
 //! them.
 
-use dynamo_sim_core::measure::metrics::{FilterDimension, Kind, Metric};
+use dynamo_sim_core::measure::{FilterDimension, Kind, Metric};
 use serde_json::json;
 
 use super::{assert_near, assert_output, csv_column, plotted_values};
@@ -22,7 +22,7 @@ fn p95_works_as_expectation_series_and_stored_metric() {
 
 /// Returns the probability that at least `r` of three exponential delays with a mean of 10 ms have ended after `ms`.
 fn order_statistic_cdf(r: usize, ms: f64) -> f64 {
-    let p = 1.0 - dynamo_sim_core::kernel::math::exp(-ms / 10.0);
+    let p = 1.0 - dynamo_sim_core::kernel::exp(-ms / 10.0);
     [3.0 * p * (1.0 - p) * (1.0 - p), 3.0 * p * p * (1.0 - p), p * p * p][r - 1..].iter().sum()
 }
 
@@ -77,7 +77,7 @@ fn divergent_keys_match_keys_written_during_outage() {
             ["max", "mean"].map(|stat| plotted_values(&folder, &format!("--x time --y divergent_keys.{stat}"), &[]));
         // The crashed node owns 600 of the 1,000 keys, and each key is written every 50 s on average. So a key is
         // written during the outage with probability 1 − e^(−seconds/50).
-        let expected = 600.0 * (1.0 - dynamo_sim_core::kernel::math::exp(-(seconds as f64) / 50.0));
+        let expected = 600.0 * (1.0 - dynamo_sim_core::kernel::exp(-(seconds as f64) / 50.0));
         assert_near(&[max[10 + seconds]], &[expected], 0.1);
         assert!(mean[..10 + seconds].iter().all(|keys| *keys < 0.1) && mean[10 + seconds] > 0.7 * expected, "{mean:?}");
     }

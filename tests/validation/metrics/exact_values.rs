@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::{Scenario, Status};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::{Metric, Unit};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 

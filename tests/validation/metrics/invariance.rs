@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::NeutralEdit;
+use dynamo_sim_core::measure::{Metric, NeutralEdit};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{KeyId, OpId, SimTime};
+use dynamo_sim_core::node::Message;
+use dynamo_sim_core::protocol::{NodeEvent, operation_of};
 use dynamo_sim_core::workload::OpKind;
 
 use crate::common::{Folder, config, folder, read, root};

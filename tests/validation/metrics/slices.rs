@@ -1,11 +1,12 @@
 //! Checks on random scenarios that each metric of a slice (window, client group, operation kind or step) is consistent
 //! with its value for the whole run.
 
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::GroupId;
-use dynamo_sim_core::measure::metrics::{FilterDimension, GaugeStat, Kind, MetricOp, Stat};
-use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, RunMetrics, Scope};
+use dynamo_sim_core::check::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::GroupId;
+use dynamo_sim_core::measure::{
+    FilterDimension, GaugeStat, Kind, Metric, MetricOp, MetricValue, Recorder, RunMetrics, Scope, Stat,
+};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 

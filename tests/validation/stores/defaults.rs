@@ -22,7 +22,7 @@ fn expand(scenario: &Json) -> Json {
 
 #[test]
 fn defaults_match_golden_and_expansion_gives_same_run() {
-    use dynamo_sim_scenario::decode::Decode;
+    use dynamo_sim_scenario::Decode;
     let mut pinned = String::new();
     for store in Store::ALL {
         let scenario = small_scenario(store.encode());

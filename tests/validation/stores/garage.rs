@@ -3,9 +3,9 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::GroupId;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::GroupId;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::workload::OpKind;
 
 use super::*;

@@ -1,7 +1,7 @@
 //! Tests the store presets in operational scenarios: known mismatches, ports of the stores' own test suites, and the
 //! remaining modelling gaps.
 
-use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::cluster::texts;
 use dynamo_sim_scenario::spec::Store;
 
 use super::*;

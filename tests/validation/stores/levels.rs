@@ -1,7 +1,6 @@
 //! Tests consistency levels, pending replicas, and how writes are relayed to another region.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_core::check::{Guarantee, Property};
 
 use super::*;
 use crate::common::load_text;

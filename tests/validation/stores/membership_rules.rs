@@ -1,10 +1,9 @@
 //! Tests the rules by which Cassandra and ScyllaDB join, decommission, remove and replace nodes.
 
-use dynamo_sim_core::protocol::membership_rules::{Command, RuleSet};
-
-use crate::common::{Invocation, assert_golden, read, run_text, scenario_text};
+use dynamo_sim_core::protocol::{Command, RuleSet};
 
 use super::*;
+use crate::common::{Invocation, assert_golden, read, run_text, scenario_text};
 
 const STORES: [&str; 2] = ["cassandra-4.1", "scylladb-6"];
 

@@ -27,13 +27,11 @@ mod vnodes;
 
 use dynamo_sim::{Scenario, Status};
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::ids::Endpoint;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer, RunOutcome};
+use dynamo_sim_core::kernel::{Endpoint, SimTime};
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::protocol::stats::Stats;
+use dynamo_sim_core::node::Message;
+use dynamo_sim_core::protocol::Stats;
 use serde_json::{Value as Json, json};
 
 use crate::common::{config, folder, json_files};

@@ -1,7 +1,7 @@
 //! Tests per-region replica placement against the rule of `NetworkTopologyStrategy`.
 
 use dynamo_sim::ring::shares_any;
-use dynamo_sim_core::kernel::ids::SegmentId;
+use dynamo_sim_core::kernel::SegmentId;
 
 use super::*;
 

@@ -4,13 +4,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use dynamo_sim::ring::Placement;
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{Action, Fault, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, Span};
 use dynamo_sim_core::network::PartitionSpec;
-use dynamo_sim_core::node::outputs::Input;
-use dynamo_sim_core::protocol::admin::Admin;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::node::Input;
+use dynamo_sim_core::protocol::{Admin, Outcome};
 use dynamo_sim_core::workload::OpKind;
 
 use super::*;

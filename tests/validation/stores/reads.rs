@@ -1,6 +1,6 @@
 //! Tests reads that query only as many replicas as they need: digests, the second round and speculative retry.
 
-use dynamo_sim_core::node::message::ReadPart;
+use dynamo_sim_core::node::ReadPart;
 
 use super::*;
 

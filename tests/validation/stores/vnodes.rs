@@ -1,7 +1,7 @@
 //! Tests Riak's ring: the claim algorithm, preference lists that repeat a node, and fallbacks that share a node.
 
 use dynamo_sim::ring::Ring;
-use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::kernel::{NodeId, SegmentId};
 
 use super::*;
 use crate::common::{read, read_json};

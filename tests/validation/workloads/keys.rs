@@ -1,7 +1,7 @@
 //! Tests the scrambled Zipfian key distribution against YCSB's.
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::SimTime;
 
 use super::*;
 use crate::common::config;

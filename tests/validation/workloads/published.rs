@@ -1,8 +1,9 @@
 //! Runs the scenarios of `docs/methods/published.md`, whose expected values come from formulas and other simulators.
 
+use dynamo_sim_core::cluster::texts;
+
 use super::*;
 use crate::common::load_text;
-use dynamo_sim_core::cluster::notice::texts;
 
 fn assert_reproduces(name: &str) {
     let sweep = load_scenario(&format!("scenarios/published/{name}.json")).sweep().unwrap();

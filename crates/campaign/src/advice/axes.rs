@@ -1,9 +1,8 @@
 //! Classifies the axes of a sweep to determine which settings compete, and names the settings.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::analysis::effects::quorum_overrides;
-use dynamo_sim_scenario::analysis::quorums::write_spread::{WriteSpread, write_spreads};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::analysis::{WriteSpread, quorum_overrides, write_spreads};
 use dynamo_sim_scenario::spec::{Axis, Spec};
 use dynamo_sim_scenario::sweep::original_axis_name;
 use dynamo_sim_scenario::{Loaded, build};
@@ -218,7 +217,7 @@ impl Contender {
     }
 
     /// Describes the first guarantee in which this setting is weaker than `other`, if any.
-    pub fn first_weakness(&self, other: &Contender) -> Option<&'static str> {
+    pub(crate) fn first_weakness(&self, other: &Contender) -> Option<&'static str> {
         self.guarantees.iter().zip(&other.guarantees).find_map(|(guarantees, other)| guarantees.first_weakness(*other))
     }
 

@@ -6,9 +6,9 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::kernel::ln;
 use dynamo_sim_core::measure::share::student_t_critical;
-use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_data::Numbers;
 
 use crate::statistics::estimate::{MIN_SEEDS, mean_and_error};
 

@@ -2,9 +2,8 @@
 
 use std::io;
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat};
 
 use super::bounds::{Reading, Requirement};
 use super::latency::{self, COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency};
@@ -294,7 +293,7 @@ pub struct ComparedLatencies {
 
 impl ComparedLatencies {
     /// Chooses the window and the percentiles that all runs of these settings have.
-    pub fn common_to(settings: &[impl AsRef<[RunMeasurements]>]) -> ComparedLatencies {
+    pub(crate) fn common_to(settings: &[impl AsRef<[RunMeasurements]>]) -> ComparedLatencies {
         let runs: Vec<_> = settings.iter().flat_map(AsRef::as_ref).filter(|run| !run.failed).collect();
         let has_any = |op: OpClass| runs.iter().any(|run| run.latency(ALL, &op.latency_metric(Stat::P50)).is_some());
         let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };
@@ -321,7 +320,7 @@ impl ComparedLatencies {
     }
 
     /// Describes the window in which the latencies are measured.
-    pub fn window_phrase(&self) -> &'static str {
+    pub(crate) fn window_phrase(&self) -> &'static str {
         if self.window == BEFORE { "before the first fault" } else { "over the whole run" }
     }
 }
@@ -371,7 +370,7 @@ impl Harm {
 }
 
 /// Returns the total harms of a sweep, ordered by setting and then by kind.
-pub fn total_harms(evidence: &Evidence) -> Vec<Harm> {
+pub(crate) fn total_harms(evidence: &Evidence) -> Vec<Harm> {
     let settings = evidence.settings.iter().enumerate();
     settings.flat_map(|(setting, runs)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, runs))).flatten().collect()
 }

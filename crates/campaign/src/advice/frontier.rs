@@ -5,13 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::math::exp;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::kernel::exp;
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
-use dynamo_sim_core::measure::metrics::OpClass;
-use dynamo_sim_data::run_columns::Numbers;
-use dynamo_sim_scenario::Loaded;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::measure::{Metric, OpClass};
+use dynamo_sim_data::Numbers;
+use dynamo_sim_scenario::{Loaded, NameTable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 
@@ -97,7 +95,7 @@ fn deserialize_window<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Wind
 ///
 /// # Errors
 /// Fails if a row cannot be read.
-pub fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontier>, String> {
+pub(crate) fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontier>, String> {
     let request = AdviceRequest { requirements: &[], rank_by: None };
     let evidence = Evidence::from_aggregate(aggregate, loaded.settings.len(), request, TAIL_95)
         .map_err(|error| error.to_string())?;

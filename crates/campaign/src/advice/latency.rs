@@ -2,9 +2,8 @@
 
 use std::io;
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat};
 
 use crate::aggregate::{Aggregate, Distributions};
 use crate::statistics::cell::Cell;

@@ -2,7 +2,7 @@
 
 use dynamo_sim_scenario::spec::Axis;
 use dynamo_sim_scenario::sweep::{original_axis_name, points_of};
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::values::AxisUnit;
 
 use super::axes::Role;
 

@@ -1,34 +1,40 @@
 //! Draws conclusions from a sweep: its harms, its Pareto frontier, the settings that meet its bounds, and the number of
 //! seeds needed.
 
-pub mod answer;
-pub mod axes;
-pub mod bounds;
-pub mod cases;
+pub(crate) mod answer;
+pub(crate) mod axes;
+pub(crate) mod bounds;
+pub(crate) mod cases;
 mod dominance;
-pub mod evidence;
-pub mod frontier;
-pub mod latency;
+pub(crate) mod evidence;
+pub(crate) mod frontier;
+pub(crate) mod latency;
 mod load_axis;
-pub mod load_limit;
-pub mod notices;
+pub(crate) mod load_limit;
+pub(crate) mod notices;
 mod outages;
-pub mod precision;
-pub mod quorum_guarantees;
-pub mod ranking;
-pub mod replication;
-pub mod sampling;
+pub(crate) mod precision;
+pub(crate) mod quorum_guarantees;
+pub(crate) mod ranking;
+pub(crate) mod replication;
+pub(crate) mod sampling;
 mod saturation;
-pub mod sequential_test;
+pub(crate) mod sequential_test;
 
-use answer::Answer;
-use axes::Contender;
-use bounds::Requirement;
-use evidence::{AdviceRequest, ComparedLatencies, Evidence, total_harms};
-use latency::PooledLatency;
-use precision::{Precision, SettingPrecision};
-use sampling::Sampling;
-use sequential_test::SequentialTest;
+pub use answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+pub use axes::{AxisInfo, BEST_FIT_LABEL, CANDIDATES_AXIS, Contender, FIT_AXIS, QUORUM_PATHS, Role, is_fit_axis};
+pub use bounds::{COMPARISONS, Reading, Requirement, requirements};
+pub use cases::group_by_candidate;
+pub use evidence::{ALL, AdviceRequest, BEFORE, Evidence, RunMeasurements, find_pooled};
+use evidence::{ComparedLatencies, total_harms};
+pub use frontier::{DominatedSetting, Frontier, TradeOff, dominators};
+pub use latency::{COMPARED_OPS, COMPARED_PERCENTILES, Estimator, PooledLatency};
+pub use load_limit::LoadLimit;
+pub use precision::{FIRST_ANALYSIS_SEEDS, LatencyEstimate, Precision, SettingPrecision};
+pub use quorum_guarantees::{Overlap, QuorumGuarantees, candidate_levels, candidate_quorums, level_name};
+pub use ranking::RankBy;
+pub use sampling::Sampling;
+pub use sequential_test::SequentialTest;
 
 use super::harms::total::Harm;
 

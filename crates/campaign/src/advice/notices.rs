@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
 use dynamo_sim_scenario::sweep::describe;

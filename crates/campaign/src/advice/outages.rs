@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::measure::{Metric, MetricOp};
 
 use super::Advice;
 use super::bounds::Requirement;

@@ -5,7 +5,7 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::{MetricOp, OpClass};
 use dynamo_sim_data::encoding::{null_as_infinity, rounded, rounded_option};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -2,11 +2,9 @@
 //!
 //! Durability is compared by configuration here, because no affordable number of seeds would measure it.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
-use dynamo_sim_core::protocol::level::{ReplicaCounts, Scope};
-use dynamo_sim_scenario::analysis::quorums::quotas_intersect;
-use dynamo_sim_scenario::analysis::quorums::write_spread::{DomainCounts, WriteSpread};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::protocol::{Quorum, QuorumSettings, QuorumSettingsId, ReplicaCounts, Scope};
+use dynamo_sim_scenario::analysis::{DomainCounts, WriteSpread, quotas_intersect};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -86,7 +84,7 @@ impl QuorumGuarantees {
     }
 
     /// Returns the guarantees of each client group, since groups may override R and W.
-    pub fn for_client_groups(config: &RunConfig) -> Vec<QuorumGuarantees> {
+    pub(crate) fn for_client_groups(config: &RunConfig) -> Vec<QuorumGuarantees> {
         let profiles = &config.node.profiles;
         let per_region = &config.node.per_region;
         let for_pair = |read: &QuorumSettingsId, write: &QuorumSettingsId| {
@@ -130,7 +128,7 @@ impl QuorumGuarantees {
     }
 
     /// Describes the first guarantee in which `self` is weaker than `other`, if any.
-    pub fn first_weakness(self, other: QuorumGuarantees) -> Option<&'static str> {
+    pub(crate) fn first_weakness(self, other: QuorumGuarantees) -> Option<&'static str> {
         let narrower_domains =
             self.write_domains.zip(other.write_domains).and_then(|(own, other)| own.shortfall(other));
         match self {
@@ -184,7 +182,7 @@ pub fn candidate_levels(regions: usize) -> Vec<[&'static str; 2]> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::protocol::level::{Count, Level};
+    use dynamo_sim_core::protocol::{Count, Level};
 
     use super::*;
 

@@ -2,10 +2,10 @@
 
 use std::cmp::Ordering;
 
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::check::Query;
 use dynamo_sim_scenario::Loaded;
 use dynamo_sim_scenario::sweep::{original_axis_name, points_of};
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::values::AxisUnit;
 
 use super::axes::Contender;
 use super::bounds::format_query;

@@ -1,11 +1,9 @@
 //! Resolves and labels a setting's N, R, W and consistency levels for tables and advice.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::protocol::config::{Quorum, QuorumSettings};
-use dynamo_sim_core::protocol::level::Level;
-use dynamo_sim_scenario::analysis::quorums;
-use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors, RequiredResponses};
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::protocol::{Level, Quorum, QuorumSettings};
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::analysis::{QuorumOverride, ReplicationFactors, RequiredResponses, quorums};
 use dynamo_sim_scenario::spec::{ClientGroup, Spec};
 
 use super::quorum_guarantees::Overlap;

@@ -1,10 +1,10 @@
 //! Tests settings against bounds as seeds are added, and explains each verdict.
 
 use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::FilterDimension;
 use dynamo_sim_core::measure::humanize::{
     confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas,
 };
-use dynamo_sim_core::measure::metrics::FilterDimension;
 
 use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, format_query, is_guaranteed_zero};
 use super::evidence::RunMeasurements;

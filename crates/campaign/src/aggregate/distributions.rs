@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::measure::buckets::{RankedLatencies, SparseHistogram};
-use dynamo_sim_core::measure::freshness::Freshness;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
-use dynamo_sim_core::measure::tail::TailSums;
+use dynamo_sim_core::measure::{Freshness, MetricOp, OpClass, RankedLatencies, SparseHistogram, TailSums};
 
 use crate::statistics::latencies::{LatencyPool, Percentile, Population};
 

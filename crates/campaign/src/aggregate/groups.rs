@@ -1,9 +1,8 @@
 //! Counts each client group's outcomes in a run, because totals would hide a small group whose operations all fail.
 
-use dynamo_sim_core::check::expectation::QueryFilter;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::measure::RunMetrics;
-use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::check::QueryFilter;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::measure::{MetricOp, RunMetrics};
 use serde::{Deserialize, Serialize};
 
 use crate::runs::names::scope;

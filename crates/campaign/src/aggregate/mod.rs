@@ -6,10 +6,10 @@
 //! interruption, or merged from shards.
 
 mod distributions;
-pub mod groups;
+pub(crate) mod groups;
 mod record;
-pub mod slice;
-pub mod subsets;
+pub(crate) mod slice;
+pub(crate) mod subsets;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,8 +19,11 @@ use std::{fmt, io};
 pub use distributions::Distributions;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_data::packed_run::UnknownValues;
-use dynamo_sim_data::run_columns::{Numbers, RunColumns, add_metrics, metric_values};
+use dynamo_sim_data::{Numbers, RunColumns, add_metrics, metric_values};
+pub use groups::GroupCounts;
 pub use record::{Record, Row, headline, stored_window_metrics};
+pub use slice::{MetricSlice, SettingSlice};
+pub use subsets::{OperationSubset, stored_client_subsets};
 
 use super::runs::bound_metrics::percentile_with_failures;
 use super::runs::facts::{Fact, FactValue, RunFacts};
@@ -351,7 +354,7 @@ impl Aggregate {
     ///
     /// # Errors
     /// Fails if a row cannot be read.
-    pub fn some_columns<K>(
+    pub(crate) fn some_columns<K>(
         &self,
         keys: &[K],
         extract: impl Fn(&Row, &K) -> Option<f64>,

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::cluster::config::{Action, RunConfig, WindowSpan};
-use dynamo_sim_core::measure::buckets::SparseHistogram;
-use dynamo_sim_core::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
-use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics, Scope};
+use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};
+use dynamo_sim_core::cluster::{Action, RunConfig, WindowSpan};
+use dynamo_sim_core::measure::{
+    Distribution, Kind, Metric, MetricOp, MetricValue, OpClass, RunMetrics, Scope, SparseHistogram,
+};
 use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
-use dynamo_sim_data::run_columns::{add_missing_values, metric_value, metric_values};
+use dynamo_sim_data::{add_missing_values, metric_value, metric_values};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
@@ -211,7 +210,7 @@ impl Row {
     }
 
     /// Returns a headline metric of a window, falling back to the whole run if there is no such window.
-    pub fn number_about(&self, window: &str, metric: &Metric) -> Option<f64> {
+    pub(crate) fn number_about(&self, window: &str, metric: &Metric) -> Option<f64> {
         metric_value(self.window(window).unwrap_or(&self.columns), metric)
     }
 }

@@ -2,12 +2,10 @@
 
 use std::borrow::Cow;
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::metrics::{Distribution, MetricOp};
-use dynamo_sim_core::measure::samples::Samples;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Distribution, Metric, MetricOp, MetricValue, Samples};
 use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
-use dynamo_sim_scenario::show::catalog::NameCatalog;
+use dynamo_sim_scenario::show::NameCatalog;
 
 use super::{Distributions, Row};
 use crate::harms::HarmKind;

@@ -1,11 +1,11 @@
 //! Records a run's metrics per window, client group and region, so that stored results can be sliced by them.
 
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
-use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::check::REGION_PREFIX;
+use dynamo_sim_core::cluster::{RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::GroupId;
 use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
 use dynamo_sim_data::packed_run::Values;
-use dynamo_sim_scenario::show::catalog::MAX_STORED_REGIONS;
+use dynamo_sim_scenario::show::MAX_STORED_REGIONS;
 
 use super::Row;
 use crate::runs::names::region_group_id;

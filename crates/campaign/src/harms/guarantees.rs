@@ -1,8 +1,7 @@
 //! Derives a configuration's guarantees to its clients from the assumptions of the properties.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_scenario::analysis::guarantees::Threats;
+use dynamo_sim_core::check::{Property, ViolatedPrecondition};
+use dynamo_sim_scenario::analysis::Threats;
 use dynamo_sim_scenario::spec::Spec;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -3,21 +3,23 @@
 //! Every command reads this table and counts with `CheckHarmKind::events`.
 //! A new entry is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
-pub mod forbidden;
-pub mod guarantees;
+pub(crate) mod forbidden;
+pub(crate) mod guarantees;
 mod headline;
-pub mod refutation;
-pub mod total;
+pub(crate) mod refutation;
+pub(crate) mod total;
 
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::checker_metrics::MIN_SETTLE;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::SessionGuarantee::ReadYourWrites;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_core::measure::metrics::SessionGuarantee::ReadYourWrites;
-use dynamo_sim_core::measure::metrics::{FailureReason, MetricOp};
+use dynamo_sim_core::measure::{FailureReason, MIN_SETTLE, Metric, MetricOp};
+pub use forbidden::ForbiddenHarm;
+pub use guarantees::{CLIENT_VISIBLE, Origin, PropertyGuarantee, Reason, guarantees, guarantees_by_group};
 pub use headline::HarmKind;
+pub use refutation::{is_refuted, refuting_metrics, withdraw, wrong_rule_message};
 use serde::{Deserialize, Serialize};
+pub use total::{Harm, few_seeds_warning, missed_problem_note, unseen_upper_limit};
 
 use super::statistics::estimate::EventCount;
 

@@ -2,9 +2,8 @@
 //! the configuration said that it must hold.
 
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::SessionGuarantee;
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
+use dynamo_sim_core::measure::{Metric, SessionGuarantee};
 
 use super::guarantees::{Origin, PropertyGuarantee, Reason};
 use super::{CheckHarmKind, ruled_out_by};

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::measure::models::cut_sets::{FailureBurst, FailureModel, MinimalCutSets, NodeLocation};
-use dynamo_sim_scenario::build::failures::{FailureClass, YEAR, domain_members};
+use dynamo_sim_core::measure::{FailureBurst, FailureModel, MinimalCutSets, NodeLocation, RiskKind};
+use dynamo_sim_scenario::build::{FailureClass, YEAR, domain_members};
 use dynamo_sim_scenario::spec::FailureDomain;
 
 use super::episode::mean;

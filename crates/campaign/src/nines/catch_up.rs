@@ -6,9 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::math::pow;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Deliver, Pairs};
+use dynamo_sim_core::kernel::{Span, pow};
+use dynamo_sim_core::protocol::{Deliver, Pairs};
 
 use super::episode::mean;
 use super::ranges::RangeTable;

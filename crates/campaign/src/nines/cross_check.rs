@@ -1,10 +1,9 @@
 //! Cross-checks the analytic estimate by simulating episodes in which single disks fail during the protocol's repairs.
 //! Each wait for a new disk is fixed at its mean.
 
-use dynamo_sim_core::kernel::dist::VALUE_MAX;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_scenario::build::failures::{FailureClass, YEAR};
+use dynamo_sim_core::kernel::{Span, VALUE_MAX};
+use dynamo_sim_core::measure::RiskKind;
+use dynamo_sim_scenario::build::{FailureClass, YEAR};
 
 use super::analytic::{FaultTree, SLOW_REPAIR};
 use super::failure_sampler::{FailureSampler, MAX_FAILURES, MAX_REPAIR_TIMES};

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use smallvec::SmallVec;
 
 use super::failure_sampler::{FIRST_FAILURE_TIME, FailureSchedule};

@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use dynamo_sim_core::check;
-use dynamo_sim_core::check::expectation::{Query, Subject};
-use dynamo_sim_core::check::{Expectation, ExpectationResult, Property, Runs, Verdict};
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::{Expectation, ExpectationResult, Property, Query, Runs, Subject, Verdict};
+use dynamo_sim_core::measure::{Metric, MetricValue, RiskKind};
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::Loaded;
 
 use super::runner::EpisodeRunner;
@@ -148,7 +146,7 @@ impl Risks {
                 }
                 // The violation comes from a computed value, so there is no seed to name.
                 (Verdict::Broken, _) => {
-                    let value = check::expectation::shown(judgement.value.unwrap_or(f64::INFINITY), judgement.unit);
+                    let value = check::shown(judgement.value.unwrap_or(f64::INFINITY), judgement.unit);
                     judgement.because = format!("the computed value is {value}");
                     judgement.broken_by = None;
                 }

@@ -8,10 +8,8 @@
 //! Since true failures are never suppressed and forcing stops when all owners of a range have failed, weights stay
 //! moderate even when failures of other nodes are common.
 
-use dynamo_sim_core::kernel::math;
-use dynamo_sim_core::kernel::rng::Stream;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_scenario::build::failures::Failure;
+use dynamo_sim_core::kernel::{Span, Stream, math};
+use dynamo_sim_scenario::build::Failure;
 
 use super::ranges::RangeTable;
 

@@ -1,7 +1,7 @@
 //! Builds a standalone scenario that demonstrates the most likely data loss.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_scenario::build::failures::{Failure, FailureClass, domain_members};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_scenario::build::{Failure, FailureClass, domain_members};
 use dynamo_sim_scenario::spec::{Mechanism, OrNever, Position, Spec};
 
 use super::model::{RepairModel, quiet_detector};

@@ -1,12 +1,10 @@
 //! Estimates the probability of losing an acknowledged write: the loss of fully replicated data, plus that of writes
 //! which some owners missed.
 
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::measure::metrics::RiskKind::LostWrite;
-use dynamo_sim_core::protocol::config::{Flush, HintHolder, Quorum};
-use dynamo_sim_core::protocol::level::required_responses;
-use dynamo_sim_scenario::build::failures::{FailureClass, domain_members};
-use dynamo_sim_scenario::build::sample::mean_value_size;
+use dynamo_sim_core::measure::RiskKind;
+use dynamo_sim_core::measure::RiskKind::LostWrite;
+use dynamo_sim_core::protocol::{Flush, HintHolder, Quorum, required_responses};
+use dynamo_sim_scenario::build::{FailureClass, domain_members, mean_value_size};
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::spec::{Arrival, ClientGroup, FailureDomain, Mix, Spec};
 

@@ -27,17 +27,14 @@ mod tests;
 
 use analytic::{AnalyticEstimate, FaultTree};
 pub use cross_check::CrossCheck;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::measure::models::cut_sets::{MAX_CUT_SETS, MAX_OWNERS};
-use dynamo_sim_core::protocol::config::Quorum;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::Setting;
-use dynamo_sim_scenario::build::failures::{FailureClass, YEAR};
-use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_core::kernel::{Dist, Span};
+use dynamo_sim_core::measure::{MAX_CUT_SETS, MAX_OWNERS, RiskKind};
+use dynamo_sim_core::protocol::Quorum;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::build::{FailureClass, YEAR};
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::spec::{FailureDomain, Failures, Storage};
+use dynamo_sim_scenario::{Setting, defaults};
 pub use episode::Episode;
 pub use expectations::{Risks, evaluate_limits, refers_to_nines};
 use lost_writes::WriteLossModel;
@@ -109,7 +106,7 @@ impl<'a> RiskAnalysis<'a> {
     }
 
     /// Returns whether some clients' writes are acknowledged before all owners have them.
-    pub fn has_partial_writes(&self) -> bool {
+    pub(crate) fn has_partial_writes(&self) -> bool {
         lost_writes::min_acked_replicas(&self.model) < self.model.ranges.replication_factor()
     }
 

@@ -8,27 +8,18 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::cluster::precomputed::Precomputed;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Interest, Observation, Observer, Precomputed, RunConfig, Simulation};
+use dynamo_sim_core::kernel::{Dist, NodeId, SimTime, Span};
 use dynamo_sim_core::network::Config as Network;
-use dynamo_sim_core::protocol::config::Pairs;
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::build::failures::{ExpandedFailures, script_failures};
-use dynamo_sim_scenario::build::{build_run_config, run_config};
-use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_core::protocol::{DiskFate, NodeEvent, Pairs};
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::build::{ExpandedFailures, build_run_config, run_config, script_failures};
 use dynamo_sim_scenario::files::Files;
-use dynamo_sim_scenario::name_table::NameTable;
 use dynamo_sim_scenario::spec::{
     Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, ReplicaSource, Ring, Select, Spec,
     TokenChoice,
 };
+use dynamo_sim_scenario::{NameTable, defaults};
 
 use super::episode::{Episode, EpisodeTracker};
 use super::failure_sampler::FailureSchedule;

@@ -7,10 +7,9 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_core::kernel::math;
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::protocol::config::Quorum;
-use dynamo_sim_core::protocol::level::Quota;
-use dynamo_sim_scenario::build::failures::{FailureClass, YEAR, domain_members};
+use dynamo_sim_core::measure::RiskKind;
+use dynamo_sim_core::protocol::{Quorum, Quota};
+use dynamo_sim_scenario::build::{FailureClass, YEAR, domain_members};
 use dynamo_sim_scenario::spec::FailureDomain;
 
 use super::covers::{CoverCounts, CoverShape, DomainId, DomainLevel, binomial};

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::protocol::config::Quorum;
-use dynamo_sim_core::protocol::level::{Count, Level, Quota, Scope};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::analysis::quorums::coordinators::coordinator_regions;
-use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::measure::RiskKind;
+use dynamo_sim_core::protocol::{Count, Level, Quorum, Quota, Scope};
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::analysis::{QuorumOverride, ReplicationFactors, coordinator_regions};
 use dynamo_sim_scenario::spec::{ClientGroup, Spec};
 
 use super::ranges::RangeTable;

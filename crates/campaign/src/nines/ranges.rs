@@ -7,9 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::known_keys::{InitialValue, KeyPosition, KnownKeys, Literal};
-use dynamo_sim_core::kernel::ids::{KeyId, SegmentId};
-use dynamo_sim_core::kernel::map::Map;
+use dynamo_sim_core::cluster::{InitialValue, KeyPosition, KnownKeys, Literal};
+use dynamo_sim_core::kernel::{KeyId, Map, SegmentId};
 use dynamo_sim_core::ring::Layout;
 
 /// The ring's data is split into at least this many pieces per member. Each piece is represented by one key.

@@ -1,8 +1,8 @@
 //! Computes how long a failure lasts: the wait for a replacement plus the copy time. Copy times are measured in pilots,
 //! which are simulations with one lost disk each.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_scenario::build::failures::{Failure, FailureClass, domain_members};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_scenario::build::{Failure, FailureClass, domain_members};
 use dynamo_sim_scenario::spec::{FailureDomain, Spec};
 
 use super::episode::{CopyTimes, mean};

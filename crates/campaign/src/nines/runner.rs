@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use dynamo_sim_core::cluster::chaos::FaultStream;
-use dynamo_sim_core::kernel::rng::Stream;
+use dynamo_sim_core::cluster::FaultStream;
+use dynamo_sim_core::kernel::Stream;
 
 use super::episode::Episode;
 use crate::runs::abort::Abort;

@@ -1,9 +1,8 @@
 //! The estimated risks of a setting, with their biases and caveats.
 
 use dynamo_sim_core::check::ExpectationResult;
-use dynamo_sim_core::kernel::math;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::kernel::{Span, math};
+use dynamo_sim_core::measure::RiskKind;
 use dynamo_sim_scenario::spec::Spec;
 
 use super::analytic::AnalyticEstimate;

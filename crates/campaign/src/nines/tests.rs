@@ -1,6 +1,6 @@
 //! Tests the episode estimator on a synthetic model, in which a node has its data as soon as it restarts.
 
-use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::NodeId;
 use dynamo_sim_core::ring;
 use dynamo_sim_core::ring::{Assignment, Boundary, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
 

@@ -5,13 +5,10 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::notice::NoticeKind;
-use dynamo_sim_core::measure::metrics::{Distribution, Kind, MetricOp};
-use dynamo_sim_core::measure::samples::Samples;
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_scenario::show::catalog::NameCatalog;
+use dynamo_sim_core::check::{Property, Query, QueryFilter};
+use dynamo_sim_core::cluster::NoticeKind;
+use dynamo_sim_core::measure::{Distribution, Kind, Metric, MetricOp, MetricValue, Samples};
+use dynamo_sim_scenario::show::NameCatalog;
 use dynamo_sim_scenario::spec::Arrival;
 
 use super::Campaign;

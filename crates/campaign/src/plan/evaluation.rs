@@ -6,9 +6,8 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::check::expectation::Subject;
-use dynamo_sim_core::check::{ExpectationResult, Verdict};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
+use dynamo_sim_core::check::{ExpectationResult, Subject, Verdict};
+use dynamo_sim_core::cluster::RunOutcome;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_scenario::spec::{DistSpec, Spec};
 

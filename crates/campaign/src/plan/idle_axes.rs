@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 use dynamo_sim_scenario::Loaded;
 use dynamo_sim_scenario::sweep::axis_paths;
 

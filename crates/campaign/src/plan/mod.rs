@@ -1,22 +1,18 @@
 //! Plans the runs of a scenario ([`Campaign`]), and combines the finished runs into [`Results`].
 
-pub mod backfill;
+pub(crate) mod backfill;
 mod evaluation;
 mod idle_axes;
-pub mod rounds;
+pub(crate) mod rounds;
 mod sample_counts;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use dynamo_sim_core::check::expectation::Subject;
-use dynamo_sim_core::check::{Expectation, ExpectationResult, Property};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use dynamo_sim_core::cluster::precomputed::Precomputed;
-use dynamo_sim_core::kernel::digest::ContextHash;
-use dynamo_sim_core::kernel::mutant;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::{Expectation, ExpectationResult, Property, Subject};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject, Precomputed, RunConfig};
+use dynamo_sim_core::kernel::{ContextHash, mutant};
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::{Loaded, build};
 use schemars::JsonSchema;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use dynamo_sim_core::check::expectation::Subject;
+use dynamo_sim_core::check::Subject;
 
 use super::Campaign;
 use crate::advice::axes::Contender;

@@ -1,12 +1,11 @@
 //! Warns before a run if its load cannot give a percentile the samples that an expectation needs.
 
-use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
-use dynamo_sim_core::cluster::config::{RunConfig, StepTrigger, WindowSpan};
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::check::{Expectation, Query, Subject};
+use dynamo_sim_core::cluster::{RunConfig, StepTrigger, WindowSpan};
+use dynamo_sim_core::kernel::{Dist, SimTime, Span};
 use dynamo_sim_core::measure::humanize::{round_significant, with_commas};
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
-use dynamo_sim_core::workload::config::{Arrival, OperationKind};
+use dynamo_sim_core::measure::{MetricOp, OpClass};
+use dynamo_sim_core::workload::{Arrival, OperationKind};
 
 use super::Campaign;
 

@@ -3,13 +3,11 @@
 //! With a growing queue, a shorter run looks better. The utilization over a whole run does not reveal a queue that
 //! started growing late, or one at a single partition of a node.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::measure::RunMetrics;
-use dynamo_sim_core::protocol::config::Conflicts;
-use dynamo_sim_core::protocol::operation::Outcome;
-use dynamo_sim_core::workload::config::{Arrival, GroupConfig, OperationKind};
-use dynamo_sim_core::workload::rate_at;
+use dynamo_sim_core::protocol::{Conflicts, Outcome};
+use dynamo_sim_core::workload::{Arrival, GroupConfig, OperationKind, rate_at};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]

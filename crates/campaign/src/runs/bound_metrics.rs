@@ -1,11 +1,9 @@
 //! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest, and making the
 //! adjustments that `verdicts::adjusted_values` describes.
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::measure::buckets::RankedLatencies;
-use dynamo_sim_core::measure::metrics::Distribution;
-use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::measure::{Distribution, Metric, MetricValue, RankedLatencies, RunMetrics};
 
 use super::names::scope;
 use super::unfinished;

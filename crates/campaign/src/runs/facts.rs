@@ -1,10 +1,7 @@
 //! Facts: information about a run, beyond its metrics, that is needed to evaluate expectations.
 
-use dynamo_sim_core::check::Runs;
-use dynamo_sim_core::check::checker::Violations;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::opportunities::Opportunities;
-use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::check::{Opportunities, Query, QueryFilter, Runs, Violations};
+use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
 use serde::{Deserialize, Serialize};
 

@@ -4,10 +4,8 @@
 //! write can time out, so these properties are not guaranteed. But most runs have no late write, and `"all"` still
 //! asserts the properties in those runs.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::check::checker::Violations;
-use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::check::{Property, ViolatedPrecondition, Violations};
+use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_core::version::Scheme;
 use serde::{Deserialize, Serialize};
 

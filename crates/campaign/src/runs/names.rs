@@ -1,12 +1,11 @@
 //! Converts between the names of windows, clients, nodes and steps and their indices in a run.
 
-use dynamo_sim_core::check::expectation::QueryFilter;
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
-use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
+use dynamo_sim_core::check::{QueryFilter, REGION_PREFIX};
+use dynamo_sim_core::cluster::{Action, RunConfig, StepTrigger};
+use dynamo_sim_core::kernel::{GroupId, NodeId};
 use dynamo_sim_core::measure::Scope;
 use dynamo_sim_core::measure::humanize::timestamp;
-use dynamo_sim_data::narration::names::{TraceFormatter, group_names, step_name};
+use dynamo_sim_data::narration::{TraceFormatter, group_names, step_name};
 
 /// Returns the group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects
 /// the clients without a region.
@@ -20,7 +19,7 @@ pub fn is_unnamed(step: &str) -> bool {
 }
 
 /// Describes a step for use in a message: its name, or a phrase such as `the crash of n2`.
-pub fn describe_step(config: &RunConfig, step_index: u32) -> String {
+pub(crate) fn describe_step(config: &RunConfig, step_index: u32) -> String {
     let name = step_name(config, step_index);
     let names = TraceFormatter { config };
     let Some(step) = config.steps.get(step_index as usize) else { return name };

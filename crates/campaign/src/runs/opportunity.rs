@@ -1,12 +1,9 @@
 //! Determines whether a run could have exceeded a limit on a harm. A count of zero shows nothing if the workload lacks
 //! the operations that cause the harm, or if the fault that the limit is about had no effect.
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::check::properties::NO_RUNNING_OWNERS;
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, WindowSpan, WipeScope};
-use dynamo_sim_core::cluster::outcome::FaultResult;
-use dynamo_sim_core::measure::metrics::MetricOp;
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::check::{NO_RUNNING_OWNERS, Query};
+use dynamo_sim_core::cluster::{Action, Fault, FaultResult, RunConfig, WindowSpan, WipeScope};
+use dynamo_sim_core::measure::{Metric, MetricOp, RunMetrics, Scope};
 use dynamo_sim_core::version::Scheme;
 use serde::{Deserialize, Serialize};
 

@@ -3,12 +3,9 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
-use dynamo_sim_core::cluster::notice::Notice;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::RunMetrics;
-use dynamo_sim_core::measure::metrics::MetricOp;
-use dynamo_sim_core::measure::regions::RegionBucket;
+use dynamo_sim_core::cluster::{Notice, RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::measure::{MetricOp, RegionBucket, RunMetrics};
 use dynamo_sim_data::encoding::is_default;
 use serde::{Deserialize, Serialize};
 

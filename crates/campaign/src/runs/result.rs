@@ -3,14 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use dynamo_sim_core::check::checker::Loss;
-use dynamo_sim_core::check::expectation::{Expectation, Query, QueryFilter, Subject};
-use dynamo_sim_core::check::properties::{Property, PropertyResult};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::measure::freshness::Freshness;
-use dynamo_sim_core::measure::tail::TailSums;
-use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
-use dynamo_sim_core::protocol::coverage::Coverage;
+use dynamo_sim_core::check::{Expectation, Loss, Property, PropertyResult, Query, QueryFilter, Subject};
+use dynamo_sim_core::cluster::RunOutcome;
+use dynamo_sim_core::measure::{Freshness, Metric, MetricValue, RunMetrics, TailSums};
+use dynamo_sim_core::protocol::Coverage;
 
 use super::facts::{Fact, FactValue, RunFacts};
 
@@ -53,7 +49,7 @@ impl Checks {
     }
 
     /// If an expectation names `all`, also checks the properties that `all` does not assert.
-    pub fn add_unasserted(&mut self, expectations: &[Expectation]) {
+    pub(crate) fn add_unasserted(&mut self, expectations: &[Expectation]) {
         if expectations.iter().any(|expectation| matches!(expectation.subject, Subject::Property { is_all: true, .. }))
         {
             self.properties.extend(Property::ALL);

@@ -5,18 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig, WindowSpan};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use dynamo_sim_core::kernel::ids::GroupId;
-use dynamo_sim_core::kernel::math::{exp, sqrt};
-use dynamo_sim_core::kernel::weights::Stratum;
-use dynamo_sim_core::measure::metrics::{HintCount, MetricOp, SamplingError, SamplingErrorGroup, Stat};
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
-use dynamo_sim_core::protocol::config::{Deliver, HintHolder, HintRetention};
-use dynamo_sim_core::protocol::stats::Stats;
+use dynamo_sim_core::cluster::{Action, Notice, NoticeKind, NoticeSubject, RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::{GroupId, Stratum, exp, sqrt};
+use dynamo_sim_core::measure::{
+    HintCount, Metric, MetricOp, RunMetrics, SamplingError, SamplingErrorGroup, Scope, Stat,
+};
+use dynamo_sim_core::protocol::{Deliver, HintHolder, HintRetention, Stats};
 use dynamo_sim_core::version::Scheme;
-use dynamo_sim_core::workload::config::{Arrival, ContextRule, GroupConfig, KeyDistribution, OperationKind};
-use dynamo_sim_scenario::build::sample::has_keys_with_too_few_writes;
+use dynamo_sim_core::workload::{Arrival, ContextRule, GroupConfig, KeyDistribution, OperationKind};
+use dynamo_sim_scenario::build::has_keys_with_too_few_writes;
 
 const TOLERANCE: f64 = 0.15;
 /// The error, in simulated keys, that each source node adds to a transfer. It arises because the throttle does not
@@ -48,7 +45,7 @@ pub fn imprecise_quantities(config: &RunConfig, measured: &RunMetrics) -> Vec<Sa
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
-pub fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
+pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
     let imprecise = imprecise_quantities(config, measured);
     let kind =
         if imprecise.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
@@ -62,7 +59,7 @@ pub fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
     )
 }
 
-pub fn is_imprecise(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope: &Scope) -> bool {
+pub(crate) fn is_imprecise(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope: &Scope) -> bool {
     let metric = &metric.row();
     if let SamplingError::Shared(quantity) = metric.sampling_error() {
         let imprecise = imprecise_quantities(config, measured);

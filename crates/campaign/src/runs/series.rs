@@ -1,11 +1,10 @@
 //! The time series of one run, and the fault intervals that figures shade.
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::series::BucketValue;
-use dynamo_sim_core::measure::{RunMetrics, Scope};
-use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::measure::{BucketValue, RunMetrics, Scope};
+use dynamo_sim_data::narration::step_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,19 +2,11 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::check::audit::Auditor;
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::check::properties::Property;
-use dynamo_sim_core::check::{CoverageTracker, properties};
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::tail::TailRecorder;
-use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, Scope};
-use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_core::check::{Auditor, Checker, CheckerOptions, CoverageTracker, Property, Query, properties};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, Observer, RunConfig, Simulation};
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, Scope, TailRecorder};
+use dynamo_sim_data::narration::step_name;
 
 use super::facts::Fact;
 use super::names::scope;

@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::check::properties::{Property, PropertyResult};
-use dynamo_sim_core::check::{ExpectationResult, Runs, Verdict};
+use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Query, Runs, Verdict};
 use dynamo_sim_core::measure::MetricValue;
 
 use super::facts::{Fact, FactValue, RunsWithFacts};

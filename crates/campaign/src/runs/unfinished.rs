@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::measure::checker_metrics::Converged;
-use dynamo_sim_core::measure::sync::SyncState;
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::measure::{Converged, Metric, RunMetrics, Scope, SyncState};
 use dynamo_sim_data::encoding::{is_default, null_as_infinity};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,8 @@
 //! Defines `Cell`, the value of one metric for one setting or the reason why it has none. Views display cells, and
 //! bounds and rankings evaluate them.
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::duration_ms;
-use dynamo_sim_core::measure::metrics::Distribution;
+use dynamo_sim_core::measure::{Distribution, Metric};
 
 /// The minimum failure rate that is mentioned next to a latency.
 pub const MIN_REPORTED_FAILURE_RATE: f64 = 0.01;

@@ -3,7 +3,7 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use dynamo_sim_core::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
+use dynamo_sim_core::kernel::{beta_p_inverse, normal_quantile, sqrt};
 use dynamo_sim_core::measure::share::{design_effect, student_t_critical};
 
 use super::medians::rank_for_tail;
@@ -17,11 +17,11 @@ pub const MIN_SEEDS: usize = 5;
 
 /// The number of runs that must have an event for its interval to be reliable. Fewer say little about how bad a bad run
 /// can be.
-pub const MIN_RUNS_WITH_EVENTS: usize = 10;
+pub(crate) const MIN_RUNS_WITH_EVENTS: usize = 10;
 
 /// A value and its confidence interval. One run gives no interval.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Estimate {
+pub(crate) struct Estimate {
     pub value: f64,
     pub interval: Option<(f64, f64)>,
 }
@@ -62,7 +62,7 @@ pub fn mean_and_error(values: &[f64]) -> (f64, f64) {
 }
 
 /// Estimates the mean of a non-empty slice, with a Student's t interval.
-pub fn mean(values: &[f64], tail: f64) -> Estimate {
+pub(crate) fn mean(values: &[f64], tail: f64) -> Estimate {
     let (value, error) = match values {
         // Return a constant value exactly. Summing could round it to the wrong side of a limit that it equals.
         [first, rest @ ..] if rest.iter().all(|value| value == first) => (*first, 0.0),
@@ -75,21 +75,21 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
 
 /// Estimates the median of a non-empty slice. The interval lies between two of the values, and is unbounded if they are
 /// too few.
-pub fn median(values: &[f64], tail: f64) -> Estimate {
+pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
     let mut sorted = values.to_vec();
     sorted.sort_unstable_by(f64::total_cmp);
     let interval = match rank_for_tail(values.len(), tail) {
         Some((below, _)) => (sorted[below], sorted[values.len() - 1 - below]),
         None => (0.0, f64::INFINITY),
     };
-    Estimate { value: dynamo_sim_core::check::evaluate::median(values), interval: Some(interval) }
+    Estimate { value: dynamo_sim_core::check::median(values), interval: Some(interval) }
 }
 
 /// Returns the effective sample size of these runs, in independent operations. The operations of one run are
 /// correlated, so the size is derived from the variance between runs. Returns `None` for fewer than two runs.
 ///
 /// Source: Korn and Graubard 1998, as in [`dynamo_sim_core::measure::share::of_clusters`], but for any confidence level.
-pub fn effective_sample_size(runs: &[EventCount], tail: f64) -> Option<f64> {
+pub(crate) fn effective_sample_size(runs: &[EventCount], tail: f64) -> Option<f64> {
     let parts: Vec<[u64; 2]> =
         runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();
     if parts.len() <= 1 {
@@ -102,7 +102,7 @@ pub fn effective_sample_size(runs: &[EventCount], tail: f64) -> Option<f64> {
 }
 
 /// Returns the Clopper-Pearson interval of a fraction that was observed in `sample_size` independent operations.
-pub fn clopper_pearson(fraction: f64, sample_size: f64, tail: f64) -> (f64, f64) {
+pub(crate) fn clopper_pearson(fraction: f64, sample_size: f64, tail: f64) -> (f64, f64) {
     (lower_limit(fraction, sample_size, tail), upper_limit(fraction, sample_size, tail))
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn lower_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
     if fraction <= 0.0 { 0.0 } else { beta_p_inverse(count, sample_size - count + 1.0, tail) }
 }
 
-pub fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
+pub(crate) fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
     let count = fraction * sample_size;
     if fraction >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, sample_size - count, 1.0 - tail) }
 }
@@ -129,7 +129,7 @@ pub(crate) fn slow_fraction_upper_limit(
 }
 
 /// Estimates a fraction from the pooled operations of all runs.
-pub fn pooled_fraction(runs: &[EventCount], tail: f64) -> Estimate {
+pub(crate) fn pooled_fraction(runs: &[EventCount], tail: f64) -> Estimate {
     let value = EventCount::sum(runs).fraction();
     Estimate {
         value,

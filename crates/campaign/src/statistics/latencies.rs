@@ -2,11 +2,8 @@
 //!
 //! Averaging per-run percentiles would hide the bad runs, and an operation that fails immediately would count as fast.
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::buckets::{RankedLatencies, SparseHistogram};
-use dynamo_sim_core::measure::metrics::{Distribution, MetricOp, OpClass};
-use dynamo_sim_core::measure::tally::Tally;
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Distribution, Metric, MetricOp, OpClass, RankedLatencies, SparseHistogram, Tally};
 
 /// A set of operations whose latencies are pooled, and the instant from which their latency is measured.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -102,7 +99,7 @@ impl Percentile {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::measure::tally::DurationStats;
+    use dynamo_sim_core::measure::DurationStats;
 
     use super::*;
 

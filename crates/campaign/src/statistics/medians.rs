@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::check::evaluate::median;
+use dynamo_sim_core::check::median;
 use dynamo_sim_scenario::Loaded;
 
 use super::estimate::TAIL_95;

@@ -3,11 +3,9 @@
 //! Sources: Woodruff, "Confidence intervals for medians and other position measures", 1952; for sectioning, Nakayama,
 //! "Confidence intervals for quantiles using sectioning when applying variance-reduction techniques", 2014.
 
-use dynamo_sim_core::kernel::math::{exp, ln, pow, sqrt};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::buckets::RankedLatencies;
-use dynamo_sim_core::measure::metrics::Distribution;
+use dynamo_sim_core::kernel::{exp, ln, pow, sqrt};
 use dynamo_sim_core::measure::share::student_t_critical;
+use dynamo_sim_core::measure::{Distribution, Metric, RankedLatencies};
 
 use super::cell::{Cell, MissingReason, Statistic};
 use super::estimate::{EventCount, TAIL_95, effective_sample_size, lower_limit, pooled_fraction, upper_limit};
@@ -149,7 +147,7 @@ impl<'a> PooledQuantile<'a> {
 
     /// Like [`PooledQuantile::to_latency_cell`], but calls `cell` instead of `PooledQuantile::to_cell`. A caller that
     /// already has that cell can thus avoid computing its expensive interval again.
-    pub fn to_latency_cell_with(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
+    pub(crate) fn to_latency_cell_with(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
         let failures = EventCount { count: self.latencies.failed, operations: self.latencies.total_count() };
         let has_samples = failures.operations >= self.samples_needed;
         let cell = if has_samples { cell() } else { Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled) };
@@ -168,8 +166,7 @@ impl<'a> PooledQuantile<'a> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::measure::buckets::SparseHistogram;
-    use dynamo_sim_core::measure::tally::DurationStats;
+    use dynamo_sim_core::measure::{DurationStats, SparseHistogram};
 
     use super::*;
 

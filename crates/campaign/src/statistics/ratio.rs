@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::kernel::sqrt;
 use dynamo_sim_core::measure::Metric;
 
 use super::cell::{Cell, MissingReason, Statistic};
@@ -25,7 +25,7 @@ const ROUNDING_FACTOR: f64 = 1.004;
 
 /// Estimates the ratio of the subject's runs to the baseline's. `reduce` returns the value of a set of runs, with its
 /// confidence interval if requested. The ratio has no value unless both sides have one and the baseline's is above 0.
-pub fn ratio(
+pub(crate) fn ratio(
     metric: &Metric,
     runs: [&[RunContribution]; 2],
     reduce: &dyn Fn(&[RunContribution], bool) -> Cell,

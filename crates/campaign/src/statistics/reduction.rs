@@ -1,11 +1,8 @@
 //! Reduces the runs of a setting to one value, according to the kind of metric. Tables, figures, reports, bounds and
 //! rankings all use this rule.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::buckets::RankedLatencies;
-use dynamo_sim_core::measure::metrics::{Distribution, Kind, Unit};
-use dynamo_sim_core::measure::samples::Samples;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{Distribution, Kind, Metric, MetricValue, RankedLatencies, Samples, Unit};
 
 use super::cell::{Cell, MissingReason, Statistic, UnfinishedDuration, falls_among_failures};
 use super::estimate::{EventCount, TAIL_95, clopper_pearson, effective_sample_size, mean, pooled_fraction};
@@ -58,7 +55,7 @@ impl RunContribution {
     }
 
     /// Returns the value, or its lower bound if only that is known.
-    pub fn value_or_lower_bound(&self) -> Option<f64> {
+    pub(crate) fn value_or_lower_bound(&self) -> Option<f64> {
         if let MetricValue::AtLeast(bound) = self.value { Some(bound) } else { self.value.number() }
     }
 

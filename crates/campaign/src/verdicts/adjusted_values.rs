@@ -4,8 +4,7 @@
 //! - The count of keys that are not linearizable is a lower bound if the check of other keys gave up.
 //! - The lost writes of the final state omit those that a later write hides. A limit on lost writes counts them too.
 
-use dynamo_sim_core::check::expectation::{Expectation, Query, SeedAggregation, Subject};
-use dynamo_sim_core::check::{Property, PropertyResult, Runs};
+use dynamo_sim_core::check::{Expectation, Property, PropertyResult, Query, Runs, SeedAggregation, Subject};
 use dynamo_sim_core::measure::{Metric, MetricValue};
 
 use super::untested::limited_query;

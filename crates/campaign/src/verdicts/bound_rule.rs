@@ -10,15 +10,15 @@
 //! A run's metrics are not enough for these rules, so each run also records some [facts](crate::runs::facts).
 
 use dynamo_sim_core::check;
-use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
-use dynamo_sim_core::measure::freshness::TARGET_READS_PER_ESTIMATE;
+use dynamo_sim_core::check::{
+    BoundKind, Expectation, ExpectationResult, Property, PropertyResult, Query, QueryFilter, REGION_PREFIX, Runs,
+    Subject, Verdict,
+};
 use dynamo_sim_core::measure::humanize::{distinct_from_limit, pluralize, precise_percent, with_commas};
-use dynamo_sim_core::measure::metrics::{FilterDimension, MetricOp, OpClass, Unit};
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_scenario::Loaded;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::measure::{
+    FilterDimension, Metric, MetricOp, MetricValue, OpClass, TARGET_READS_PER_ESTIMATE, Unit,
+};
+use dynamo_sim_scenario::{Loaded, NameTable};
 
 use super::adjusted_values::{self, AdjustedRuns};
 use super::missing_values::{self, RelevantRuns};
@@ -218,11 +218,7 @@ pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: 
 /// Returns the lowest and highest per-seed value, as the expectation evaluates them for all clients.
 pub fn range_across_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let clients = bounded_query(expectation).map(|overall| ClientRuns { runs, expectation, overall, query: overall });
-    check::evaluate::range_across_seeds(
-        expectation,
-        setting,
-        clients.as_ref().map_or(runs as &dyn Runs, |clients| clients),
-    )
+    check::range_across_seeds(expectation, setting, clients.as_ref().map_or(runs as &dyn Runs, |clients| clients))
 }
 
 /// Returns the minimum and maximum over the seeds whose value is only a lower bound. Returns `None` if there are no

@@ -5,14 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Property};
-use dynamo_sim_scenario::cases::exemption;
+use dynamo_sim_core::check::{Expectation, ExpectationResult, Guarantee, Property, Subject};
 use dynamo_sim_scenario::expectations::matches;
-use dynamo_sim_scenario::generate::drills::BASELINE;
+use dynamo_sim_scenario::generate::BASELINE;
 use dynamo_sim_scenario::sweep::describe;
-use dynamo_sim_scenario::{Loaded, Setting, spec};
+use dynamo_sim_scenario::{Loaded, Setting, exemption, spec};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

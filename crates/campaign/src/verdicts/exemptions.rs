@@ -2,8 +2,7 @@
 //! write](crate::runs::late_writes) is exempt from the properties that such a write can violate.
 
 use dynamo_sim_core::check;
-use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs};
+use dynamo_sim_core::check::{Expectation, ExpectationResult, Property, PropertyResult, Query, Runs, Subject};
 use dynamo_sim_core::measure::MetricValue;
 
 use crate::runs::facts::{RunFacts, RunRef, RunsWithFacts};

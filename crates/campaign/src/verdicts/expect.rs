@@ -2,17 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::expectation::{Bound, Expectation, Query, QueryFilter, Subject, Versus};
-use dynamo_sim_core::check::properties::{Property, PropertyResult};
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::cases::exemption;
+use dynamo_sim_core::check::{
+    Bound, Expectation, Guarantee, Property, PropertyResult, Query, QueryFilter, REGION_PREFIX, Subject, Versus,
+};
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::expectations::{Resolved, counterpart, matches};
-use dynamo_sim_scenario::name_table::NameTable;
 use dynamo_sim_scenario::sweep::points_of;
-use dynamo_sim_scenario::values::names::{Select, Selector};
-use dynamo_sim_scenario::{Loaded, Setting, expectations as written, spec};
+use dynamo_sim_scenario::values::{Select, Selector};
+use dynamo_sim_scenario::{Loaded, NameTable, Setting, exemption, expectations as written, spec};
 
 use crate::runs::facts::RunFacts;
 use crate::runs::result::RunResult;
@@ -101,7 +98,7 @@ pub struct Inspection {
 
 impl Inspection {
     /// Returns whether the property was violated in a run that does not assert it.
-    pub fn is_violated_unasserted(&self) -> bool {
+    pub(crate) fn is_violated_unasserted(&self) -> bool {
         self.not_asserted.is_some() && matches!(self.finding, PropertyResult::Violated { .. })
     }
 }

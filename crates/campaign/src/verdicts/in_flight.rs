@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Verdict};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::check::{BoundKind, Expectation, ExpectationResult, Query, QueryFilter, Subject, Verdict};
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_scenario::Loaded;
 

@@ -5,8 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict};
+use dynamo_sim_core::check::{
+    BoundKind, Expectation, ExpectationResult, Property, PropertyResult, Query, QueryFilter, Runs, SeedAggregation,
+    Subject, Verdict,
+};
 use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_scenario::Loaded;
 

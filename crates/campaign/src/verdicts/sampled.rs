@@ -3,11 +3,9 @@
 //! A sampled run can show that a bound is violated. It cannot show that a bound is met if it does not measure the
 //! metric, if the value is imprecise, or if it merely saw none of an event that the configuration allows.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::{BoundKind, Query};
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::SamplingError;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::check::{BoundKind, Property, Query};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{Metric, MetricValue, SamplingError};
 use dynamo_sim_scenario::Loaded;
 use dynamo_sim_scenario::spec::{Detector, DistSpec, Spec};
 
@@ -69,7 +67,7 @@ impl SamplingCaveat {
     }
 
     /// Returns the caveat, if any, for named properties that no run violated.
-    pub fn for_properties(spec: &Spec, named: &[Property]) -> Option<SamplingCaveat> {
+    pub(crate) fn for_properties(spec: &Spec, named: &[Property]) -> Option<SamplingCaveat> {
         if !is_sampled(spec) || named.iter().all(|property| spec.is_guaranteed_for(None, *property)) {
             return None;
         }

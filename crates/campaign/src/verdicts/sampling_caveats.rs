@@ -1,9 +1,8 @@
 //! Applies the [rule for sampled runs](super::sampled) to the verdicts on expectations.
 
-use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, Subject};
-use dynamo_sim_core::check::{ExpectationResult, PropertyResult, Verdict};
+use dynamo_sim_core::check::{BoundKind, Expectation, ExpectationResult, PropertyResult, Query, Subject, Verdict};
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_scenario::generate::drills::BASELINE;
+use dynamo_sim_scenario::generate::BASELINE;
 use dynamo_sim_scenario::{Loaded, Setting};
 
 use super::exemptions::asserts_all_properties;
@@ -27,7 +26,7 @@ pub(crate) fn required_facts<'a>(loaded: &Loaded, queries: impl IntoIterator<Ite
 }
 
 /// Downgrades passes that a sampled run cannot support, and explains verdicts that lack a value.
-pub fn apply(
+pub(crate) fn apply(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
@@ -98,7 +97,7 @@ pub(super) fn skip_reason(loaded: &Loaded, expectation: &Expectation, setting: u
 }
 
 /// Returns a notice for each expectation that some sampled cases passed with a caveat. The notice lists those cases.
-pub fn notices(
+pub(crate) fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,

@@ -1,9 +1,9 @@
 //! Makes a violation of an eventual property inconclusive if the run ended before the cluster had settled.
 
 use dynamo_sim_core::check;
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::expectation::{Expectation, Query, QueryFilter, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs};
+use dynamo_sim_core::check::{
+    Expectation, ExpectationResult, Guarantee, Property, PropertyResult, Query, QueryFilter, Runs, Subject,
+};
 use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_scenario::Loaded;
 use dynamo_sim_scenario::spec::Spec;
@@ -29,7 +29,7 @@ pub(super) fn required_fact(expectation: &Expectation) -> Option<Fact> {
 }
 
 /// Returns whether an in-flight write or repair may still make the property hold.
-pub fn may_still_converge(property: Property, run: &dyn RunFacts) -> bool {
+pub(crate) fn may_still_converge(property: Property, run: &dyn RunFacts) -> bool {
     is_replica_property(property)
         && run.fact(&lasting_divergence_fact()) == Some(FactValue::ValueForBound(MetricValue::NothingToMeasure))
 }

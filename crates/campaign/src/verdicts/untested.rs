@@ -3,8 +3,7 @@
 //! If the operations that could have violated it all failed, the verdict is inconclusive. If the workload has no such
 //! operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
 
-use dynamo_sim_core::check::expectation::{Bound, BoundKind, Expectation, Query, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Property, Verdict};
+use dynamo_sim_core::check::{Bound, BoundKind, Expectation, ExpectationResult, Property, Query, Subject, Verdict};
 use dynamo_sim_scenario::spec::{Action, Spec, UntestedVerdict};
 use dynamo_sim_scenario::{Loaded, Setting};
 

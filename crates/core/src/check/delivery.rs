@@ -13,7 +13,7 @@ use crate::version::Version;
 
 /// A forecast of deliveries from the final state of a run.
 #[derive(Clone, Copy)]
-pub struct DeliveryForecast<'a> {
+pub(crate) struct DeliveryForecast<'a> {
     config: &'a Config,
     ending: &'a FinalState<'a>,
     placement: &'a Placement,
@@ -21,12 +21,12 @@ pub struct DeliveryForecast<'a> {
 
 impl<'a> DeliveryForecast<'a> {
     /// Returns `None` if the ring has no members.
-    pub fn new(config: &'a Config, ending: &'a FinalState<'a>) -> Option<DeliveryForecast<'a>> {
+    pub(crate) fn new(config: &'a Config, ending: &'a FinalState<'a>) -> Option<DeliveryForecast<'a>> {
         Some(DeliveryForecast { config, ending, placement: ending.placement? })
     }
 
     /// Returns whether `holder`'s copy of `key` is already on an owner, or will be transferred to one.
-    pub fn will_deliver_copy(self, holder: NodeId, key: KeyId) -> bool {
+    pub(crate) fn will_deliver_copy(self, holder: NodeId, key: KeyId) -> bool {
         let segment = self.ending.nodes.keys.segment(key);
         if self.is_owner(holder, segment) {
             return true;
@@ -39,7 +39,7 @@ impl<'a> DeliveryForecast<'a> {
     }
 
     /// Returns whether the hint that `holder` stores for `target` is readable on an owner of `key`, or will reach one.
-    pub fn will_deliver_hint(self, holder: NodeId, target: NodeId, key: KeyId) -> bool {
+    pub(crate) fn will_deliver_hint(self, holder: NodeId, target: NodeId, key: KeyId) -> bool {
         let Some(hints) = self.config.hints else { return false };
         let segment = self.ending.nodes.keys.segment(key);
         if hints.holder == HintHolder::StandIn && self.is_owner(holder, segment) {
@@ -55,7 +55,7 @@ impl<'a> DeliveryForecast<'a> {
     }
 
     /// Returns the versions of `key` that are in flight to an owner, or queued there.
-    pub fn in_flight_versions(self, key: KeyId) -> impl Iterator<Item = &'a Version> {
+    pub(crate) fn in_flight_versions(self, key: KeyId) -> impl Iterator<Item = &'a Version> {
         let segment = self.ending.nodes.keys.segment(key);
         let writes = self.ending.writes_in_flight.get(&key).into_iter().flatten();
         writes.filter(move |(receiver, _)| self.is_owner(*receiver, segment)).map(|(_, version)| version)

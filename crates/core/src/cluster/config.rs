@@ -7,6 +7,9 @@ mod faults;
 
 use std::sync::Arc;
 
+pub use faults::{Fault, FaultFacts, Load, WipeScope};
+
+use super::known_keys::{KnownKeys, Literal};
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::digest::ContextHash;
 use crate::kernel::dist::Dist;
@@ -24,10 +27,6 @@ use crate::version::MergeRule;
 use crate::workload::arrivals::expected_operations;
 use crate::workload::config::{Arrival, ContextRule, Data, GroupConfig, OperationKind};
 use crate::{network, protocol, ring};
-
-use super::known_keys::{KnownKeys, Literal};
-
-pub use faults::{Fault, FaultFacts, Load, WipeScope};
 
 /// The time at which a step of the script begins.
 #[derive(Clone, PartialEq, Debug)]
@@ -328,7 +327,7 @@ pub struct StreamingConfig {
 
 impl StreamingConfig {
     /// The maximum fraction of disk or link throughput that streaming may use.
-    pub const MAX_THROUGHPUT_FRACTION: f64 = 0.9;
+    pub(crate) const MAX_THROUGHPUT_FRACTION: f64 = 0.9;
 
     /// Returns the maximum rate, in bytes per second, at which a node can send or receive streams, given its disk and
     /// its network `bandwidth`; `None` if neither is limited.

@@ -75,7 +75,7 @@ impl<'a> NodeInspector<'a> {
 
     /// Returns the versions to which a key would revert if the node crashed now and kept its disk; `None` if the
     /// current versions are durable.
-    pub fn undone_by_crash(self, key: KeyId) -> Option<&'a [Version]> {
+    pub(crate) fn undone_by_crash(self, key: KeyId) -> Option<&'a [Version]> {
         self.0.undone_by_crash(key)
     }
 
@@ -116,7 +116,7 @@ impl<'a> NodeInspector<'a> {
 
     /// Returns whether a write to a range is safe at this node: the node owns the range in its own view of the ring, or
     /// still hands off the writes that it receives for the range.
-    pub fn answers_for(self, segment: SegmentId) -> bool {
+    pub(crate) fn answers_for(self, segment: SegmentId) -> bool {
         self.0.answers_for(segment)
     }
 
@@ -142,7 +142,7 @@ impl<'a> NodeInspector<'a> {
     }
 
     /// Returns the sequence number of the latest rumour that the node knows about a peer, if suspicions are gossiped.
-    pub fn number_of(self, peer: NodeId) -> Option<u32> {
+    pub(crate) fn number_of(self, peer: NodeId) -> Option<u32> {
         self.0.number_of(peer)
     }
 

@@ -79,7 +79,7 @@ impl KnownKeys {
     }
 
     /// Appends the name of a key to `out`.
-    pub fn add_name(&self, key: KeyId, out: &mut String) {
+    pub(crate) fn add_name(&self, key: KeyId, out: &mut String) {
         let result = if key.0 < self.numbered_count() {
             let next_range = self.numbered_ranges.partition_point(|(_, first, _)| *first <= key.0);
             let (prefix, first, _) = &self.numbered_ranges[next_range - 1];

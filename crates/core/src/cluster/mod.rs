@@ -16,26 +16,40 @@ pub mod chaos;
 mod clients;
 pub mod config;
 mod cpu;
-pub mod critical_path;
+pub(crate) mod critical_path;
 mod ending;
 mod environment;
 mod event;
 mod faults;
-pub mod inspector;
+pub(crate) mod inspector;
 mod intervals;
 mod keys;
-pub mod known_keys;
+pub(crate) mod known_keys;
 mod membership;
-pub mod notice;
-pub mod observation;
+pub(crate) mod notice;
+pub(crate) mod observation;
 mod observers;
-pub mod outcome;
-pub mod precomputed;
+pub(crate) mod outcome;
+pub(crate) mod precomputed;
 mod quiescence;
 pub(crate) mod script;
 mod simulation;
 pub mod transcript;
 mod transport;
 
+pub use chaos::{Candidates, Class, Domains, FaultStream, Occurrence};
+pub use config::{
+    Action, ContextSource, ExpectedVersion, Fault, FaultFacts, Inspect, MeasurementConfig, MessageOverride,
+    MessageOverrides, RollingTurn, RunConfig, ScriptedKind, ScriptedOp, Step, StepExpect, StepTrigger, StreamingConfig,
+    Window, WindowSpan, WipeScope,
+};
+pub use critical_path::{Component, CriticalPaths, Segment, time_by_component};
 pub use ending::drain::MAX_DRAIN_TIME as DRAIN_LIMIT;
+pub use inspector::{Inspector, NodeInspector};
+pub use known_keys::{InitialValue, KeyPosition, KnownKeys, Literal};
+pub use notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject, texts};
+pub use observation::{FinishedOperation, Header, Interest, NodeStep, Observation, Observer, Reception, ResendKind};
+pub use outcome::{FaultResult, MembershipChangeResult, RecoveryResult, RunOutcome, StepResult};
+pub use precomputed::Precomputed;
 pub use simulation::{Simulation, run};
+pub use transcript::TranscriptEntry;

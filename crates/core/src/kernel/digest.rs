@@ -25,7 +25,7 @@ pub enum ContextHash {
 
 impl ContextHash {
     /// A context is large if it has more scattered dots than this.
-    pub const LARGE: u64 = 1_000;
+    pub(crate) const LARGE: u64 = 1_000;
 }
 
 /// A running hash of records.
@@ -86,7 +86,7 @@ impl Digest {
 
     /// Returns evenly spaced (record count, hash) pairs in order. Beyond 4,096 checkpoints, every second one is dropped
     /// and the interval doubles.
-    pub fn checkpoints(&self) -> &[(u64, u128)] {
+    pub(crate) fn checkpoints(&self) -> &[(u64, u128)] {
         &self.checkpoints
     }
 

@@ -64,7 +64,7 @@ impl<E, T> EventQueue<E, T> {
     /// # Panics
     /// If `at` is in the past.
     #[inline(always)]
-    pub fn schedule_with(&mut self, at: SimTime, event: impl FnOnce() -> E) -> u64 {
+    pub(crate) fn schedule_with(&mut self, at: SimTime, event: impl FnOnce() -> E) -> u64 {
         assert!(at >= self.now, "nothing is scheduled in the past");
         let seq = self.allocate_seq();
         self.events.push_with(at, seq, event);
@@ -143,13 +143,13 @@ impl<E, T> EventQueue<E, T> {
 
     /// Removes the event that [`EventQueue::advance`] reached. Returns an `Option` because unwrapping would copy the event.
     #[inline(always)]
-    pub fn take_event(&mut self) -> Option<E> {
+    pub(crate) fn take_event(&mut self) -> Option<E> {
         self.events.pop_peeked()
     }
 
     /// Removes the timer that [`EventQueue::advance`] reached.
     #[inline]
-    pub fn take_timer(&mut self) -> T {
+    pub(crate) fn take_timer(&mut self) -> T {
         self.timers.pop_earliest()
     }
 
@@ -163,9 +163,10 @@ impl<E, T> EventQueue<E, T> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
     use crate::kernel::rng::{Purpose, Stream};
-    use std::collections::BTreeMap;
 
     #[test]
     fn events_and_timers_share_one_order() {

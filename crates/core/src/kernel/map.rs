@@ -109,7 +109,7 @@ impl<K: Eq + Hash, V> Map<K, V> {
     }
 
     /// Returns the keys in ascending order.
-    pub fn sorted_keys(&self) -> Vec<K>
+    pub(crate) fn sorted_keys(&self) -> Vec<K>
     where
         K: Ord + Copy,
     {

@@ -32,11 +32,11 @@ pub fn sqrt(x: f64) -> f64 {
     libm::sqrt(x)
 }
 /// Computes 1 - erf(x), accurately for large x.
-pub fn erfc(x: f64) -> f64 {
+pub(crate) fn erfc(x: f64) -> f64 {
     libm::erfc(x)
 }
 /// Computes the log-gamma function, for x > 0.
-pub fn lgamma(x: f64) -> f64 {
+pub(crate) fn lgamma(x: f64) -> f64 {
     libm::lgamma(x)
 }
 pub(crate) fn gamma(x: f64) -> f64 {
@@ -179,7 +179,7 @@ fn gamma_p_q_with_prefactor(a: f64, x: f64, prefactor: f64) -> (f64, f64) {
 /// Solves P(a, x) = p for x. Also takes `q` = 1 - p, so that neither tail loses precision.
 ///
 /// Source: a Wilson–Hilferty start, then Halley steps (Press et al. §6.2.1).
-pub fn gamma_p_inverse(a: f64, p: f64, q: f64) -> f64 {
+pub(crate) fn gamma_p_inverse(a: f64, p: f64, q: f64) -> f64 {
     if p <= 0.0 {
         return 0.0;
     }

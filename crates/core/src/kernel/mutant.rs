@@ -324,7 +324,7 @@ pub fn notice(mutant: Mutant) -> String {
 
 /// Returns the items in nondeterministic hash set order, for [`Mutant::GOSSIPS_IN_HASH_ORDER`].
 #[expect(clippy::disallowed_types, reason = "the bug is that its order varies")]
-pub fn in_no_order<T: std::hash::Hash + Eq>(items: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
+pub(crate) fn in_no_order<T: std::hash::Hash + Eq>(items: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     items.collect::<std::collections::HashSet<T>>().into_iter()
 }
 

@@ -193,12 +193,12 @@ pub const fn derive(bits: u64, number: u64) -> u64 {
 }
 
 /// Packs the leg, replica and attempt that identify a message within an operation.
-pub const fn tag(leg: u8, replica: u32, attempt: u16) -> u64 {
+pub(crate) const fn tag(leg: u8, replica: u32, attempt: u16) -> u64 {
     (leg as u64) << 56 | (attempt as u64) << 32 | replica as u64
 }
 
 /// Maps 64 random bits to [0, 1).
-pub fn unit(bits: u64) -> f64 {
+pub(crate) fn unit(bits: u64) -> f64 {
     (bits >> 11) as f64 * (1.0 / (1u64 << 53) as f64)
 }
 

@@ -1,17 +1,15 @@
 //! Consistency and durability metrics as plain data, filled in by the checker (`check::checker`).
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
-use super::cohorts::Cohort;
-use super::cohorts::Cohorts;
+use super::cohorts::{Cohort, Cohorts};
 use super::gauges::ReplicaGaugeRecorder;
 use super::metrics::{LossCause, SessionGuarantee};
 use super::tally::{CountStats, DurationStats};
 use crate::cluster::config::{ClientLocation, RunConfig};
-use crate::kernel::ids::GroupId;
-use crate::kernel::ids::SessionId;
+use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::{SimTime, Span};
-use std::ops::RangeInclusive;
 
 /// With a shorter `settle`, the last writes may still be in flight when the run ends.
 pub const MIN_SETTLE: Span = Span::from_secs(1);
@@ -169,12 +167,12 @@ impl CheckerMetrics {
     }
 
     /// Returns the number of writes lost to `cause`.
-    pub fn lost_by(&self, cause: LossCause) -> u64 {
+    pub(crate) fn lost_by(&self, cause: LossCause) -> u64 {
         self.lost[cause as usize]
     }
 
     /// Returns the total number of lost writes.
-    pub fn all_lost(&self) -> u64 {
+    pub(crate) fn all_lost(&self) -> u64 {
         self.lost.iter().sum()
     }
 

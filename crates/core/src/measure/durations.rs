@@ -16,7 +16,7 @@ pub struct DurationStats<const B: u32 = 11> {
 }
 
 /// A distribution of counts, exact up to 2047 and to three digits beyond.
-pub type CountStats = DurationStats<11>;
+pub(crate) type CountStats = DurationStats<11>;
 
 impl<const B: u32> DurationStats<B> {
     #[inline(always)]

@@ -263,7 +263,7 @@ fn prorate(count: u64, part: u64, whole: u64) -> u64 {
 }
 
 /// Returns the `q`-quantile of `count` values given as ascending `(low, high, count)` cells, or 0 if empty.
-pub fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64) -> u64 {
+pub(crate) fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64) -> u64 {
     value_at_rank(cells, rank(q, count))
 }
 

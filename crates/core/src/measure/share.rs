@@ -53,7 +53,7 @@ pub fn percent(level: f64) -> String {
 }
 
 /// Returns the confidence level of ±`std_errors` standard errors around the mean of `seeds` values (Student's t).
-pub fn level_of_errors(std_errors: f64, seeds: u32) -> f64 {
+pub(crate) fn level_of_errors(std_errors: f64, seeds: u32) -> f64 {
     let dof = f64::from(seeds.max(1) - 1);
     if dof == 0.0 { 0.0 } else { 1.0 - beta_p(dof / 2.0, 0.5, dof / (dof + std_errors * std_errors)) }
 }

@@ -7,8 +7,8 @@
 
 use std::borrow::Cow;
 
-pub(crate) use super::durations::CensoredDurations;
-pub use super::durations::{CountStats, DurationStats};
+pub use super::durations::DurationStats;
+pub(crate) use super::durations::{CensoredDurations, CountStats};
 use super::freshness::Freshness;
 use super::metrics::{FailureReason, MessageClass, MetricOp, OpClass};
 use crate::cluster::observation::{FinishedOperation, MultiGetResult, ResendKind};
@@ -22,12 +22,12 @@ use crate::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::workload::OpKind;
 
 /// The number of operation kinds.
-pub const KINDS: usize = 4;
+pub(crate) const KINDS: usize = 4;
 
 /// The `kind` that selects multi-gets in [`Tally::latency`], [`Tally::unfinished`] and [`Tally::started_and_ok`].
 pub(super) const MULTI_GET: usize = OpClass::MultiGet.index();
 /// The number of failure reasons.
-pub const FAILURES: usize = 4;
+pub(crate) const FAILURES: usize = 4;
 
 // Counts are written by event enum and read by metric enum, so their discriminants must match.
 const _: () = {
@@ -567,7 +567,7 @@ impl Tally {
     }
 
     /// Returns `[ended, ok]` counts for one kind. [`KINDS`] selects `ops`.
-    pub fn ended_and_ok(&self, kind: usize) -> [u64; 2] {
+    pub(crate) fn ended_and_ok(&self, kind: usize) -> [u64; 2] {
         if kind < KINDS {
             return [self.kinds[kind].ok + self.kinds[kind].failures(), self.kinds[kind].ok];
         }
@@ -615,7 +615,7 @@ impl Tally {
 
     /// Returns the lowest success rate of any session that started such an operation, or `None` if none did. [`KINDS`]
     /// selects `ops`.
-    pub fn worst_session(&self, kind: usize) -> Option<f64> {
+    pub(crate) fn worst_session(&self, kind: usize) -> Option<f64> {
         let counts = self.sessions.iter().map(|kinds| kinds[kind]).filter(|[started, _]| *started > 0);
         counts.map(|[started, ok]| f64::from(ok) / f64::from(started)).reduce(f64::min)
     }

@@ -5,12 +5,11 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use super::leg::Leg;
+use super::topology::Topology;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::Span;
-
-use super::leg::Leg;
-use super::topology::Topology;
 
 /// The one-way delay of each leg; distributions are over nanoseconds.
 #[derive(Clone, PartialEq, Debug)]
@@ -27,7 +26,7 @@ impl Delay {
 
     /// Replaces the distribution of one leg.
     #[cfg(test)]
-    pub fn with_leg(mut self, leg: Leg, dist: Dist) -> Delay {
+    pub(crate) fn with_leg(mut self, leg: Leg, dist: Dist) -> Delay {
         self.legs[leg.index()] = dist;
         self
     }
@@ -73,7 +72,7 @@ impl EndpointSet {
 
     /// Creates a set of the given client groups.
     #[cfg(test)]
-    pub fn of_groups(groups: impl IntoIterator<Item = u16>) -> EndpointSet {
+    pub(crate) fn of_groups(groups: impl IntoIterator<Item = u16>) -> EndpointSet {
         EndpointSet { groups: groups.into_iter().map(GroupId).collect(), ..EndpointSet::default() }
     }
 

@@ -11,34 +11,29 @@ pub(crate) mod config;
 pub(crate) mod counts;
 mod delay;
 pub(crate) mod envelope;
-pub mod faults;
+pub(crate) mod faults;
 pub(crate) mod leg;
 mod links;
 mod path_table;
 pub(crate) mod topology;
 
-pub use config::{ClientSite, Delay, NodePlace, REGIONS_MAX, check};
-pub use config::{Config, Connections, EndpointSet, LinkRule};
+use std::collections::{BTreeMap, VecDeque};
+
+pub use config::{ClientSite, Config, Connections, Delay, EndpointSet, LinkRule, NodePlace, REGIONS_MAX, check};
 pub(crate) use counts::TrafficTotals;
 pub use delay::DelaySampler;
-pub use envelope::DropReason;
-pub use envelope::{Envelope, MessageFate};
-pub use faults::Degrade;
-pub use faults::{FaultId, PartitionSpec};
-pub use leg::Leg;
-pub use leg::TrafficClass;
+pub use envelope::{DropReason, Envelope, MessageFate};
+use faults::NetworkFaults;
+pub use faults::{Degrade, FaultId, PartitionSpec};
+pub use leg::{Leg, TrafficClass};
+use links::{LinkOverride, PathProperties, compile_overrides};
+use path_table::PathTable;
 pub use topology::{LONGEST, Topology};
-
-use std::collections::{BTreeMap, VecDeque};
 
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
 use crate::kernel::rng::{Keyed, Purpose, derive, tag, unit};
 use crate::kernel::sampler::{Sampler, SamplerCache};
 use crate::kernel::time::{SimTime, Span};
-
-use faults::NetworkFaults;
-use links::{LinkOverride, PathProperties, compile_overrides};
-use path_table::PathTable;
 
 /// A bandwidth limit that transmits one message at a time.
 #[derive(Clone, Debug)]
@@ -311,7 +306,7 @@ impl Network {
     }
 
     /// Records a message whose fate the caller has decided, for example from a script.
-    pub fn charge(&mut self, leg: Leg, bytes: u64, fate: MessageFate) {
+    pub(crate) fn charge(&mut self, leg: Leg, bytes: u64, fate: MessageFate) {
         self.totals.record_sent(leg, bytes);
         self.totals.record_fate(leg, fate);
         self.latest_arrival = self.latest_arrival.max(fate.latest_arrival());
@@ -334,7 +329,7 @@ impl Network {
 
     /// Returns whether no cut is active, and no healed cut can still drop a message in flight.
     #[inline]
-    pub fn has_no_cuts(&self) -> bool {
+    pub(crate) fn has_no_cuts(&self) -> bool {
         self.faults.has_no_cuts()
     }
 
@@ -391,7 +386,7 @@ impl Network {
     ///
     /// # Panics
     /// Panics as [`Network::add_cut`] does, or if a probability or factor is out of range.
-    pub fn add_link_fault(&mut self, fault: FaultId, spec: &PartitionSpec, degrade: Degrade) {
+    pub(crate) fn add_link_fault(&mut self, fault: FaultId, spec: &PartitionSpec, degrade: Degrade) {
         self.faults.add_link_fault(&self.paths, fault, spec, degrade);
         self.is_uniform = false;
     }
@@ -401,7 +396,7 @@ impl Network {
     ///
     /// # Panics
     /// Panics if a node does not exist, or `factor` is negative or not finite.
-    pub fn set_slow(&mut self, fault: FaultId, nodes: &[NodeId], factor: f64) {
+    pub(crate) fn set_slow(&mut self, fault: FaultId, nodes: &[NodeId], factor: f64) {
         self.faults.add_slow_nodes(self.node_count, fault, nodes, factor);
         self.is_uniform = false;
     }
@@ -413,7 +408,7 @@ impl Network {
     }
 
     /// Removes all parts of a fault of any kind. Does nothing if the fault does not exist.
-    pub fn remove_fault(&mut self, now: SimTime, fault: FaultId) {
+    pub(crate) fn remove_fault(&mut self, now: SimTime, fault: FaultId) {
         self.faults.remove(now, fault, self.latest_arrival);
         self.is_uniform = self.is_uniform_without_faults && self.faults.is_empty();
     }
@@ -424,7 +419,7 @@ impl Network {
     }
 
     /// Returns whether an active cut drops messages from `from` to `to`.
-    pub fn cut_between(&self, from: Endpoint, to: Endpoint, group: GroupId) -> bool {
+    pub(crate) fn cut_between(&self, from: Endpoint, to: Endpoint, group: GroupId) -> bool {
         let (a, b) = self.locations(from, to, group);
         from != to && self.faults.is_cut(a, b)
     }

@@ -13,11 +13,10 @@ use petgraph::Direction::Incoming;
 use petgraph::graph::{Graph, NodeIndex};
 use petgraph::visit::EdgeRef;
 
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::NodeId;
-
 use super::config::{ClientSite, Config, Delay, EndpointSet, LinkRule, NodePlace};
 use super::leg::Leg;
+use crate::kernel::dist::Dist;
+use crate::kernel::ids::NodeId;
 
 /// A vertex of the graph.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -120,7 +119,7 @@ impl Topology {
     }
 
     /// Returns the ordered region pairs that have no route.
-    pub fn unrouted(&self) -> Vec<(u32, u32)> {
+    pub(crate) fn unrouted(&self) -> Vec<(u32, u32)> {
         let pairs = (0..self.regions as u32).flat_map(|from| (0..self.regions as u32).map(move |to| (from, to)));
         pairs.filter(|&(from, to)| self.route(from, to).is_empty()).collect()
     }

@@ -45,6 +45,17 @@ mod trees;
 
 use std::collections::BTreeMap;
 
+use exchange::{Exchange, MAX_BATCH_KEYS, Phase};
+use lifecycle::Initiator;
+use message::{Branches, HASH_BYTES, LeafKeys, RangeBounds, RangeRoot};
+pub use message::{ExchangeMessage, ReconciliationMessage};
+pub(crate) use ownership::OwnedRanges;
+pub use ranges::merkle_tree;
+pub(crate) use repairs::RepairRequest;
+use tasks::Task;
+pub use timers::PEER_TIMEOUT;
+use trees::DifferingNodes;
+
 use crate::kernel::ids::{NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -53,18 +64,6 @@ use crate::node::message::{HEADER_BYTES, KEY_BYTES};
 use crate::node::peer_selection::PeerSelector;
 use crate::protocol::node_event::TraceDetail;
 use crate::ring::Ring;
-
-use exchange::{Exchange, MAX_BATCH_KEYS, Phase};
-use lifecycle::Initiator;
-use message::{Branches, HASH_BYTES, LeafKeys, RangeBounds, RangeRoot};
-use tasks::Task;
-pub use timers::PEER_TIMEOUT;
-use trees::DifferingNodes;
-
-pub use message::{ExchangeMessage, ReconciliationMessage};
-pub use ownership::OwnedRanges;
-pub use ranges::merkle_tree;
-pub use repairs::RepairRequest;
 
 /// A node's anti-entropy exchanges in progress. A crash loses this state.
 #[derive(Debug, Default)]

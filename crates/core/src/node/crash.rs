@@ -102,7 +102,7 @@ impl Node {
 
     /// Erases `keys` from the node's disk. With `new_id_after_wipe` the node takes a new actor id, so that it does not
     /// reuse the clock counters of the lost versions.
-    pub fn wipe_keys(&mut self, shared: &mut Shared, keys: &[KeyId]) {
+    pub(crate) fn wipe_keys(&mut self, shared: &mut Shared, keys: &[KeyId]) {
         for &key in keys {
             if shared.config.versioning.new_id_after_wipe {
                 self.disk.retain_versions(shared, key, Siblings::new());

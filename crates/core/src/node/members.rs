@@ -16,7 +16,7 @@
 pub(super) mod counters;
 pub(crate) mod detector;
 pub(super) mod detector_policy;
-pub mod gossip;
+pub(crate) mod gossip;
 pub(crate) mod heartbeat;
 mod phi;
 pub(super) mod ping;

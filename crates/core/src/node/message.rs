@@ -185,9 +185,9 @@ pub enum Message {
 }
 
 /// Bytes of headers that every message carries: addresses, ids, lengths.
-pub const HEADER_BYTES: u64 = 48;
+pub(crate) const HEADER_BYTES: u64 = 48;
 /// Bytes of a key on the wire.
-pub const KEY_BYTES: u64 = 16;
+pub(crate) const KEY_BYTES: u64 = 16;
 /// Bytes of the hash that answers a digest read: an MD5.
 const READ_DIGEST_BYTES: u64 = 16;
 /// Bytes of the address of a node.
@@ -203,7 +203,7 @@ fn clock_bytes(version: &Version) -> u64 {
 
 /// Returns the size on the wire of all of a key's versions, in bytes.
 #[inline(always)]
-pub fn siblings_bytes(siblings: &Siblings) -> u64 {
+pub(crate) fn siblings_bytes(siblings: &Siblings) -> u64 {
     match siblings.versions() {
         [only] => only.wire_bytes(),
         many => many.iter().map(Version::wire_bytes).sum(),
@@ -239,7 +239,7 @@ impl Message {
 
     /// Returns whether the message represents a refused connection. The simulator makes such messages; no process sends
     /// them.
-    pub fn is_refusal(&self) -> bool {
+    pub(crate) fn is_refusal(&self) -> bool {
         matches!(self, Message::Refused(_))
     }
 
@@ -291,7 +291,7 @@ impl Message {
     /// Returns whether the message belongs to the second round of a read, or to a poll. Its operation then uses the
     /// same kind of network hop twice, so the message needs a separate draw for its delay.
     #[inline(always)]
-    pub fn is_second_round(&self) -> bool {
+    pub(crate) fn is_second_round(&self) -> bool {
         matches!(
             self,
             Message::Read { part: ReadPart::DataAfterMismatch, .. }

@@ -12,7 +12,7 @@
 //!
 //! `Disk` holds the state that survives a crash, and `Memory` the volatile state.
 
-pub mod anti_entropy;
+pub(crate) mod anti_entropy;
 pub(crate) mod change_plan;
 pub(crate) mod completed_wait;
 mod context;
@@ -20,39 +20,40 @@ mod crash;
 mod dispatch;
 pub(crate) mod geography;
 mod handoff;
-pub mod members;
-pub mod message;
-pub mod outputs;
+pub(crate) mod members;
+pub(crate) mod message;
+pub(crate) mod outputs;
 mod peer_selection;
-pub mod request;
-pub mod shared;
+pub(crate) mod request;
+pub(crate) mod shared;
 mod state;
 pub(crate) mod storage;
 #[cfg(test)]
 pub(crate) mod testing;
-pub mod transfer;
+pub(crate) mod transfer;
+
+pub use anti_entropy::{ExchangeMessage, PEER_TIMEOUT as EXCHANGE_TIMEOUT, ReconciliationMessage, merkle_tree};
+use context::Context;
+use dispatch::StateMachines;
+pub use members::gossip::GossipMessage;
+pub use message::{Message, ReadPart, RelayedWrite};
+use outputs::Timer;
+pub use outputs::{BackgroundTimer, Input, Output, Outputs};
+pub use request::INCARNATIONS_MAX;
+pub use request::slots::Slots;
+pub use shared::Shared;
+pub use state::Hardware;
+use state::{Disk, Memory};
+pub use transfer::{LeftoverMessage, TransferMessage};
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::storage::queue::JobWork;
-use crate::protocol::config::Config;
-use crate::protocol::config::Stage;
-use crate::protocol::stats::Peaks;
-use crate::protocol::stats::Stats;
+use crate::protocol::config::{Config, Stage};
+use crate::protocol::stats::{Peaks, Stats};
 use crate::ring::{Ring, View};
 use crate::store::{Hints, MerkleRoots, Table};
 use crate::version::Version;
-
-use context::Context;
-use dispatch::StateMachines;
-use message::Message;
-use outputs::{BackgroundTimer, Input, Outputs, Timer};
-use shared::Shared;
-use state::{Disk, Memory};
-
-pub use anti_entropy::PEER_TIMEOUT as EXCHANGE_TIMEOUT;
-pub use request::slots::Slots;
-pub use state::Hardware;
 
 /// One Dynamo node. A run may have thousands of nodes, so here and in the nested structs the fields that every message
 /// needs come first and share cache lines.
@@ -163,7 +164,7 @@ impl Node {
 
     /// Returns whether the node takes responsibility for its copies in `segment`: it owns the segment, or will hand the
     /// copies over to the owners.
-    pub fn answers_for(&self, segment: SegmentId) -> bool {
+    pub(crate) fn answers_for(&self, segment: SegmentId) -> bool {
         self.memory.ranges.is_responsible_for(self.id, segment)
     }
 
@@ -211,7 +212,7 @@ impl Node {
     }
 
     /// Returns the operation and attempt of each job in the node's storage queue.
-    pub fn operations_in_storage(&self) -> impl Iterator<Item = (OpId, u16)> {
+    pub(crate) fn operations_in_storage(&self) -> impl Iterator<Item = (OpId, u16)> {
         self.memory.storage.jobs().map(|job| (job.op, job.attempt))
     }
 
@@ -232,7 +233,7 @@ impl Node {
 
     /// Returns the versions that `key` would revert to if a crash lost unflushed writes. `None` if its versions are
     /// durable.
-    pub fn undone_by_crash(&self, key: KeyId) -> Option<&[Version]> {
+    pub(crate) fn undone_by_crash(&self, key: KeyId) -> Option<&[Version]> {
         let undone = self.disk.unflushed.get(&key).or_else(|| self.disk.buffered.get(&key));
         undone.map(|siblings| &siblings[..])
     }
@@ -259,7 +260,7 @@ impl Node {
     }
 
     /// Replaces the node's view of the membership, as when a coordinating client has polled a member for it.
-    pub fn set_view(&mut self, view: View) {
+    pub(crate) fn set_view(&mut self, view: View) {
         self.disk.view = view;
     }
 
@@ -277,7 +278,7 @@ impl Node {
     }
 
     /// Returns the sequence number of the latest rumour that the node has about `peer`, if suspicions are gossiped.
-    pub fn number_of(&self, peer: NodeId) -> Option<u32> {
+    pub(crate) fn number_of(&self, peer: NodeId) -> Option<u32> {
         self.memory.detector.rumour_incarnation(peer)
     }
 

@@ -153,7 +153,7 @@ pub struct LocalMessage {
 
 /// The header of a client's request: the fields that a coordinator needs to route the request and to reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RequestHeader {
+pub(crate) struct RequestHeader {
     pub client: Endpoint,
     pub op: OpId,
     /// The client's attempt number for the operation, which distinguishes retries.

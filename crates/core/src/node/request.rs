@@ -47,7 +47,7 @@ mod relay;
 mod repair;
 mod round_trips;
 mod selector;
-pub mod slots;
+pub(crate) mod slots;
 mod snitch;
 pub(super) mod spares;
 pub(crate) mod tail_latency;
@@ -55,7 +55,17 @@ mod tally;
 mod versions;
 mod vnodes;
 
+pub(super) use forward::IncomingPut;
+use hedge::HedgeDelay;
+use quorum::Access;
+pub(super) use relay::on_relay;
+use round_trips::RoundTrips;
+use selector::Selector;
+pub use slots::INCARNATIONS_MAX;
+use slots::Slots;
 use smallvec::SmallVec;
+use snitch::LatencyScores;
+use tally::{ReplyState, Request, RequestState, Target};
 
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
@@ -70,18 +80,6 @@ use crate::protocol::config::{Counting, Quorum, QuorumSettings, QuorumSettingsId
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::RequestId;
 use crate::ring::Placement;
-
-pub(super) use forward::IncomingPut;
-pub(super) use relay::on_relay;
-pub use slots::INCARNATIONS_MAX;
-
-use hedge::HedgeDelay;
-use quorum::Access;
-use round_trips::RoundTrips;
-use selector::Selector;
-use slots::Slots;
-use snitch::LatencyScores;
-use tally::{ReplyState, Request, RequestState, Target};
 
 /// The gets and puts that this node is coordinating. They are kept in memory, so a crash loses them.
 #[derive(Debug)]

@@ -3,7 +3,6 @@
 //!
 //! Each real node would hold or compute its own copy. The copies would be equal, so the simulator keeps only one.
 
-use crate::protocol::scripted_choices::ScriptedChoices;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -22,6 +21,7 @@ use crate::protocol::config::{
     Config, Deletes, Detector, LocalWriteOrder, PendingReplicaPolicy, ReadConfig, RemoteWriteMode, RepairMode,
     ReplacedNodePolicy, RequestAdmission, SuspectPolicy, TombstoneTtlStart,
 };
+use crate::protocol::scripted_choices::ScriptedChoices;
 use crate::ring::{ChangeLog, Directory, Layout, OwnershipDiffCache, Placement, PlacementCache, View};
 use crate::version::Scheme;
 
@@ -139,7 +139,7 @@ impl Shared {
 
     /// Returns the key for an operation's random draws: its own id, or the id of the operation whose draws it reuses.
     #[inline]
-    pub fn draw_key(&self, op: OpId) -> u64 {
+    pub(crate) fn draw_key(&self, op: OpId) -> u64 {
         self.borrowed_luck.get(&op).map_or(op.0, |other| other.0)
     }
 

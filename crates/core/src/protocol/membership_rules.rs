@@ -7,10 +7,9 @@ mod general;
 mod table;
 mod text;
 
-use crate::protocol::config::{AdminCommandPolicy, Config, StreamSources};
-
-pub use general::Safeguards;
 pub(crate) use general::WithoutSeed;
+
+use crate::protocol::config::{AdminCommandPolicy, Config, StreamSources};
 
 /// The system whose rules membership changes follow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

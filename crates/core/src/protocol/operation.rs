@@ -44,7 +44,7 @@ impl Outcome {
 }
 
 /// Builds the id of a write from the client's operation and the number of its attempt.
-pub fn write_id(op: OpId, attempt: u16) -> WriteId {
+pub(crate) fn write_id(op: OpId, attempt: u16) -> WriteId {
     assert!(
         op.session().0 < 1 << 22 && attempt < 1 << 8,
         "a write id has room for 4 million sessions and 256 attempts"

@@ -86,7 +86,7 @@ impl Trace {
     }
 
     /// Returns whether the rows name their clients.
-    pub fn names_clients(&self) -> bool {
+    pub(crate) fn names_clients(&self) -> bool {
         self.rows.first().is_some_and(|row| row.client.is_some())
     }
 }
@@ -358,7 +358,7 @@ impl Driver {
     }
 
     /// Returns whether clients hedge, back off or have a retry budget.
-    pub fn paces_requests(&self) -> bool {
+    pub(crate) fn paces_requests(&self) -> bool {
         self.hedge != Hedge::Never || self.retry.backoff.is_some() || self.retry.budget.is_some()
     }
 }

@@ -11,6 +11,11 @@ pub(crate) mod values;
 pub(crate) mod zipf;
 
 pub use arrivals::rate_at;
+pub use config::{
+    Arrival, Backoff, ContextRule, Data, Failover, GroupConfig, Jitter, KeyDistribution, LoadBalancingStrategy,
+    OperationKind, ReplicaOrder, RetryBudgetConfig, RetryPolicy, RetryTarget, Routing, Spacing, Trace, TraceRow,
+    UnresponsiveLimits,
+};
 pub use scrambled::RANK_COUNT as SCRAMBLED_RANKS;
 pub use zipf::power_sum as zipf_sum;
 

@@ -40,7 +40,7 @@ impl ParseCache {
 
 /// Hashes a file's contents. Not inlined, because the calling crate may be built without optimisation.
 #[inline(never)]
-pub fn hash(bytes: &[u8]) -> u128 {
+pub(crate) fn hash(bytes: &[u8]) -> u128 {
     xxh3_128(bytes)
 }
 

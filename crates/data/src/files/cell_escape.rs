@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// Prefixes an apostrophe to a cell that a spreadsheet would otherwise evaluate as a formula.
-pub fn escape_formula(cell: String) -> String {
+pub(crate) fn escape_formula(cell: String) -> String {
     if is_formula(&cell) { format!("'{cell}") } else { cell }
 }
 
@@ -27,7 +27,7 @@ pub fn encode_key_cell(key: &str) -> String {
 }
 
 /// Decodes a trace cell into its key, reversing [`encode_key_cell`] and [`escape_formula`].
-pub fn decode_key_cell(cell: &str) -> Cow<'_, str> {
+pub(crate) fn decode_key_cell(cell: &str) -> Cow<'_, str> {
     let cell = unescape_formula(cell);
     quoted_key(cell).map_or(cell.into(), Cow::Owned)
 }

@@ -45,7 +45,7 @@ impl Heading {
     }
 
     /// Parses a title or comment, keeping the unit only if it is stated explicitly: `RTT (s)`, `measured in seconds`.
-    pub fn from_prose(text: &str) -> Heading {
+    pub(crate) fn from_prose(text: &str) -> Heading {
         let heading = Heading::new(text);
         let is_stated = |unit: &String| {
             // "in the US" names no unit, nor does "operation(s)".
@@ -56,26 +56,26 @@ impl Heading {
     }
 
     /// Returns whether the heading consists only of a unit.
-    pub fn is_bare_unit(&self) -> bool {
+    pub(crate) fn is_bare_unit(&self) -> bool {
         self.name.is_empty() && self.unit.as_deref().is_some_and(is_unit)
     }
 
     /// Returns whether a word of the column's name suggests measurements of this dimension.
-    pub fn suggests_dimension(&self, dimension: Dimension) -> bool {
+    pub(crate) fn suggests_dimension(&self, dimension: Dimension) -> bool {
         let names: &[&str] = if dimension == Dimension::Time { &DURATION_WORDS } else { &SIZE_WORDS };
         let is_code = self.name.ends_with("_code") || self.name.ends_with("_status");
         !is_code && self.name.split('_').any(|word| names.contains(&word))
     }
 
     /// Returns whether the heading has a unit, or the name of a measurement.
-    pub fn is_quantity(&self) -> bool {
+    pub(crate) fn is_quantity(&self) -> bool {
         self.unit.as_deref().is_some_and(is_unit)
             || self.suggests_dimension(Dimension::Time)
             || self.suggests_dimension(Dimension::Size)
     }
 
     /// Interprets the heading's unit as a unit of time or of size.
-    pub fn parse_unit(&self, dimension: Dimension) -> ParsedUnit {
+    pub(crate) fn parse_unit(&self, dimension: Dimension) -> ParsedUnit {
         match (&self.unit, dimension) {
             (None, _) => ParsedUnit::Unknown,
             (Some(word), Dimension::Time) => parse_time_unit(word),

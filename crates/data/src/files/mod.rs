@@ -3,14 +3,14 @@
 //! `table` splits lines into cells, `sheet` locates the header and data, and `quantity` parses cells. Errors name the
 //! line and column.
 
-pub mod cache;
-pub mod cell_escape;
-pub mod column_index;
+pub(crate) mod cache;
+pub(crate) mod cell_escape;
+pub(crate) mod column_index;
 mod dates;
 mod delay_kind;
 pub mod heading;
 pub mod histogram_log;
-pub mod latencies;
+pub(crate) mod latencies;
 pub mod quantile_labels;
 pub mod round_trips;
 pub mod samples;
@@ -20,6 +20,17 @@ pub mod trace;
 pub mod trace_timing;
 mod whole_seconds;
 pub mod ycsb_workload;
+
+pub use cache::ParseCache;
+pub use cell_escape::{encode_key_cell, unescape_formula};
+pub use column_index::ColumnIndex;
+pub use histogram_log::{buckets_by_tag, decode_base64};
+pub use latencies::load_generators::K6_METRIC;
+pub use latencies::{columns, keywords, series};
+pub use quantile_labels::parse_named_quantile;
+pub use samples::likely_value_columns;
+pub use table::Table;
+pub use ycsb_workload::{is_workload_property, split_property};
 
 use crate::input_error::InputError;
 

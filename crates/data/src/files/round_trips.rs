@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::delay_kind::DelayKind;
 use super::heading::Heading;

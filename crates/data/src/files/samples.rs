@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use dynamo_sim_core::kernel::samples::SortedSamples;
+use dynamo_sim_core::kernel::SortedSamples;
 use dynamo_sim_core::measure::humanize::pluralize;
 
 use super::heading::Heading;

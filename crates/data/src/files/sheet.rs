@@ -1,7 +1,7 @@
 //! Locates the separator, header and data of a table among titles, comments and totals, and parses columns of
 //! quantities. All table parsers build on this module, and interpret the columns themselves.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
 
 use super::FileErrors;
@@ -102,7 +102,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// Parses a headerless table with known column `names`. Returns `None` unless the first row matches the format.
-    pub fn parse_headerless(
+    pub(crate) fn parse_headerless(
         text: &'a str,
         names: &[&str],
         is_row: impl Fn(&TableLine<'_>) -> bool,
@@ -146,12 +146,12 @@ impl<'a> Sheet<'a> {
     }
 
     /// Returns whether cells are separated by runs of spaces, so that an empty cell leaves no trace.
-    pub fn is_space_separated(&self) -> bool {
+    pub(crate) fn is_space_separated(&self) -> bool {
         self.body.separator == Separator::Spaces
     }
 
     /// Drops summary rows, such as totals and averages, from the end of the data.
-    pub fn skip_summaries(&mut self) {
+    pub(crate) fn skip_summaries(&mut self) {
         let labels = self.body.strip_footer(|row| is_summary(row.cell(0)));
         if let Some(label) = labels.first() {
             self.notices.push(format!("skipped the summary rows at the end, starting at {}", excerpt(label)));
@@ -164,7 +164,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// Returns the rows below the header, including comments. Repeated headers, as in concatenated files, are skipped.
-    pub fn rows_and_comments(&self) -> impl Iterator<Item = TableLine<'a>> {
+    pub(crate) fn rows_and_comments(&self) -> impl Iterator<Item = TableLine<'a>> {
         self.body.rows().filter(|row| self.header.as_ref().is_none_or(|header| header.cells != row.cells))
     }
 
@@ -314,7 +314,7 @@ impl QuantityColumn {
     }
 
     /// Converts a cell's parse error into a user-facing error.
-    pub fn cell_error(&self, error: &QuantityError, cell: &str) -> InputError {
+    pub(crate) fn cell_error(&self, error: &QuantityError, cell: &str) -> InputError {
         let unit = if self.dimension == Dimension::Time { "ms" } else { "bytes" };
         match error {
             QuantityError::MissingUnit => InputError::new(format!("{} has no unit", excerpt(cell)))

@@ -184,7 +184,7 @@ impl<'a> TableLine<'a> {
     }
 
     /// Re-parses a comment without its marker. NumPy writes the header in a comment.
-    pub fn strip_comment_marker(&self) -> TableLine<'a> {
+    pub(crate) fn strip_comment_marker(&self) -> TableLine<'a> {
         TableLine::new(self.text.trim_start().trim_start_matches(['#', '/']), self.remaining)
     }
 }

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::name_set::NameSet;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{NameSet, Span};
 use dynamo_sim_core::version::VALUE_BYTES_MAX;
-use dynamo_sim_core::workload::config::{OperationKind, TraceRow};
+use dynamo_sim_core::workload::{OperationKind, TraceRow};
 
 use super::cell_escape::decode_key_cell;
 use super::dates::{self, DateOrder};

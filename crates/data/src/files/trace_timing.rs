@@ -3,8 +3,8 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::workload::config::TraceRow;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::workload::TraceRow;
 
 use super::trace::Trace;
 use super::whole_seconds;

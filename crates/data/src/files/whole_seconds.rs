@@ -1,8 +1,8 @@
 //! Detects and spreads out traces with one-second timestamps, such as Twitter's and Meta's. Replayed unchanged, each
 //! second would be a single burst.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::workload::config::TraceRow;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::workload::TraceRow;
 
 const SECOND_NS: u64 = 1_000_000_000;
 

@@ -2,19 +2,15 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_core::cluster::config::{Action, Fault, WipeScope};
-use dynamo_sim_core::kernel::ids::{ActorId, KeyId, NodeId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Action, Fault, WipeScope};
+use dynamo_sim_core::kernel::{ActorId, KeyId, NodeId, SimTime, Span};
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::network::{DropReason, EndpointSet, PartitionSpec};
-use dynamo_sim_core::node::anti_entropy::{ExchangeMessage, ReconciliationMessage};
-use dynamo_sim_core::node::members::gossip::GossipMessage;
-use dynamo_sim_core::node::message::{Message, ReadPart, RelayedWrite};
-use dynamo_sim_core::node::transfer::{LeftoverMessage, TransferMessage};
-use dynamo_sim_core::protocol::admin::{Admin, Task};
-use dynamo_sim_core::protocol::config::{GossipMode, StampClock};
-use dynamo_sim_core::protocol::disk::{DiskFate, FailingAccess};
-use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::node::{
+    ExchangeMessage, GossipMessage, LeftoverMessage, Message, ReadPart, ReconciliationMessage, RelayedWrite,
+    TransferMessage,
+};
+use dynamo_sim_core::protocol::{Admin, DiskFate, FailingAccess, GossipMode, Outcome, StampClock, Task, operation_of};
 use dynamo_sim_core::version::{Scheme, Value, Version};
 
 use super::names::{TraceFormatter, quote_if_needed};
@@ -218,8 +214,7 @@ impl TraceFormatter<'_> {
                     Value::Tombstone => format!("delete {}", name(*key)),
                     value => format!("put {} = {}", name(*key), self.value(value)),
                 };
-                let prefix =
-                    if *forwarded == dynamo_sim_core::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
+                let prefix = if *forwarded == dynamo_sim_core::protocol::RequestId::NONE { "" } else { "forwards: " };
                 format!("{prefix}{what}{}", self.context(&put.context, "context"))
             }
             Message::Poll { .. } => "poll for a coordinator".into(),

@@ -5,10 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{KeyId, OpId, SimTime};
+use dynamo_sim_core::protocol::NodeEvent;
 
 use super::names::parent_op;
 

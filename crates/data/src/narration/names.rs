@@ -1,8 +1,8 @@
 //! Formats the names of nodes, clients, keys and operations for traces, and parses the names that a user gives.
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig};
-use dynamo_sim_core::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::workload::config::Routing;
+use dynamo_sim_core::cluster::{Action, RunConfig};
+use dynamo_sim_core::kernel::{Endpoint, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::workload::Routing;
 
 use crate::input_error::InputError;
 

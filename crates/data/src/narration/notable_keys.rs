@@ -5,12 +5,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::{FinishedOperation, Interest, Observation, Observer, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, Map, OpId, SimTime, Span};
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::workload::OpKind;
 
 use super::names::parent_op;

@@ -51,7 +51,7 @@ pub struct Numeral<'a> {
 
 impl<'a> Numeral<'a> {
     /// Splits a text into its leading number and the rest, without the spaces between them.
-    pub fn parse_prefix(text: &'a str) -> Option<(Numeral<'a>, &'a str)> {
+    pub(crate) fn parse_prefix(text: &'a str) -> Option<(Numeral<'a>, &'a str)> {
         let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
         let (mantissa, rest) = unsigned.split_at(mantissa_length(unsigned.as_bytes()));
         let (exponent, rest) = split_exponent(rest).map_or((None, rest), |(exponent, rest)| (Some(exponent), rest));
@@ -72,7 +72,7 @@ impl<'a> Numeral<'a> {
     }
 
     /// Returns whether the numeral's value under this decimal mark differs from its value under an unknown mark.
-    pub fn depends_on_mark(&self, mark: DecimalMark) -> bool {
+    pub(crate) fn depends_on_mark(&self, mark: DecimalMark) -> bool {
         self.shape == Shape::Either(',') || self.shape == Shape::Either('.') && mark == DecimalMark::Comma
     }
 
@@ -102,7 +102,7 @@ impl<'a> Numeral<'a> {
 
     /// Returns the unsigned value rounded to its shortest form, for a number that a program may have printed from a
     /// float: NumPy writes 0.3 as `2.999999999999999889e-01`.
-    pub fn shortest_value(&self, mark: DecimalMark) -> Result<Decimal, [String; 2]> {
+    pub(crate) fn shortest_value(&self, mark: DecimalMark) -> Result<Decimal, [String; 2]> {
         let exact = self.value(mark)?;
         if self.exponent.is_none() || exact.digits < 10u128.pow(15) {
             return Ok(exact);

@@ -1,8 +1,8 @@
 //! Parses Kubernetes manifests: `K8ssandraCluster`, `CassandraDatacenter`, and `ScyllaCluster` or its Helm values.
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::quantity::parse_unambiguous_count;
-use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+use dynamo_sim_scenario::files::{LineKind, Paste, SourceLine};
 
 use super::Contents;
 use super::nodes::{NodeRow, NodeTable};

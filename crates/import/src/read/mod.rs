@@ -5,16 +5,14 @@
 //! error.
 
 mod manifests;
-pub mod nodes;
-pub mod schema;
-pub mod settings;
+pub(crate) mod nodes;
+pub(crate) mod schema;
+pub(crate) mod settings;
 mod yaml;
-pub mod ycsb;
+pub(crate) mod ycsb;
 
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::files::nodetool;
-use dynamo_sim_scenario::files::nodetool::Histograms;
-use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::files::{Histograms, LineKind, Paste, SourceLine, nodetool};
 use nodes::{NodeTable, NodeTables};
 use schema::Statement;
 use settings::Settings;
@@ -94,7 +92,7 @@ impl Contents {
     }
 
     /// Fails if none of the files was recognised.
-    pub fn ensure_recognised(&self) -> Result<(), InputError> {
+    pub(crate) fn ensure_recognised(&self) -> Result<(), InputError> {
         let Some(file) = self.skipped_files.first() else { return Ok(()) };
         if self.item_count() != 0 {
             return Ok(());

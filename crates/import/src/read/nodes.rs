@@ -5,11 +5,10 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::quantity::parse_unambiguous_count;
 use dynamo_sim_data::text::excerpt;
-use dynamo_sim_scenario::files::nodetool::parse_localized_number;
-use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+use dynamo_sim_scenario::files::{LineKind, Paste, SourceLine, parse_localized_number};
 
 /// The state of a node in the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::files::{LineKind, Paste, SourceLine};
 
 /// The target of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::quantity::parse_unambiguous_count;
-use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+use dynamo_sim_scenario::files::{LineKind, Paste, SourceLine};
 
 use super::Contents;
 use super::yaml::{self, Entry};

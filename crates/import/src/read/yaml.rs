@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::files::pasted_text::{Line, LineKind, Paste, SourceLine};
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::files::{Line, LineKind, Paste, SourceLine};
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
 const MAX_DEPTH: usize = 100;

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use dynamo_sim_data::files::ycsb_workload::{is_workload_property, split_property};
-use dynamo_sim_scenario::files::pasted_text::{LineKind, Paste, SourceLine};
+use dynamo_sim_data::files::{is_workload_property, split_property};
+use dynamo_sim_scenario::files::{LineKind, Paste, SourceLine};
 
 use super::settings::is_setting;
 

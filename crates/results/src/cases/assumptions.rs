@@ -7,7 +7,7 @@ use std::io;
 use dynamo_sim_campaign::aggregate::Aggregate;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::DiskFate;
 use dynamo_sim_data::encoding::{is_default, rounded_option};
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};

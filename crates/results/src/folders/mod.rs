@@ -7,10 +7,18 @@
 //! | Which results does a folder hold, and which are current? | `finder`, `latest`, `suite`, `pairing` |
 
 mod backup;
-pub mod destination;
-pub mod finder;
-pub mod latest;
-pub mod names;
-pub mod pairing;
-pub mod replacement;
-pub mod suite;
+pub(crate) mod destination;
+pub(crate) mod finder;
+pub(crate) mod latest;
+pub(crate) mod names;
+pub(crate) mod pairing;
+pub(crate) mod replacement;
+pub(crate) mod suite;
+
+pub use destination::{ChosenFolder, FolderKind, FolderRequest, NewRuns, has_matching_journal};
+pub use finder::{FoundResults, has_results_nearby};
+pub use latest::{Versions, mark_as_latest};
+pub use names::{RESULT_FILES, default_folder, numbered_names};
+pub use pairing::{Candidate, PairStatus, Pairing, pair_results};
+pub use replacement::{FORCE, Permission, interrupted_sweep_error, is_result_file, replacement_note};
+pub use suite::{LIST, ResultStatus, SuiteFolder};

@@ -5,22 +5,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
-use dynamo_sim_campaign::aggregate::{Distributions, Record, Row, stored_window_metrics};
-use dynamo_sim_campaign::runs::region_timeline::RegionTimeline;
-use dynamo_sim_campaign::runs::result::{Checks, RunSummary};
-use dynamo_sim_campaign::runs::series::RunSeries;
-use dynamo_sim_campaign::statistics::latencies::{LatencyPool, Population};
-use dynamo_sim_core::check::expectation::{Query, Subject};
-use dynamo_sim_core::check::{Property, PropertyResult};
-use dynamo_sim_core::measure::freshness::Freshness;
-use dynamo_sim_core::measure::metrics::{Distribution, MetricOp, OpClass};
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_data::packed::{Packer, Unpacker};
+use dynamo_sim_campaign::aggregate::{Distributions, OperationSubset, Record, Row, stored_window_metrics};
+use dynamo_sim_campaign::runs::{Checks, RegionTimeline, RunSeries, RunSummary};
+use dynamo_sim_campaign::statistics::{LatencyPool, Population};
+use dynamo_sim_core::check::{Property, PropertyResult, Query, Subject};
+use dynamo_sim_core::measure::{Distribution, Freshness, Metric, MetricOp, MetricValue, OpClass};
 use dynamo_sim_data::packed_run::{
     UnknownValues, Values, is_plausible_count, pack_freshness, pack_latency, pack_series, tag_freshness_samples,
     unpack_freshness, unpack_latency, unpack_metric_values, unpack_series, with_parsed_json,
 };
+use dynamo_sim_data::{Packer, Unpacker};
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
@@ -395,15 +389,10 @@ fn decode_pool(json: &Json) -> Option<(Population, LatencyPool)> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_campaign::runs::backlog::Backlog;
-    use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
-    use dynamo_sim_campaign::runs::late_writes::LateWrite;
-    use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-    use dynamo_sim_core::check::opportunities::Opportunities;
-    use dynamo_sim_core::kernel::time::{SimTime, Span};
-    use dynamo_sim_core::measure::buckets::SparseHistogram;
-    use dynamo_sim_core::measure::freshness::Threshold;
-    use dynamo_sim_core::measure::tally::DurationStats;
+    use dynamo_sim_campaign::runs::{Backlog, Fact, FactValue, LateWrite};
+    use dynamo_sim_core::check::{Opportunities, Query, QueryFilter};
+    use dynamo_sim_core::kernel::{SimTime, Span};
+    use dynamo_sim_core::measure::{DurationStats, SparseHistogram, Threshold};
 
     use super::*;
 

@@ -1,13 +1,9 @@
 //! The synthetic metric queries under which journals up to format 13 store facts. Each names a step that no scenario
 //! can have.
 
-use dynamo_sim_campaign::runs::backlog::Backlog;
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
-use dynamo_sim_campaign::runs::late_writes::LateWrite;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::opportunities::Opportunities;
-use dynamo_sim_core::measure::metrics::MetricOp;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_campaign::runs::{Backlog, Fact, FactValue, LateWrite};
+use dynamo_sim_core::check::{Opportunities, Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, MetricValue};
 
 /// Real names contain no colon, so these cannot clash with a step or node.
 const STEP: &str = "for:bound";

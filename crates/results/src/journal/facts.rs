@@ -1,13 +1,10 @@
 //! Encodes the value of a fact in a journal line. A fact is something other than a metric that a verdict needs to know
 //! about a run, such as whether its queues kept growing. The journal's first line names the facts.
 
-use dynamo_sim_campaign::runs::backlog::Backlog;
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
-use dynamo_sim_campaign::runs::late_writes::LateWrite;
-use dynamo_sim_campaign::runs::opportunity::{LimitOpportunity, Need};
-use dynamo_sim_core::check::opportunities::Opportunities;
+use dynamo_sim_campaign::runs::{Backlog, Fact, FactValue, LateWrite, LimitOpportunity, Need};
+use dynamo_sim_core::check::Opportunities;
 use dynamo_sim_core::measure::MetricValue;
-use dynamo_sim_data::packed::{Packer, Unpacker};
+use dynamo_sim_data::{Packer, Unpacker};
 use serde_json::{Value as Json, json};
 
 /// The values that are stored as keywords.

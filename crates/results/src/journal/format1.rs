@@ -3,12 +3,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::Distributions;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::MetricValue;
-use dynamo_sim_core::measure::buckets::SparseHistogram;
-use dynamo_sim_core::measure::freshness::{Freshness, Threshold};
-use dynamo_sim_core::measure::histogram::{Histogram, LARGEST};
-use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{Freshness, Histogram, LARGEST, MetricOp, MetricValue, SparseHistogram, Threshold};
 use dynamo_sim_data::packed_run::{OUTCOMES, is_plausible_count, partition_known};
 use serde_json::Value as Json;
 

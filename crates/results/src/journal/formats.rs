@@ -1,8 +1,7 @@
 //! Decodes the parts of a journal line that differ between formats, and converts them to this build's types.
 
 use dynamo_sim_campaign::aggregate::{Distributions, Row};
-use dynamo_sim_campaign::runs::facts::FactValue;
-use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::runs::{Checks, FactValue};
 use dynamo_sim_core::measure::MetricValue;
 use dynamo_sim_data::packed_run::unpack_metric_values;
 use serde_json::{Value as Json, json};

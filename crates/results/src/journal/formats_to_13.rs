@@ -4,9 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_campaign::runs::{Checks, Fact, FactValue};
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::MetricValue;
 
 use super::fact_queries::{decode_fact, encode_legacy_fact, from_answer};

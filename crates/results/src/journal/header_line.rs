@@ -1,9 +1,8 @@
 //! The first line of a journal: its format, the provenance of its runs, and the names of the values in later lines.
 
 use dynamo_sim_campaign::aggregate::stored_window_metrics;
-use dynamo_sim_campaign::runs::facts::Fact;
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_campaign::runs::{Checks, Fact};
+use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::Metric;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};

@@ -4,10 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::runs::facts::FactValue;
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_campaign::runs::{Checks, FactValue};
+use dynamo_sim_core::check::{Property, PropertyResult, Query, QueryFilter};
 use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_data::packed_run::{JournalColumn, JournalColumns};
 use serde_json::Value as Json;

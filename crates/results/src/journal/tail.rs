@@ -1,7 +1,7 @@
 //! Encodes a run's latency breakdown in a journal line.
 
-use dynamo_sim_core::measure::tail::TailSums;
-use dynamo_sim_data::packed_tail::{pack, unpack};
+use dynamo_sim_core::measure::TailSums;
+use dynamo_sim_data::{pack, unpack};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
 
 use super::{MetricReader, ResultFiles};
 

@@ -1,13 +1,11 @@
 //! Writes and reads `distributions.csv`, the histograms of a single run. Sweeps store these in their journal.
 
-use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::aggregate::subsets::stored_client_subsets;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::measure::metrics::{Distribution, Metric, MetricOp, OpClass};
-use dynamo_sim_core::measure::{RunMetrics, Scope};
-use dynamo_sim_data::csv_writer::to_csv;
+use dynamo_sim_campaign::aggregate::{Row, stored_client_subsets};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::measure::{Distribution, Metric, MetricOp, OpClass, RunMetrics, Scope};
 use dynamo_sim_data::packed_run::pack_samples;
+use dynamo_sim_data::to_csv;
 
 use super::MetricReader;
 use crate::error::StoredError;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_core::measure::metrics::{Metric, OpClass};
+use dynamo_sim_campaign::statistics::Cell;
+use dynamo_sim_core::measure::{Metric, OpClass};
 
 use super::{MetricReader, ResultFiles};
 use crate::settings_table::in_window;

@@ -5,32 +5,28 @@ pub(super) mod distributions;
 mod fault_windows;
 mod latency_ccdf;
 mod runs;
-pub mod series;
+pub(crate) mod series;
 mod single_window;
 mod step_labels;
 mod tables;
-pub mod tidy_tables;
+pub(crate) mod tidy_tables;
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use dynamo_sim_campaign::aggregate::slice::{MetricSlice, SettingSlice};
+use dynamo_sim_campaign::aggregate::{MetricSlice, SettingSlice};
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use dynamo_sim_campaign::statistics::estimate::TAIL_95;
-use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::samples::Samples;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, ReduceOptions, Statistic, TAIL_95};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, Samples};
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::Draft;
-use dynamo_sim_scenario::show::catalog::NameCatalog;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
-use dynamo_sim_scenario::show::entry::ShowEntry;
+use dynamo_sim_scenario::show::{NameCatalog, POOLED_PREFIX, ShowEntry};
 use dynamo_sim_scenario::sweep::axis_paths;
 pub use latency_ccdf::MIN_SLOWER_OPERATIONS;
-use tidy_tables::TidyTable;
+pub use series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
+pub use tidy_tables::TidyTable;
 
 use super::command::{assignments, quoted};
 use super::error::{StoredError, io_error};
@@ -368,7 +364,7 @@ impl<'a> MetricReader<'a> {
             .collect();
         // Set the name explicitly, since the stored scenario's file name differs from the original.
         if self.is_self_contained
-            && dynamo_sim_scenario::values::names::parse_name(name).is_ok()
+            && dynamo_sim_scenario::values::parse_name(name).is_ok()
             && overrides.iter().all(|(path, _)| path != "name")
         {
             overrides.push((

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 use std::io::BufReader;
 
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
-use dynamo_sim_campaign::aggregate::{Distributions, Row};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_campaign::aggregate::{Distributions, OperationSubset, Row};
+use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};
 use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_data::encoding::Named;
 use dynamo_sim_data::packed_run::Values;

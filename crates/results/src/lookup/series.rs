@@ -2,15 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_campaign::statistics::estimate::EventCount;
-use dynamo_sim_campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::Distribution;
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_scenario::show::custom_figure::check_series;
-use dynamo_sim_scenario::values::scalars::duration_text;
+use dynamo_sim_campaign::statistics::{Cell, EventCount, ReduceOptions, RunContribution, reduce};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{Distribution, Metric, MetricValue};
+use dynamo_sim_scenario::show::check_series;
+use dynamo_sim_scenario::values::duration_text;
 
 use super::runs::parse_query;
 use super::tidy_tables::TidyTable;

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, ValueWithInterval};
-use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
-use dynamo_sim_data::csv_writer::to_csv;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, ReduceOptions, Statistic, ValueWithInterval};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat};
+use dynamo_sim_data::to_csv;
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 use super::{LookupError, MetricReader};
 use crate::reader::{SweepFiles, Table};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_campaign::runs::names::is_unnamed;
-use dynamo_sim_scenario::display::step_descriptions::phase_name;
+use dynamo_sim_campaign::runs::is_unnamed;
+use dynamo_sim_scenario::phase_name;
 use dynamo_sim_scenario::spec::Spec;
 
 use super::{MetricReader, ResultFiles};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic};
 use dynamo_sim_core::measure::Metric;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 use super::{MetricReader, ResultFiles};
 use crate::reader::{Row, Table};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use dynamo_sim_campaign::aggregate::{Aggregate, Row};
-use dynamo_sim_campaign::runs::series::FaultSpan;
+use dynamo_sim_campaign::runs::FaultSpan;
 use dynamo_sim_data::tidy_csv::{self, TidyCsvWriter};
 use dynamo_sim_scenario::Loaded;
 
@@ -26,7 +26,7 @@ impl TidyTable {
         }
     }
 
-    pub fn create_writer<'a>(self, out: &'a mut dyn Write, axes: &[String]) -> io::Result<TidyCsvWriter<'a>> {
+    pub(crate) fn create_writer<'a>(self, out: &'a mut dyn Write, axes: &[String]) -> io::Result<TidyCsvWriter<'a>> {
         TidyCsvWriter::new(
             out,
             axes,
@@ -35,7 +35,7 @@ impl TidyTable {
     }
 
     /// Writes the values of one run. `setting` holds the setting's index and its value on each axis.
-    pub fn write_run(
+    pub(crate) fn write_run(
         self,
         table: &mut TidyCsvWriter<'_>,
         setting: Vec<String>,
@@ -67,7 +67,7 @@ impl TidyTable {
         })
     }
 
-    pub fn build_run_file(self, loaded: &Loaded, setting: u32, seed: u64, row: &Row) -> (&'static str, Vec<u8>) {
+    pub(crate) fn build_run_file(self, loaded: &Loaded, setting: u32, seed: u64, row: &Row) -> (&'static str, Vec<u8>) {
         let mut text = Vec::new();
         let setting = of_setting(&loaded.settings[setting as usize]);
         let result = self

@@ -1,16 +1,10 @@
 //! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
 use dynamo_sim_campaign::aggregate::{Distributions, Row};
-use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::statistics::estimate::{EventCount, TAIL_95};
-use dynamo_sim_campaign::statistics::latencies::{LatencyPool, Percentile};
-use dynamo_sim_campaign::statistics::quantile::PooledQuantile;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::buckets::RankedLatencies;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
-use dynamo_sim_core::measure::number::plain;
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_campaign::harms::{Harm, HarmKind};
+use dynamo_sim_campaign::statistics::{EventCount, LatencyPool, Percentile, PooledQuantile, TAIL_95};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, MetricValue, OpClass, RankedLatencies, Stat, plain};
 
 use super::{ALL_CLIENTS, GETS, OperationOutcome, Outcome, PERCENTILES, QUORUM_OPS, Window};
 

@@ -3,16 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use dynamo_sim_campaign::advice::Advice;
-use dynamo_sim_campaign::advice::latency::PooledLatency;
-use dynamo_sim_campaign::aggregate::subsets::stored_client_subsets;
-use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row};
-use dynamo_sim_campaign::runs::names::scope;
-use dynamo_sim_campaign::statistics::latencies::Percentile;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
-use dynamo_sim_core::measure::{Metric, RunMetrics};
+use dynamo_sim_campaign::advice::{Advice, PooledLatency};
+use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row, stored_client_subsets};
+use dynamo_sim_campaign::runs::scope;
+use dynamo_sim_campaign::statistics::Percentile;
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, RunMetrics};
 
 use super::accumulator::{OPERATIONS, OutcomeAccumulator, RunData, UPDATES, round_bounds, success_latency_metric};
 use super::{ALL_CLIENTS, CLASSES, GETS, Outcome, PERCENTILES, PUTS, Window};

@@ -1,7 +1,7 @@
 //! Finds differences between settings that lie between P50 and P99. If a timeout caps P99, for example, it looks the
 //! same whether 2 % or 40 % of the operations wait for it.
 
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_core::measure::{OpClass, Stat};
 
 use super::Outcome;
 

@@ -1,7 +1,7 @@
 //! Determines whether the cluster is back to normal after a fault. Too few samples never count as "unchanged".
 
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_campaign::statistics::Cell;
+use dynamo_sim_core::measure::{OpClass, Stat};
 
 use super::{CLASSES, Outcome, Window, find};
 

@@ -1,8 +1,8 @@
 //! Determines which conclusions the outcome table has enough samples for.
 
-use dynamo_sim_campaign::statistics::cell::MissingReason;
-use dynamo_sim_core::kernel::math::sqrt;
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_campaign::statistics::MissingReason;
+use dynamo_sim_core::kernel::sqrt;
+use dynamo_sim_core::measure::{OpClass, Stat};
 
 use super::{Outcome, PERCENTILES, Window, find, windows};
 

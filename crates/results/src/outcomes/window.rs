@@ -1,6 +1,6 @@
 //! The time windows that the outcome table distinguishes.
 
-use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_core::check::QueryFilter;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

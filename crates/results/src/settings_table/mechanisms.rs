@@ -4,9 +4,8 @@
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::MetricFamily;
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricFamily};
 use dynamo_sim_scenario::Loaded;
 
 use super::{Column, requested, varying};

@@ -2,11 +2,9 @@
 
 use std::io;
 
-use dynamo_sim_campaign::aggregate::slice::MetricSlice;
-use dynamo_sim_campaign::aggregate::{Aggregate, Record};
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_campaign::statistics::reduction::ReduceOptions;
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_campaign::aggregate::{Aggregate, MetricSlice, Record};
+use dynamo_sim_campaign::statistics::{Cell, ReduceOptions, Statistic};
+use dynamo_sim_core::check::Query;
 use dynamo_sim_scenario::Loaded;
 
 use super::{Average, Column, StoredCell, hide_idle, new_column};

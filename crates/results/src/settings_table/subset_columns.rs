@@ -4,16 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use dynamo_sim_campaign::Results;
-use dynamo_sim_campaign::advice::evidence::ALL;
-use dynamo_sim_campaign::advice::latency::PooledLatency;
+use dynamo_sim_campaign::advice::{ALL, PooledLatency};
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::estimate::EventCount;
-use dynamo_sim_campaign::statistics::latencies::Percentile;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MessageClass, MetricOp, Stat};
+use dynamo_sim_campaign::statistics::{EventCount, Percentile};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{MessageClass, Metric, MetricOp, Stat};
 use dynamo_sim_scenario::Loaded;
-use dynamo_sim_scenario::show::catalog::FAULT_PHASES;
+use dynamo_sim_scenario::show::FAULT_PHASES;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,7 +3,7 @@
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_core::measure::metrics::{Kind, LoadKind, Metric, Topic};
+use dynamo_sim_core::measure::{Kind, LoadKind, Metric, Topic};
 use dynamo_sim_scenario::Loaded;
 
 use super::varying::{MetricVariation, axis_path_segments};

@@ -3,10 +3,9 @@
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::statistics::reduction::{ReduceOptions, RunContribution, reduce};
-use dynamo_sim_core::measure::metrics::{MetricFamily, Unit};
-use dynamo_sim_core::measure::{Metric, MetricValue};
-use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_campaign::statistics::{ReduceOptions, RunContribution, reduce};
+use dynamo_sim_core::measure::{Metric, MetricFamily, MetricValue, Unit};
+use dynamo_sim_data::Numbers;
 use dynamo_sim_scenario::Loaded;
 
 use super::{DISTINCT_RATIO, StoredCell, max_min_ratio};

@@ -1,8 +1,7 @@
 //! Builds the cells of a sweep's summary. The meaning of a zero is determined per setting, from its guarantees.
 
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind, ruled_out_by, zero_guarantees};
-use dynamo_sim_campaign::statistics::cell::{Cell, ZeroMeaning};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind, ruled_out_by, zero_guarantees};
+use dynamo_sim_campaign::statistics::{Cell, ZeroMeaning};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::measure::Metric;
 

@@ -1,6 +1,6 @@
 //! The subject of a stored expectation: a metric or a property.
 
-use dynamo_sim_core::check::expectation::{BoundKind, Expectation, QueryFilter, SeedAggregation, Subject};
+use dynamo_sim_core::check::{BoundKind, Expectation, QueryFilter, SeedAggregation, Subject};
 use dynamo_sim_data::encoding::is_default;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -30,7 +30,7 @@ pub struct ExpectationSubject {
 }
 
 impl ExpectationSubject {
-    pub fn from_expectation(expectation: &Expectation) -> ExpectationSubject {
+    pub(crate) fn from_expectation(expectation: &Expectation) -> ExpectationSubject {
         let (metric, property, must_break) = match &expectation.subject {
             Subject::Metric { query, .. } => (Some(query.metric.to_string()), None, false),
             Subject::Property { properties, is_all, must_break } => {
@@ -45,7 +45,7 @@ impl ExpectationSubject {
 
     /// Parses the text that formats 1 to 7 store: `PROPERTY holds`, `PROPERTY breaks`, or one that starts with a
     /// metric.
-    pub fn from_legacy_text(text: &str) -> ExpectationSubject {
+    pub(crate) fn from_legacy_text(text: &str) -> ExpectationSubject {
         let (metric, property) = match text.rsplit_once(' ') {
             Some((property, "holds" | "breaks")) => (None, Some(property.into())),
             _ => (text.split_whitespace().next().map(String::from), None),

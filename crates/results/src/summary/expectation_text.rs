@@ -1,13 +1,12 @@
 //! Formats a metric expectation for display: the measure, its value and the target.
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::advice::bounds::COMPARISONS;
-use dynamo_sim_campaign::runs::facts::RunsWithFacts;
+use dynamo_sim_campaign::advice::COMPARISONS;
+use dynamo_sim_campaign::runs::RunsWithFacts;
 use dynamo_sim_campaign::verdicts::bound_rule;
-use dynamo_sim_core::check::ExpectationResult;
-use dynamo_sim_core::check::expectation::{BoundKind, Comparison, Query, SeedAggregation, Subject, Tolerance};
+use dynamo_sim_core::check::{BoundKind, Comparison, ExpectationResult, Query, SeedAggregation, Subject, Tolerance};
+use dynamo_sim_core::measure::Unit;
 use dynamo_sim_core::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
-use dynamo_sim_core::measure::metrics::Unit;
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::sweep::original_axis_name;
 use schemars::JsonSchema;
@@ -42,7 +41,11 @@ pub struct SeedValue {
 impl SeedValue {
     /// Returns the lowest and highest values across seeds. Empty for a single seed, and for an expectation on a mean or
     /// median, whose verdict already shows the checked value.
-    pub fn min_and_max(judgement: &ExpectationResult, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
+    pub(crate) fn min_and_max(
+        judgement: &ExpectationResult,
+        campaign: &Campaign,
+        runs: &dyn RunsWithFacts,
+    ) -> Vec<SeedValue> {
         let Some(expectation) = campaign.expectations.get(judgement.expectation as usize) else { return Vec::new() };
         let Some([mut low, mut high]) = bound_rule::range_across_seeds(expectation, judgement.setting, runs) else {
             return Vec::new();
@@ -74,7 +77,7 @@ impl SeedValue {
 
 impl ExpectationText {
     /// Returns `None` for a property expectation.
-    pub fn from_judgement(judgement: &ExpectationResult, campaign: &Campaign) -> Option<ExpectationText> {
+    pub(crate) fn from_judgement(judgement: &ExpectationResult, campaign: &Campaign) -> Option<ExpectationText> {
         let expectation = campaign.expectations.get(judgement.expectation as usize)?;
         let Subject::Metric { query, versus, bounds, within } = &expectation.subject else { return None };
         let index = expectation.settings.binary_search(&judgement.setting).ok()?;

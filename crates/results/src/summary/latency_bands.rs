@@ -3,12 +3,10 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_campaign::verdicts::sampled::is_sampled;
-use dynamo_sim_core::measure::metrics::OpClass;
-use dynamo_sim_core::measure::tail::{OperationSums, TailSums};
-use dynamo_sim_scenario::name_table::NameTable;
-use dynamo_sim_scenario::{Loaded, Setting};
+use dynamo_sim_campaign::runs::RunResult;
+use dynamo_sim_campaign::verdicts::is_sampled;
+use dynamo_sim_core::measure::{OpClass, OperationSums, TailSums};
+use dynamo_sim_scenario::{Loaded, NameTable, Setting};
 
 use super::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
 use super::round_to_six_decimals;

@@ -1,6 +1,6 @@
 //! The latency breakdown types stored in `summary.json`.
 
-use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::cluster::Component as LatencyComponent;
 use dynamo_sim_data::encoding::null_as_infinity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

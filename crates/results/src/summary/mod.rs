@@ -3,43 +3,37 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 mod cells;
-pub mod expectation_kind;
-pub mod expectation_text;
+pub(crate) mod expectation_kind;
+pub(crate) mod expectation_text;
 pub(super) mod latency_bands;
-pub mod latency_breakdown;
-pub mod replicas;
-pub mod run_summary;
-pub mod script;
+pub(crate) mod latency_breakdown;
+pub(crate) mod replicas;
+pub(crate) mod run_summary;
+pub(crate) mod script;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::advice::answer::Answer;
-use dynamo_sim_campaign::advice::frontier::Frontier;
-use dynamo_sim_campaign::advice::precision::Precision;
-use dynamo_sim_campaign::advice::quorum_guarantees::Overlap;
-use dynamo_sim_campaign::harms::guarantees::PropertyGuarantee;
-use dynamo_sim_campaign::harms::refutation::{is_refuted, withdraw};
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
-use dynamo_sim_campaign::runs::notices::kind::NoticeKinds;
-use dynamo_sim_campaign::runs::series::FaultSpan;
-use dynamo_sim_campaign::runs::unfinished::UnfinishedTime;
-use dynamo_sim_campaign::verdicts::checklist::Omission;
-use dynamo_sim_campaign::verdicts::decision::Decision;
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::check::{Property, Verdict};
-use dynamo_sim_core::cluster::notice::Notice;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::advice::{Answer, Frontier, Overlap, Precision};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, LOST_IS_NOT_STALE, PropertyGuarantee, is_refuted, withdraw};
+use dynamo_sim_campaign::runs::{FaultSpan, NoticeKinds, UnfinishedTime};
+use dynamo_sim_campaign::verdicts::{Decision, Omission};
+use dynamo_sim_core::check::{Property, REGION_PREFIX, Verdict};
+use dynamo_sim_core::cluster::Notice;
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_core::measure::number::plain;
-use dynamo_sim_core::protocol::config::Quorum;
+use dynamo_sim_core::measure::{Metric, Unit, plain};
+use dynamo_sim_core::protocol::Quorum;
 use dynamo_sim_data::encoding::{Named, is_default, null_as_infinity, null_as_some, schema_of};
-use dynamo_sim_scenario::analysis::quorums::write_spread::WriteSpread;
-use dynamo_sim_scenario::show::options::FigureOptions;
+use dynamo_sim_scenario::analysis::WriteSpread;
+use dynamo_sim_scenario::show::FigureOptions;
+pub use expectation_kind::{ExpectationKind, ExpectationSubject};
+pub use expectation_text::ExpectationText;
+pub use latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
+pub use replicas::ReplicaStatus;
+pub use run_summary::{build_summary, number};
 use schemars::JsonSchema;
+pub use script::ScriptLine;
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value as Json, json};
 
@@ -676,11 +670,7 @@ impl Summary {
 impl SkippedSetting {
     pub fn omission(&self) -> Omission {
         let values: Vec<_> = self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
-        Omission::new(
-            &values.join(", "),
-            &self.because,
-            dynamo_sim_campaign::verdicts::checklist::OmissionKind::InvalidSetting,
-        )
+        Omission::new(&values.join(", "), &self.because, dynamo_sim_campaign::verdicts::OmissionKind::InvalidSetting)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The stored form of [`SyncStatus`].
 
-use dynamo_sim_core::measure::sync::{SyncState, SyncStatus};
+use dynamo_sim_core::measure::{SyncState, SyncStatus};
 use dynamo_sim_data::encoding::null_as_infinity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,32 +1,24 @@
 //! Builds the `summary.json` of a single run, keeping its metrics flat where possible.
 
 use dynamo_sim_campaign::aggregate::Record;
-use dynamo_sim_campaign::harms::guarantees::guarantees;
-use dynamo_sim_campaign::runs::facts::RunFacts;
-use dynamo_sim_campaign::runs::notices::recovery::ended_during_recovery;
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_campaign::runs::series::FaultSpan;
-use dynamo_sim_campaign::runs::summaries::RunSummaries;
-use dynamo_sim_campaign::runs::unfinished;
-use dynamo_sim_campaign::runs::unfinished::unfinished_times;
-use dynamo_sim_campaign::verdicts::expect::Inspection;
-use dynamo_sim_campaign::verdicts::untested::OpportunityCheck;
-use dynamo_sim_campaign::verdicts::{expect, in_flight};
+use dynamo_sim_campaign::harms::guarantees;
+use dynamo_sim_campaign::runs::{
+    FaultSpan, RunFacts, RunResult, RunSummaries, ended_during_recovery, unfinished, unfinished_times,
+};
+use dynamo_sim_campaign::verdicts::{Inspection, OpportunityCheck, expect, in_flight};
 use dynamo_sim_campaign::{Campaign, Status};
-use dynamo_sim_core::check::expectation::Subject;
-use dynamo_sim_core::check::{ExpectationResult, PropertyResult};
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
-use dynamo_sim_core::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
-use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
+use dynamo_sim_core::check::{ExpectationResult, PropertyResult, Subject};
+use dynamo_sim_core::cluster::{
+    Action, Fault, FaultResult, Notice, NoticeKind, RecoveryResult, RunConfig, ScriptedKind, StepResult,
+};
+use dynamo_sim_core::kernel::{GroupId, NodeId};
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::{FilterDimension, Unit};
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::measure::{FilterDimension, Metric, RunMetrics, Scope, Unit};
+use dynamo_sim_core::protocol::DiskFate;
 use dynamo_sim_data::encoding::Named;
-use dynamo_sim_data::narration::names::{group_names, step_name};
-use dynamo_sim_scenario::analysis::quorums::write_spread::write_spreads;
-use dynamo_sim_scenario::decode::Decode;
+use dynamo_sim_data::narration::{group_names, step_name};
+use dynamo_sim_scenario::Decode;
+use dynamo_sim_scenario::analysis::write_spreads;
 use dynamo_sim_scenario::spec::Spec;
 use serde_json::Value as Json;
 
@@ -42,7 +34,7 @@ use crate::summary::expectation_kind::ExpectationSubject;
 
 /// The contents of a run's summary other than its metrics.
 #[derive(Clone, Copy, Debug)]
-pub struct RunDescription<'a> {
+pub(crate) struct RunDescription<'a> {
     /// The name of the scenario.
     pub scenario: &'a str,
     /// The setting's `(axis, label)` pairs.
@@ -190,7 +182,7 @@ pub(crate) fn value_origins(spec: &Spec) -> Named<String> {
     spec.origins.iter().map(|(path, origin)| (path.to_string(), origin_name(origin))).collect()
 }
 
-pub fn assumed_delays(spec: &Spec) -> Vec<String> {
+pub(crate) fn assumed_delays(spec: &Spec) -> Vec<String> {
     spec.assumed_delays().into_iter().map(String::from).collect()
 }
 

@@ -2,17 +2,14 @@
 
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_core::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedOp};
-use dynamo_sim_core::cluster::known_keys::Literal;
-use dynamo_sim_core::cluster::outcome::{RunOutcome, StepResult};
-use dynamo_sim_core::cluster::transcript;
-use dynamo_sim_core::cluster::transcript::TranscriptEntry;
+use dynamo_sim_core::cluster::{
+    Action, Inspect, Literal, RunConfig, RunOutcome, ScriptedKind, ScriptedOp, StepResult, TranscriptEntry, transcript,
+};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{span, timestamp};
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_data::encoding::null_as_infinity;
-use dynamo_sim_data::narration::formatting::format_outcome;
-use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
+use dynamo_sim_data::narration::{TraceFormatter, format_outcome, quote_if_needed};
 use dynamo_sim_data::text::escape_control_chars;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,11 +1,8 @@
 //! Adds the values that older formats lack to the metrics of one run.
 
-use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::aggregate::subsets::OperationSubset;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::query::REGION_PREFIX;
-use dynamo_sim_core::measure::metrics::{HintCount, MetricOp};
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_campaign::aggregate::{OperationSubset, Row};
+use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};
+use dynamo_sim_core::measure::{HintCount, Metric, MetricOp, MetricValue};
 
 use crate::manifest::ManifestFile;
 

@@ -1,7 +1,6 @@
 //! Derives topic metrics for runs stored before format 15, from their windows and counters.
 
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{HintCount, HintTotal, Topic};
+use dynamo_sim_core::measure::{HintCount, HintTotal, Metric, Topic};
 
 use crate::summary::{SingleRunSummary, Value};
 

@@ -2,15 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::chaos as to;
-use dynamo_sim_core::cluster::chaos::{Candidates, Class, Domains, FaultStream, Occurrence};
-use dynamo_sim_core::cluster::config::{Action, Fault, Step};
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::{GroupId, NodeId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Action, Candidates, Class, Domains, Fault, FaultStream, Occurrence, Step, chaos as to};
+use dynamo_sim_core::kernel::{Dist, GroupId, NodeId, SimTime, Span};
 use dynamo_sim_core::network::Degrade;
-use dynamo_sim_core::protocol::config::StampClock;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::{DiskFate, StampClock};
 
 use super::Builder;
 use super::selectors::SelectedEndpoint;

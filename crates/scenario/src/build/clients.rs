@@ -1,7 +1,6 @@
 //! Builds the client groups from the `clients` section. Each group is a set of identical sessions.
 
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::kernel::{KeyId, SimTime};
 use dynamo_sim_core::workload::config as to;
 
 use super::Builder;

@@ -1,8 +1,7 @@
 //! Builds the protocol and ring configuration from the `cluster` section.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config as to;
-use dynamo_sim_core::protocol::plugin::Plugin;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Plugin, config as to};
 use dynamo_sim_core::ring;
 use dynamo_sim_core::version::Scheme;
 

@@ -1,9 +1,8 @@
 //! Builds and validates the distributions of a run, including those loaded from data files.
 
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Dist, Span};
 use dynamo_sim_core::network::{Delay, Leg};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 
 use super::Builder;
 use crate::distributions::{DistTables, build_dist};

@@ -1,10 +1,8 @@
 //! Builds the expected outcome of a scripted step.
 
-use dynamo_sim_core::cluster::config::{ExpectedVersion, StepExpect};
-use dynamo_sim_core::cluster::known_keys::Literal;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::cluster::{ExpectedVersion, Literal, StepExpect};
+use dynamo_sim_core::kernel::{NodeId, Span};
+use dynamo_sim_core::protocol::Outcome;
 
 use super::Builder;
 use crate::spec as from;

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::chaos::FaultStream;
-use dynamo_sim_core::kernel::dist::{Dist, VALUE_MAX};
-use dynamo_sim_core::kernel::math;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::membership_rules::RuleSet;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::cluster::FaultStream;
+use dynamo_sim_core::kernel::{Dist, Span, VALUE_MAX, math};
+use dynamo_sim_core::protocol::{DiskFate, RuleSet};
+use dynamo_sim_data::InputError;
 
 use super::distributions::build_checked_dist;
 use crate::files::Files;

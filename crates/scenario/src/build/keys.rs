@@ -4,8 +4,8 @@
 //! share keys, so each prefix gets one range of ids, large enough for the group with the most keys. An entry with such
 //! a name in the `keys` section refers to the generated key.
 
-use dynamo_sim_core::cluster::known_keys::{InitialValue, KeyPosition};
-use dynamo_sim_core::kernel::ids::{GroupId, KeyId};
+use dynamo_sim_core::cluster::{InitialValue, KeyPosition};
+use dynamo_sim_core::kernel::{GroupId, KeyId};
 
 use super::Builder;
 use crate::spec::{Arrival, ClientGroup, KeyChoice};

@@ -9,14 +9,14 @@ mod clients;
 mod cluster;
 mod distributions;
 mod expect;
-pub mod failures;
+pub(crate) mod failures;
 mod keys;
 mod network;
 mod network_partitions;
 mod operations;
 mod roles;
 mod rolling_faults;
-pub mod sample;
+pub(crate) mod sample;
 mod script;
 mod selectors;
 mod windows;
@@ -26,19 +26,17 @@ use std::collections::BTreeMap;
 
 pub use chaos::suppresses_faults;
 pub use distributions::representative_dist;
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, Step};
-use dynamo_sim_core::cluster::known_keys::{KnownKeys, Literal};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeSubject};
-use dynamo_sim_core::kernel::ids::{ActorId, NodeId, SessionId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::node::request::INCARNATIONS_MAX;
-use dynamo_sim_core::protocol::config::QuorumSettings;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::cluster::{Action, Fault, KnownKeys, Literal, Notice, NoticeSubject, RunConfig, Step};
+use dynamo_sim_core::kernel::{ActorId, NodeId, SessionId, SimTime};
+use dynamo_sim_core::node::INCARNATIONS_MAX;
+use dynamo_sim_core::protocol::{DiskFate, QuorumSettings};
 use dynamo_sim_core::ring::{Layout, Ring};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
+pub use failures::{ExpandedFailures, Failure, FailureClass, YEAR, domain_members, expand_failures, script_failures};
 pub(super) use network::slowest_delay;
 pub use operations::DEFAULT_CLIENT_TIMEOUT;
 pub use roles::{current_roles, key_position};
+pub use sample::{has_keys_with_too_few_writes, mean_value_size};
 
 use super::files::Files;
 use super::name_table::{NameTable, step_indices};
@@ -416,10 +414,8 @@ impl<'a> Builder<'a> {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::cluster::config::StepTrigger;
-    use dynamo_sim_core::cluster::known_keys::{InitialValue, KeyPosition};
-    use dynamo_sim_core::kernel::ids::{GroupId, KeyId, OpId};
-    use dynamo_sim_core::kernel::time::Span;
+    use dynamo_sim_core::cluster::{InitialValue, KeyPosition, StepTrigger};
+    use dynamo_sim_core::kernel::{GroupId, KeyId, OpId, Span};
     use dynamo_sim_core::network::ClientSite;
 
     use super::*;
@@ -556,7 +552,7 @@ mod tests {
         );
         assert_eq!(config.keys.first_value(KeyId(0)), Some(&InitialValue::OfGroup(GroupId(1))));
         assert_eq!(config.keys.place(KeyId(1)), KeyPosition::At(1 << 126));
-        let only = dynamo_sim_core::workload::config::KeyDistribution::Only(vec![KeyId(2), KeyId(3)]);
+        let only = dynamo_sim_core::workload::KeyDistribution::Only(vec![KeyId(2), KeyId(3)]);
         assert_eq!((config.groups[1].first_key, &config.groups[2].keys), (KeyId(0), &only));
     }
 

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Dist, Span};
 use dynamo_sim_core::network::{ClientSite, Config, Delay, EndpointSet, LONGEST, LinkRule, NodePlace, Topology};
-use dynamo_sim_core::protocol::config::WriteCoordinator;
+use dynamo_sim_core::protocol::WriteCoordinator;
 
 use super::Builder;
 use super::cluster::bytes_per_second;
@@ -210,7 +209,7 @@ fn format_ns(ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, NodeId};
+    use dynamo_sim_core::kernel::{Endpoint, GroupId, NodeId};
     use dynamo_sim_core::network::{Leg, Network};
 
     use crate::build::{BuiltRun, run_config};
@@ -266,7 +265,7 @@ mod tests {
         );
         assert!(error_for("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
         let built = build_with_round_trips(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table");
-        let notices = dynamo_sim_core::cluster::notice::texts(&built.notices);
+        let notices = dynamo_sim_core::cluster::texts(&built.notices);
         assert_eq!(
             notices,
             [

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::ids::GroupId;
+use dynamo_sim_core::kernel::GroupId;
 use dynamo_sim_core::network::{EndpointSet, PartitionSpec};
 
 use super::Builder;

@@ -1,8 +1,7 @@
 //! Builds the operations of scripted clients, including their session, coordinator and source of randomness.
 
-use dynamo_sim_core::cluster::config::{ContextSource, MessageOverrides, ScriptedKind, ScriptedOp};
-use dynamo_sim_core::kernel::ids::{OpId, SessionId};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{ContextSource, MessageOverrides, ScriptedKind, ScriptedOp};
+use dynamo_sim_core::kernel::{OpId, SessionId, Span};
 use dynamo_sim_core::network::Leg;
 use dynamo_sim_core::version::MergeRule;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::kernel::NodeId;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_core::network::EndpointSet;
 

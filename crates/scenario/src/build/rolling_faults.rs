@@ -1,8 +1,7 @@
 //! Implements `in_turn`, which expands a fault into one step per node or rack.
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RollingTurn, Step, StepTrigger};
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::NodeId;
+use dynamo_sim_core::cluster::{Action, Fault, RollingTurn, Step, StepTrigger};
+use dynamo_sim_core::kernel::{Dist, NodeId};
 
 use super::Builder;
 use crate::spec::{InTurn, TurnBy};

@@ -9,12 +9,9 @@ mod strata;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig, StreamingConfig};
-use dynamo_sim_core::cluster::known_keys::InitialValue;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeSubject};
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Detector, Fanout, Hedge};
+use dynamo_sim_core::cluster::{Action, InitialValue, Notice, NoticeSubject, RunConfig, StreamingConfig};
+use dynamo_sim_core::kernel::{KeyId, Span};
+use dynamo_sim_core::protocol::{Detector, Fanout, Hedge};
 use dynamo_sim_core::workload::config as to;
 use strata::KeySample;
 
@@ -30,7 +27,7 @@ const KEY_OVERHEAD_BYTES: f64 = 32.0;
 const BATCH_KEYS: f64 = 4.0;
 
 /// Returns the fraction of a group's operations that write.
-pub fn write_fraction(group: &ClientGroup) -> f64 {
+pub(crate) fn write_fraction(group: &ClientGroup) -> f64 {
     let mix = group.normalized_mix();
     let writes = mix.update + mix.remove + mix.put + mix.delete + mix.write_then_read;
     writes / (writes + mix.get)

@@ -1,15 +1,9 @@
 //! Builds the steps of the `script` section, including their faults and admin commands.
 
-use dynamo_sim_core::cluster::config as to;
-use dynamo_sim_core::cluster::config::StepTrigger;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{StepTrigger, config as to};
+use dynamo_sim_core::kernel::{Dist, NodeId, SimTime};
 use dynamo_sim_core::network::{Degrade, PartitionSpec};
-use dynamo_sim_core::protocol::admin::{Admin, Task};
-use dynamo_sim_core::protocol::config::{AntiEntropy, Pairs};
-use dynamo_sim_core::protocol::membership_rules::Command;
-use dynamo_sim_core::protocol::scripted_choices::ScriptedChoices;
+use dynamo_sim_core::protocol::{Admin, AntiEntropy, Command, Pairs, ScriptedChoices, Task};
 
 use super::Builder;
 use crate::decode::defaults;
@@ -240,7 +234,7 @@ impl Builder<'_> {
     }
 
     /// Returns the id of a key named in the script. Every such key has one.
-    pub(super) fn key_id(&self, name: &str) -> dynamo_sim_core::kernel::ids::KeyId {
+    pub(super) fn key_id(&self, name: &str) -> dynamo_sim_core::kernel::KeyId {
         self.keys.id(name).expect("every key of the script was numbered")
     }
 }

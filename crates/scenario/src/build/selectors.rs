@@ -6,9 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::known_keys::KeyPosition;
-use dynamo_sim_core::kernel::ids::{GroupId, NodeId, SegmentId};
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_core::cluster::KeyPosition;
+use dynamo_sim_core::kernel::{GroupId, NodeId, Purpose, SegmentId, Stream};
 use dynamo_sim_core::network::EndpointSet;
 
 use super::Builder;

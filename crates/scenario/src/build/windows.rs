@@ -1,7 +1,7 @@
 //! Builds windows: named time intervals to measure in (`docs/reference/expectations.md`).
 
-use dynamo_sim_core::cluster::config::{Action, Step, Window, WindowSpan};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Action, Step, Window, WindowSpan};
+use dynamo_sim_core::kernel::SimTime;
 
 use super::Builder;
 

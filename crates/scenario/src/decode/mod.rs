@@ -15,8 +15,8 @@ pub(crate) mod unsupported_features;
 
 use std::borrow::Cow;
 
-use dynamo_sim_data::suggestions::{nearest, suggestion};
-pub use schema::*;
+use dynamo_sim_data::{nearest, suggestion};
+pub(crate) use schema::*;
 use serde_json::{Map as JsonMap, Value as Json, json};
 use unsupported_features::unsupported_feature_message;
 
@@ -49,7 +49,7 @@ pub trait Decode: Sized + PartialEq {
 }
 
 /// Records the error `{problem}: expected {allowed}, got X` and returns `None`.
-pub fn wrong<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
+pub(crate) fn wrong<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
     report_type_error(node, cx, problem, allowed);
     None
 }
@@ -64,7 +64,7 @@ fn report_type_error(node: &Node, cx: &mut Errors, problem: &str, allowed: &str)
 }
 
 /// Decodes a string with `parse`. If the node is not a string, reports `problem` and `allowed`.
-pub fn from_text<T>(
+pub(crate) fn from_text<T>(
     node: &Node,
     cx: &mut Errors,
     problem: &str,
@@ -76,14 +76,14 @@ pub fn from_text<T>(
 }
 
 /// The fields of an object that is being decoded.
-pub struct Fields<'a> {
+pub(crate) struct Fields<'a> {
     entries: &'a [Entry],
     origin: &'a Origin,
 }
 
 impl<'a> Fields<'a> {
     /// Starts decoding an object, and reports unknown and duplicate fields.
-    pub fn open(node: &'a Node, names: &[&str], cx: &mut Errors) -> Option<Fields<'a>> {
+    pub(crate) fn open(node: &'a Node, names: &[&str], cx: &mut Errors) -> Option<Fields<'a>> {
         let Value::Map(entries) = &node.value else { return wrong(node, cx, "invalid type", "an object") };
         let mut seen = vec![false; names.len()];
         for entry in entries {
@@ -113,7 +113,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Decodes a field, or its default if it is omitted. Returns `None` after recording an error.
-    pub fn get<T: Decode>(&self, name: &str, default: Option<&str>, cx: &mut Errors) -> Option<T> {
+    pub(crate) fn get<T: Decode>(&self, name: &str, default: Option<&str>, cx: &mut Errors) -> Option<T> {
         if let Some(node) = self.node_or_default(name, default) {
             return cx.within(name, |cx| T::decode(&node, cx));
         }
@@ -139,7 +139,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Checks that at most one of `names` is present, or exactly one if `at_least_one` is set.
-    pub fn one_of(&self, names: &[&str], at_least_one: bool, cx: &mut Errors) -> Option<()> {
+    pub(crate) fn one_of(&self, names: &[&str], at_least_one: bool, cx: &mut Errors) -> Option<()> {
         let present: Vec<&str> = names.iter().copied().filter(|name| self.find(name).is_some()).collect();
         let quoted = |names: &[&str]| names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>();
         match present.len() {
@@ -205,7 +205,7 @@ pub fn defaults<T: Decode>() -> T {
 }
 
 /// Inserts a field, unless omitting it would decode to the same value.
-pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&str>) {
+pub(crate) fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&str>) {
     let implied = default.map_or_else(T::absent, |default| try_decode_node(&default_node(default)));
     if implied.as_ref() != Some(value) {
         fields.insert(name.to_string(), value.encode());
@@ -213,7 +213,7 @@ pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T,
 }
 
 /// Encodes a variant of a choice. A variant whose fields are all omitted is written as its bare name.
-pub fn form(name: &str, fields: Json) -> Json {
+pub(crate) fn form(name: &str, fields: Json) -> Json {
     match fields {
         Json::Object(fields) if fields.is_empty() => Json::String(name.to_string()),
         fields => json!({ name: fields }),
@@ -221,7 +221,7 @@ pub fn form(name: &str, fields: Json) -> Json {
 }
 
 /// Splits a choice into its variant name and fields. A bare name has no fields.
-pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Option<(&'a str, Cow<'a, Node>)> {
+pub(crate) fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Option<(&'a str, Cow<'a, Node>)> {
     let (name, origin, fields) = match &node.value {
         Value::Text(name) => (name, &node.origin, Cow::Owned(Node::empty_map(node.origin.clone()))),
         Value::Map(entries) if entries.len() == 1 => {
@@ -554,7 +554,7 @@ macro_rules! choice {
 }
 
 /// Returns whether a value is untagged, that is, neither an object nor a string that could be a variant name.
-pub fn is_plain(node: &Node, forms: &[&str]) -> bool {
+pub(crate) fn is_plain(node: &Node, forms: &[&str]) -> bool {
     match &node.value {
         // A string that starts with a letter may be a misspelled variant. One that starts like a number is untagged.
         Value::Text(text) => !forms.contains(&text.as_str()) && !text.starts_with(|c: char| c.is_ascii_alphabetic()),
@@ -602,7 +602,7 @@ pub(crate) use words;
 pub(crate) use written_type;
 
 /// Decodes a string that must be one of `words`.
-pub fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -> Option<T> {
+pub(crate) fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -> Option<T> {
     find_keyword(node, words.len(), &|index| words[index].0, None, cx).map(|index| words[index].1)
 }
 

@@ -1,7 +1,8 @@
 //! Building blocks that the decoding macros use to generate the JSON Schema.
 
-use super::{Decode, parse_default};
 use serde_json::{Map as JsonMap, Value as Json, json};
+
+use super::{Decode, parse_default};
 
 /// The named type definitions (`$defs`) of the schema.
 #[derive(Default)]
@@ -27,13 +28,13 @@ impl Definitions {
     }
 
     /// Returns all definitions as the value of `$defs`.
-    pub fn into_json(self) -> Json {
+    pub(crate) fn into_json(self) -> Json {
         Json::Object(self.map.into_iter().collect())
     }
 }
 
 /// Adds a field's description and default to the schema of its type.
-pub fn field_schema(mut schema: Json, doc: &[&str], default: Option<&Json>) -> Json {
+pub(crate) fn field_schema(mut schema: Json, doc: &[&str], default: Option<&Json>) -> Json {
     if let Json::Object(map) = &mut schema {
         map.insert("description".into(), Json::String(doc_text(doc)));
         if let Some(default) = default {
@@ -44,7 +45,7 @@ pub fn field_schema(mut schema: Json, doc: &[&str], default: Option<&Json>) -> J
 }
 
 /// The schema metadata of a field.
-pub struct Field {
+pub(crate) struct Field {
     name: &'static str,
     doc: &'static [&'static str],
     default: Option<&'static str>,
@@ -54,7 +55,7 @@ pub struct Field {
 
 impl Field {
     /// Describes a field of type `T`, given the lines of its doc comment and its default as JSON text.
-    pub const fn of<T: Decode>(
+    pub(crate) const fn of<T: Decode>(
         name: &'static str,
         doc: &'static [&'static str],
         default: Option<&'static str>,
@@ -64,7 +65,7 @@ impl Field {
 }
 
 /// Joins the lines of a doc comment into one string.
-pub fn doc_text(lines: &[&str]) -> String {
+pub(crate) fn doc_text(lines: &[&str]) -> String {
     match lines {
         [line] => line.trim_ascii().into(),
         _ => lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" "),
@@ -73,7 +74,12 @@ pub fn doc_text(lines: &[&str]) -> String {
 
 /// Builds the schema of an object. Each of `groups` is a list of mutually exclusive fields, with a flag that says
 /// whether one of them is required.
-pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool)], defs: &mut Definitions) -> Json {
+pub(crate) fn object_schema(
+    doc: &[&str],
+    fields: &[&[Field]],
+    groups: &[(&[&str], bool)],
+    defs: &mut Definitions,
+) -> Json {
     let mut properties = JsonMap::new();
     let mut required = Vec::new();
     for field in fields.iter().copied().flatten() {
@@ -105,12 +111,12 @@ fn group_schema(names: &[&str], at_least_one: bool) -> Json {
 }
 
 /// Builds the schema of an object without fields.
-pub fn empty_schema() -> Json {
+pub(crate) fn empty_schema() -> Json {
     json!({ "type": "object", "additionalProperties": false, "properties": {} })
 }
 
 /// Builds the schema of one variant of a choice.
-pub fn form_schema(name: &str, schema: Json, doc: &[&str]) -> Json {
+pub(crate) fn form_schema(name: &str, schema: Json, doc: &[&str]) -> Json {
     let mut form = json!({
         "type": "object", "description": doc_text(doc), "additionalProperties": false,
         "properties": {}, "required": [name],
@@ -121,7 +127,7 @@ pub fn form_schema(name: &str, schema: Json, doc: &[&str]) -> Json {
 }
 
 /// Builds the schema of a choice. `bare` lists the variants that can be written as just their name.
-pub fn choice_schema(doc: &[&str], mut cases: Vec<Json>, bare: Vec<&str>) -> Json {
+pub(crate) fn choice_schema(doc: &[&str], mut cases: Vec<Json>, bare: Vec<&str>) -> Json {
     if !bare.is_empty() {
         cases.push(json!({ "enum": bare }));
     }
@@ -130,6 +136,6 @@ pub fn choice_schema(doc: &[&str], mut cases: Vec<Json>, bare: Vec<&str>) -> Jso
 }
 
 /// Builds the schema of a string that must be one of `words`.
-pub fn words_schema(words: &[&str]) -> Json {
+pub(crate) fn words_schema(words: &[&str]) -> Json {
     json!({ "enum": words })
 }

@@ -1,8 +1,8 @@
 //! Defaults that depend on the store, the format version or the script.
 
 pub(super) mod spares;
-pub mod stores;
-pub mod version_1;
+pub(crate) mod stores;
+pub(crate) mod version_1;
 
 use super::syntax::json::Node;
 

@@ -22,7 +22,7 @@ pub(crate) fn default_at(path: &str) -> Option<&'static str> {
 }
 
 /// Converts a version 1 tree, and leaves any other unchanged. The axes of a sweep are not converted.
-pub fn convert(tree: &mut Node) {
+pub(crate) fn convert(tree: &mut Node) {
     if !is_version_1(tree) {
         return;
     }

@@ -1,4 +1,4 @@
 //! Defaults that depend on the rest of the validated scenario.
 
-pub mod peer_timeout;
-pub mod write_coordinator;
+pub(crate) mod peer_timeout;
+pub(crate) mod write_coordinator;

@@ -1,7 +1,7 @@
 //! Derives the default of `peer_timeout`, which is long enough for a healthy replica to respond in time.
 
-use dynamo_sim_core::cluster::notice::NoticeKind;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::NoticeKind;
+use dynamo_sim_core::kernel::Span;
 
 use crate::errors::Errors;
 use crate::files::Files;

@@ -1,8 +1,7 @@
 //! Derives the default of `write_coordinator`. Writes with a local consistency level, such as `local_quorum`, are valid
 //! only with the value `contacted`.
 
-use dynamo_sim_core::protocol::config::WriteCoordinator;
-use dynamo_sim_core::protocol::level::Scope;
+use dynamo_sim_core::protocol::{Scope, WriteCoordinator};
 
 use crate::analysis::quorums::QuorumOverride;
 use crate::errors::Errors;

@@ -1,6 +1,6 @@
 //! Suggested fixes for invalid scenarios, and warnings about values that are probably unintended.
 
 pub(super) mod ambiguous_overrides;
-pub mod fixes;
+pub(crate) mod fixes;
 pub(super) mod late_deadlines;
 pub(super) mod sweep_warnings;

@@ -1,9 +1,9 @@
 //! Describes the faults and commands of a script in English. Descriptions use the file's selectors rather than resolved
 //! nodes, so that they are true for every seed.
 
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::kernel::{SimTime, Span};
 use dynamo_sim_core::measure::humanize::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
-use dynamo_sim_core::protocol::disk::{DiskFate, FailingAccess};
+use dynamo_sim_core::protocol::{DiskFate, FailingAccess};
 
 use crate::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 

@@ -4,15 +4,14 @@
 //! nesting, and the forms around them (`shifted`, `scaled`, `mixture`) apply to each leg alike. Source of the published
 //! fits: Bailis et al., "Probabilistically Bounded Staleness", VLDB 2012, table 3.
 
-pub mod visit;
+pub(crate) mod visit;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Dist, Span};
 use dynamo_sim_core::network::Leg;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::samples;
-use dynamo_sim_data::input_error::InputError;
 
 use super::spec::{DistSpec, Fit, QuantilePoint, Quantity};
 

@@ -1,6 +1,6 @@
 //! Lists every distribution of a scenario with its path, so that checks common to all distributions are written once.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use crate::spec::{Action, Arrival, Chaos, ChaosLink, DistSpec, LinkFault, Quantity, Spec};
 use crate::values::containers::Mechanism;
@@ -8,7 +8,7 @@ use crate::values::scalars::Size;
 
 /// A distribution of durations or of sizes.
 #[derive(Clone, Copy, Debug)]
-pub enum DistAt<'a> {
+pub(crate) enum DistAt<'a> {
     /// A distribution of durations.
     Duration(&'a DistSpec<Span>),
     /// A distribution of sizes.
@@ -17,7 +17,7 @@ pub enum DistAt<'a> {
 
 /// Returns each top-level distribution with its path, and whether it is a network delay, which can vary by leg.
 /// `step_paths` are the paths of the script's steps.
-pub fn outermost<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, DistAt<'a>, bool)> {
+pub(crate) fn outermost<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, DistAt<'a>, bool)> {
     let mut found: Vec<(String, DistAt<'_>, bool)> = Vec::new();
     let mut add = |path: String, dist, is_delay| found.push((path, dist, is_delay));
     let network = &spec.network;
@@ -73,7 +73,7 @@ pub fn outermost<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, Dist
 }
 
 /// Returns all distributions, including nested ones, with their paths.
-pub fn distributions<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, DistAt<'a>)> {
+pub(crate) fn distributions<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, DistAt<'a>)> {
     let mut found = Vec::new();
     for (path, dist, _) in outermost(spec, step_paths) {
         match dist {

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use dynamo_sim_data::files::cache::ParseCache;
+use dynamo_sim_data::files::ParseCache;
 use dynamo_sim_data::text;
 
 use super::display::pretty_print;

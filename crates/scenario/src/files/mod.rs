@@ -4,22 +4,25 @@
 
 pub mod latencies;
 pub mod nodetool;
-pub mod pasted_text;
+pub(crate) mod pasted_text;
 mod quantiles;
-pub mod reference_curves;
+pub(crate) mod reference_curves;
 mod replica_sets;
 mod trace_replay;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::files::{
     FileErrors, Parsed, heading, quantile_labels, round_trips, samples, sheet, table, trace, trace_timing,
 };
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::quantity::Dimension;
-use dynamo_sim_data::text;
+use dynamo_sim_data::{InputError, text};
+pub use latencies::{Label, LatencySeries, MeasurementPoint, MeasurementSetup, Resolution, op_kind_name};
+pub use nodetool::{HistogramKind, Histograms, Percentiles, parse_localized_number, percent_to_fraction};
+pub use pasted_text::{Line, LineKind, Paste, SourceLine};
+pub use reference_curves::{Amount, Curves, Prediction, Reference, ReferencePoint, read};
 use replica_sets::ValidSets;
 use round_trips::RoundTripTable;
 use trace::Trace;

@@ -2,8 +2,8 @@
 //!
 //! Columns are identified by their headers, since their order differs between releases.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 
 use super::pasted_text::{LineKind, Paste, SourceLine};
 
@@ -251,7 +251,7 @@ pub fn percent_to_fraction(percent: f64) -> f64 {
 }
 
 /// Parses the percentile tables in `text`, and ignores everything else.
-pub fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
+pub(crate) fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
     // Look for the header word before building a `Paste`: the text may be a long table of raw samples, which would
     // exceed the line limit of a `Paste`.
     if text.contains("Percentile") { read(&mut Paste::new(file, text)?) } else { Ok(Vec::new()) }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::text::check_line_count;
 
 /// The maximum number of lines: enough for two `nodetool ring` listings of the largest ring that a scenario may have.
@@ -99,7 +99,7 @@ fn strip_line_break(line: &str) -> &str {
 }
 
 /// Strips colours, quote markers and log prefixes from a line.
-pub fn strip_decorations(raw: &str) -> Cow<'_, str> {
+pub(crate) fn strip_decorations(raw: &str) -> Cow<'_, str> {
     if raw.is_ascii() && !raw.contains('\u{1b}') {
         strip_line_break(strip_prefixes(raw)).into()
     } else {

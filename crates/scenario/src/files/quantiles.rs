@@ -1,11 +1,9 @@
 //! Parses quantile tables, which have a fraction and a value in each row.
 
-use dynamo_sim_data::decimal::Decimal;
-use dynamo_sim_data::files::samples::likely_value_columns;
-use dynamo_sim_data::files::{FileErrors, Parsed};
-use dynamo_sim_data::quantity;
+use dynamo_sim_data::files::{FileErrors, Parsed, likely_value_columns};
 use dynamo_sim_data::quantity::{Dimension, ParseContext};
 use dynamo_sim_data::text::excerpt;
+use dynamo_sim_data::{Decimal, quantity};
 
 use super::quantile_labels::{QUANTILE_HEADINGS, parse_named_quantile, parse_quantile};
 use super::sheet::{Sheet, is_summary, no_rows_error};
@@ -106,7 +104,7 @@ fn select_columns(
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::kernel::time::Span;
+    use dynamo_sim_core::kernel::Span;
 
     use super::*;
 

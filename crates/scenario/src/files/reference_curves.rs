@@ -3,13 +3,10 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_data::decimal::Decimal;
-use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::files::cell_escape::unescape_formula;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::quantity;
+use dynamo_sim_data::files::{FileErrors, unescape_formula};
 use dynamo_sim_data::quantity::{Dimension, ParseContext, QuantityError};
 use dynamo_sim_data::text::{escape_control_chars, excerpt, normalize_text};
+use dynamo_sim_data::{Decimal, InputError, quantity};
 
 use super::heading::Heading;
 use super::sheet::{Sheet, is_missing, is_numeric, is_summary};

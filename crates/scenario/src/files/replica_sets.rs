@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
-use dynamo_sim_data::files::table::Table;
-use dynamo_sim_data::files::{FileErrors, Parsed};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::files::{FileErrors, Parsed, Table};
 
 use crate::name_table::{NameTable, NodeInfo};
 use crate::rules::MAX_PARTITIONS;

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::workload::config::{OperationKind, Trace as Replayed, TraceRow};
+use dynamo_sim_core::kernel::{KeyId, SimTime, Span};
+use dynamo_sim_core::workload::{OperationKind, Trace as Replayed, TraceRow};
 
 use super::trace::Trace;
 use super::trace_timing::TraceTiming;

@@ -1,7 +1,7 @@
 //! Generates the scenario file for an execution of `check --exhaustive`: the user's cluster as written, with short
 //! delays.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use serde_json::{Value as Json, json};
 
 use crate::Draft;

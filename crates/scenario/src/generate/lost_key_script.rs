@@ -1,6 +1,6 @@
 //! Generates a script that demonstrates data loss: a write, disk failures on the key's owners, and an empty read.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use serde_json::json;
 
 use crate::build::failures::Failure;

@@ -4,10 +4,9 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Fanout, Hedge};
-use dynamo_sim_core::protocol::level::Scope;
-use dynamo_sim_core::workload::config::{OperationKind, ReplicaOrder};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Fanout, Hedge, Scope};
+use dynamo_sim_core::workload::{OperationKind, ReplicaOrder};
 
 use crate::analysis::quorums::{QuorumOverride, ReplicationFactors, RequiredResponses};
 use crate::build::representative_dist;

@@ -10,10 +10,10 @@ mod popularity;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::config::Detector;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::protocol::Detector;
+use dynamo_sim_core::workload::ContextRule;
 use load::{LoadEstimate, LoadModel};
 use popularity::Popularity;
 

@@ -5,14 +5,12 @@
 pub mod requirement;
 pub(crate) mod synonyms;
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::check::query::QueryError;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::{Query, QueryError};
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_core::measure::metrics::{Metric, RiskKind, Topic, Unit};
-use dynamo_sim_core::protocol::coverage::CoveragePoint;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::suggestions::{nearest, suggestion};
+use dynamo_sim_core::measure::{Metric, RiskKind, Topic, Unit};
+use dynamo_sim_core::protocol::CoveragePoint;
+use dynamo_sim_data::{InputError, nearest, suggestion};
 
 use crate::metrics::synonyms::{nearest_by_words, synonyms};
 use crate::spec::{Expectation, OneOrMany, Scalar};

@@ -1,9 +1,8 @@
 //! Parses one-line expectations, such as `get.latency.p999 in down < 20ms`.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::{BoundKind, Query};
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::{BoundKind, Property, Query};
+use dynamo_sim_core::measure::Unit;
+use dynamo_sim_data::InputError;
 use serde_json::{Value as Json, json};
 
 use crate::metrics;

@@ -1,4 +1,4 @@
 //! Reads and sets scenario fields by dotted path, for `--set` and sweep axes.
 
-pub mod paths;
+pub(crate) mod paths;
 pub(crate) mod switches;

@@ -4,8 +4,7 @@
 //! instead of a line. A path consists of field names and names of list items. Whether a field exists is checked later,
 //! during decoding.
 
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::{InputError, suggestion};
 use serde_json::Value as Json;
 
 use crate::defaults::stores::Store;
@@ -14,8 +13,9 @@ use crate::shorthand::normalize::normalize_at;
 use crate::shorthand::short_forms::name_sole_client_group;
 use crate::spec::invalidate_origins;
 use crate::syntax::json::{Entry, Node, Origin, Value, find_item};
+pub use crate::syntax::path_lookup::fields;
+pub(crate) use crate::syntax::path_lookup::get;
 use crate::syntax::path_lookup::{default_at, is_field};
-pub use crate::syntax::path_lookup::{fields, get};
 use crate::values::containers::member_name;
 
 pub(crate) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
@@ -26,7 +26,7 @@ pub(crate) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputErr
 ///
 /// # Errors
 /// Returns a message that names the segment at which the path cannot be followed.
-pub fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
+pub(crate) fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
     Ok(set_explicit(tree, path, value, schema)?)
 }
 

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::plugin::{Plugin, catch_policy_panic};
-use dynamo_sim_core::protocol::policy::{
-    FailureDetector, Levels, Merge, PeerSelection, Reconciliation, ReplicaPlacement, ReplicaSelection,
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{
+    FailureDetector, Levels, Merge, PeerSelection, Plugin, Reconciliation, ReplicaPlacement, ReplicaSelection,
+    catch_policy_panic,
 };
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::suggestion;
 pub use parameters::Parameters;
 
 use super::decode::Decode;
@@ -27,7 +27,7 @@ pub const HASH_PREFIX: &str = "policy:";
 
 const PROGRAM: &str = "dynamo-sim";
 
-pub type Constructor<T> = Arc<dyn Fn(&mut Parameters) -> Box<T> + Send + Sync>;
+pub(crate) type Constructor<T> = Arc<dyn Fn(&mut Parameters) -> Box<T> + Send + Sync>;
 
 /// The policies of one kind, by name.
 pub struct Registry<T: ?Sized>(BTreeMap<String, Constructor<T>>);

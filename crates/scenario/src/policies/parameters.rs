@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::suggestion;
 
 use crate::decode::Decode;
 use crate::errors::Errors;

@@ -1,12 +1,12 @@
 //! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::config::{Counting, CrashVisibility, Deliver, Flush, HintHolder, HintsInFlight};
+use dynamo_sim_core::protocol::{Counting, CrashVisibility, Deliver, Flush, HintHolder, HintsInFlight};
 use dynamo_sim_core::ring::Spread;
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::suggestion;
 
 use super::RuleChecker;
 use crate::analysis::guarantees::{has_writes, weakest_quorum};
@@ -381,9 +381,7 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     let zero = DistSpec::Constant(Span::ZERO);
     let has_activity = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
     if cluster.storage.read == zero && cluster.storage.write == zero && has_activity {
-        rules
-            .cx
-            .notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Assumption, "disk latency is not modelled");
+        rules.cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Assumption, "disk latency is not modelled");
     }
 }
 

@@ -1,8 +1,8 @@
 //! Warns about fields that take effect only together with another field, which the scenario does not set.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Detector, HeartbeatMode, Hedge, Hints, RecoveredNode};
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Detector, HeartbeatMode, Hedge, Hints, RecoveredNode};
+use dynamo_sim_core::workload::ContextRule;
 
 use super::RuleChecker;
 use crate::decode::defaults;

@@ -1,6 +1,6 @@
 //! Validates the `failures` section.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::RuleChecker;
 use crate::spec::{FailureDomain, Fraction};

@@ -1,11 +1,10 @@
 //! Validates per-region replication, consistency levels, and the related read and driver settings.
 
-use dynamo_sim_core::cluster::notice::NoticeKind;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::NoticeKind;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
-use dynamo_sim_core::protocol::level::{Count, Scope};
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_core::protocol::{Count, HintHolder, Quorum, Scope, TombstoneTtlStart, WriteCoordinator};
+use dynamo_sim_data::suggestion;
 
 use super::{RuleChecker, WRITE_COORDINATOR};
 use crate::analysis::effects::quorum_overrides;

@@ -15,10 +15,10 @@ mod timeline;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::suggestion;
 pub(super) use limits::{MAX_KEYS, check_sessions};
 pub use limits::{MAX_PARTITIONS, MAX_SESSIONS};
 pub(super) use operations::MAX_OPERATIONS;
@@ -131,7 +131,7 @@ impl RuleChecker<'_> {
                 self.fail(path, format!("no spare nodes are left; {}", spare_hint(self.name_table)));
                 return None;
             }
-            let hint = if is_new_member && dynamo_sim_data::suggestions::nearest(name, [ANY_SPARE]).is_some() {
+            let hint = if is_new_member && dynamo_sim_data::nearest(name, [ANY_SPARE]).is_some() {
                 suggestion(name, [ANY_SPARE])
             } else if is_new_member {
                 format!("; {}", spare_hint(self.name_table))

@@ -1,8 +1,8 @@
 //! Validates clients and their operations (quorums, weights, keys and total count), and the parameters of chaos.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::config::{Fanout, ReadOrder};
+use dynamo_sim_core::protocol::{Fanout, ReadOrder};
 
 use super::RuleChecker;
 use super::cluster::{check_finite_weights, check_quorum};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::suggestion;
 
 use super::RuleChecker;
 use crate::overrides::paths;

@@ -1,6 +1,6 @@
 //! Validates `sample`. Without it, warns that scripted membership changes do not move the full `cluster.data`.
 
-use dynamo_sim_core::protocol::config::HintsInFlight;
+use dynamo_sim_core::protocol::HintsInFlight;
 
 use super::RuleChecker;
 use crate::spec::*;

@@ -2,9 +2,9 @@
 
 mod ineffective_steps;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::config::AdminCommandPolicy;
+use dynamo_sim_core::protocol::AdminCommandPolicy;
 
 use super::RuleChecker;
 use crate::spec::*;

@@ -3,4 +3,4 @@
 //! `normalize` uses the schema to normalise letter case and short forms before decoding, so no other code handles them.
 
 pub(crate) mod normalize;
-pub mod short_forms;
+pub(crate) mod short_forms;

@@ -60,7 +60,7 @@ fn list_items_mut(node: Option<&mut Node>) -> &mut [Node] {
 }
 
 impl SchemaCursor<'_> {
-    pub fn normalize(&self, node: &mut Node) {
+    pub(crate) fn normalize(&self, node: &mut Node) {
         if self.schemas.is_empty() {
             return;
         }

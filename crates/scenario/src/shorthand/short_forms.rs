@@ -125,7 +125,7 @@ pub fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> St
 }
 
 /// Expands `node` if it is a short form of the type that `shapes` describes. Does not recurse.
-pub fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
+pub(crate) fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
     if is_key_count(shapes, node) {
         *node = node.clone().wrap_in("count").wrap_in("uniform");
         return;

@@ -1,6 +1,6 @@
 //! The names of the built-in figures.
 
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::{MetricOp, OpClass};
 
 macro_rules! built_in_figures {
     ($($variant:ident = $name:literal,)+) => {

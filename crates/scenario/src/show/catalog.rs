@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{Distribution, MetricOp};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{Distribution, Metric, MetricOp};
+use dynamo_sim_data::InputError;
 
 use crate::name_table::NameTable;
 use crate::rules::defines_window;
@@ -157,7 +156,7 @@ impl NameCatalog {
     }
 
     /// Returns whether each run of a sweep stores the samples for `query` by default.
-    pub fn stores_samples_by_default(&self, query: &Query) -> bool {
+    pub(crate) fn stores_samples_by_default(&self, query: &Query) -> bool {
         let Query { metric, narrow } = self.stored_query(query);
         narrow.client.is_none()
             && match (metric.pooled_from(), narrow.window.as_deref()) {

@@ -2,11 +2,9 @@
 
 use std::ops::Range;
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::check::query::{QueryError, REGION_PREFIX};
-use dynamo_sim_core::measure::metrics;
-use dynamo_sim_core::measure::metrics::{Distribution, Metric, MetricOp, OpClass, Topic};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::{Query, QueryError, QueryFilter, REGION_PREFIX};
+use dynamo_sim_core::measure::{Distribution, Metric, MetricOp, OpClass, Topic, metrics};
+use dynamo_sim_data::InputError;
 
 use super::catalog::NameCatalog;
 use super::entry::{TopicSplit, collect_successes, topic_metric_names};

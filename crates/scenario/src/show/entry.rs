@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::metrics::{Metric, Stat, Topic};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, Stat, Topic};
+use dynamo_sim_data::InputError;
 
 use super::catalog::NameCatalog;
 use super::tail;
@@ -40,7 +40,7 @@ impl ShowEntry {
         self.queries_split_by(TopicSplit::default(), catalog)
     }
 
-    pub fn queries_split_by(&self, split: TopicSplit, catalog: &NameCatalog) -> Result<Vec<Query>, InputError> {
+    pub(crate) fn queries_split_by(&self, split: TopicSplit, catalog: &NameCatalog) -> Result<Vec<Query>, InputError> {
         let names = match self {
             ShowEntry::Tail { .. } => {
                 return Err(InputError::new("`tail` is a table of several values; specify a single metric"));
@@ -62,7 +62,7 @@ impl ShowEntry {
 
 /// The dimensions by which a view splits the metrics of a topic.
 #[derive(Clone, Copy, Default)]
-pub struct TopicSplit {
+pub(crate) struct TopicSplit {
     pub by_node: bool,
     /// By window, or by bucket of a series.
     pub by_time: bool,

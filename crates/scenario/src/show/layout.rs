@@ -1,6 +1,6 @@
 //! Parses and validates the printed size of a figure, for both `plot` and `show`.
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_plot::Sheet;
 
 use crate::values::numbers::parse_number;
@@ -85,7 +85,7 @@ impl Layout {
 }
 
 /// Parses a length such as `84mm` into pixels.
-pub fn parse_length(text: &str) -> Result<f64, InputError> {
+pub(crate) fn parse_length(text: &str) -> Result<f64, InputError> {
     const UNITS: [(&str, f64); 5] =
         [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];
     let text = text.trim().to_ascii_lowercase();

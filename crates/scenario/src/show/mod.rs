@@ -1,24 +1,27 @@
 //! Resolves the fields `series` and `show`: what is displayed, and what runs must record for it.
 
-pub mod built_in;
-pub mod catalog;
-pub mod custom_figure;
-pub mod entry;
-pub mod layout;
-pub mod options;
+pub(crate) mod built_in;
+pub(crate) mod catalog;
+pub(crate) mod custom_figure;
+pub(crate) mod entry;
+pub(crate) mod layout;
+pub(crate) mod options;
 pub mod tail;
 
-use built_in::BuiltIn;
-use catalog::NameCatalog;
-use custom_figure::{CustomFigure, OptionError, XAxis, check_series};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::humanize::with_commas;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::text;
-use entry::{ShowEntry, collect_successes};
-use options::{
-    AxisOverride, FORMATS, FigureKind, FigureOptions, StyleOverride, TABLE_FORMATS, no_window_error, parse_percentile,
+pub use built_in::BuiltIn;
+pub use catalog::{FAULT_PHASES, MAX_STORED_REGIONS, NameCatalog};
+use custom_figure::OptionError;
+pub use custom_figure::{
+    CustomFigure, DataSource, Dimension, POOLED_PREFIX, PlottedQuantity, Split, XAxis, check_series, parse_topic,
 };
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::measure::humanize::with_commas;
+use dynamo_sim_data::{InputError, text};
+pub use entry::{ShowEntry, collect_successes};
+pub use layout::Layout;
+pub use options::{AxisOverride, FigureKind, FigureOptions, StyleOverride, no_window_error, parse_percentile};
+use options::{FORMATS, TABLE_FORMATS};
+pub use tail::format_name;
 
 use super::files::reference_curves;
 use super::source::Source;

@@ -1,8 +1,8 @@
 //! Parses the figure options shared by `plot` and `show`.
 
-use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_core::measure::OpClass;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::encoding::is_default;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_plot::figure::{Axis, Scale};
 use dynamo_sim_plot::{STYLE_NAMES, Style};
 use schemars::JsonSchema;
@@ -179,7 +179,7 @@ pub enum FigureKind {
 }
 
 /// The output formats that all figures support.
-pub const FORMATS: [&str; 5] = ["svg", "png", "both", "pdf", "csv"];
+pub(crate) const FORMATS: [&str; 5] = ["svg", "png", "both", "pdf", "csv"];
 /// The additional output formats of tables.
 pub(crate) const TABLE_FORMATS: [&str; 2] = ["markdown", "latex"];
 

@@ -1,7 +1,7 @@
 //! Parses requests for the latency breakdown: `tail` and `tail in WINDOW`.
 
-use dynamo_sim_core::check::expectation::QueryFilter;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::QueryFilter;
+use dynamo_sim_data::InputError;
 
 use super::custom_figure::OptionError;
 use super::options::{FigureKind, FigureOptions};

@@ -2,15 +2,15 @@
 //!
 //! A run never accesses the file system. The text is passed in, and data files are requested through [`Source`].
 
-pub mod dialect;
+pub(crate) mod dialect;
 pub(crate) mod file_kind;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub use dialect::Dialect;
-use dynamo_sim_data::files::cache::ParseCache;
+pub use dialect::{Dialect, InDialect};
+use dynamo_sim_data::files::ParseCache;
 use dynamo_sim_data::text::{decode, read_file};
 
 use super::errors::{Errors, SourceMap};

@@ -1,7 +1,7 @@
 //! Admission control at coordinators (see `docs/reference/cluster.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::RequestAdmission;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::RequestAdmission;
 
 use super::super::decode::object;
 use crate::values::containers::{OrNever, OrUnlimited};

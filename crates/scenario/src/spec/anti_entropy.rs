@@ -1,7 +1,7 @@
 //! The field `cluster.anti_entropy`, and the policies that it may name (see `docs/reference/mechanisms.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{AntiEntropy, Pairs};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{AntiEntropy, Pairs};
 use serde_json::Value as Json;
 
 use super::super::decode::{Decode, Definitions, object, words};
@@ -78,7 +78,7 @@ impl super::Cluster {
 
 /// The file representation of `cluster.anti_entropy`, including its policies.
 #[derive(Clone, Debug, PartialEq)]
-pub struct AntiEntropyRepr(pub Mechanism<AntiEntropy>, pub AntiEntropyPolicies);
+pub(crate) struct AntiEntropyRepr(pub Mechanism<AntiEntropy>, pub AntiEntropyPolicies);
 
 impl Decode for AntiEntropyRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {

@@ -1,7 +1,7 @@
 //! The `chaos` section: random faults generated from the seed (see `docs/reference/chaos.md`).
 
-use dynamo_sim_core::cluster::chaos::Class;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::Class;
+use dynamo_sim_core::kernel::Span;
 
 use super::super::decode::{object, words};
 use super::distribution::DistSpec;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Hedge, Quorum};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Hedge, Quorum};
 use dynamo_sim_core::version::MergeRule;
-pub use dynamo_sim_core::workload::config::Data;
-use dynamo_sim_core::workload::config::{ContextRule, Failover, LoadBalancingStrategy, ReplicaOrder, Spacing};
+pub use dynamo_sim_core::workload::Data;
+use dynamo_sim_core::workload::{ContextRule, Failover, LoadBalancingStrategy, ReplicaOrder, Spacing};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
 use dynamo_sim_core::ring::{Assignment, Boundary, HashKind, Spread};
 use dynamo_sim_core::version::NextCounter;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
@@ -239,7 +239,7 @@ fn check_quantiles<T: Quantity>(value: &Quantiles<T>, node: &Node, cx: &mut Erro
 }
 
 /// Checks that `points` form a quantile function: fractions increase from 0 to 1, and values never decrease.
-pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), String> {
+pub(crate) fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), String> {
     let (Some(first), Some(last)) = (points.first(), points.last()) else {
         return Err("the list of points is empty".into());
     };

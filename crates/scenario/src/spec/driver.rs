@@ -1,9 +1,9 @@
 //! Client driver behaviour: retries and failure detection (see `docs/stores.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::operation::Outcome;
-pub use dynamo_sim_core::workload::config::{Backoff, RetryPolicy};
-use dynamo_sim_core::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Outcome;
+pub use dynamo_sim_core::workload::{Backoff, RetryPolicy};
+use dynamo_sim_core::workload::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, choice, object, words};

@@ -1,9 +1,9 @@
 //! The `measure`, `expect` and `sweep` sections (see `docs/reference/expectations.md` and `sweep.md`).
 
-use dynamo_sim_core::check::expectation::{Comparison, SeedAggregation};
+use dynamo_sim_core::check::{Comparison, SeedAggregation};
 // The schema takes its name from the type.
-pub use dynamo_sim_core::cluster::config::MeasurementConfig as Measure;
-use dynamo_sim_core::kernel::time::Span;
+pub use dynamo_sim_core::cluster::MeasurementConfig as Measure;
+use dynamo_sim_core::kernel::Span;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, decode_word, decoded, object, words, wrong};

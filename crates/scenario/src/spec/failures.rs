@@ -1,7 +1,7 @@
 //! The `failures` section: failure rates of nodes, racks, regions and bursts (see `docs/reference/failures.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::DiskFate;
 
 use super::super::decode::{object, words};
 use super::distribution::DistSpec;

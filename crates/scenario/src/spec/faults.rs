@@ -1,9 +1,8 @@
 //! The parameters of scripted faults and admin commands (see `docs/reference/script.md`).
 
-use dynamo_sim_core::cluster::config::MessageOverride as Fate;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::admin::Task;
-use dynamo_sim_core::protocol::disk::{DiskFate, FailingAccess};
+use dynamo_sim_core::cluster::MessageOverride as Fate;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{DiskFate, FailingAccess, Task};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words};

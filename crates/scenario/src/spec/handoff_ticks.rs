@@ -1,6 +1,6 @@
 //! The field `cluster.membership.handoff_ticks`, which paces partition transfers.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::super::decode::object;
 

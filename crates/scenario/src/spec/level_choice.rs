@@ -1,6 +1,6 @@
 //! The `levels` field of a client group: the consistency levels from which a policy chooses for each request.
 
-use dynamo_sim_core::protocol::policy::ConsistencyLevel;
+use dynamo_sim_core::protocol::ConsistencyLevel;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words_schema, wrong};

@@ -1,8 +1,7 @@
 //! Per-region replication factors and consistency levels (see `docs/stores.md`).
 
-use dynamo_sim_core::protocol::config::PendingReplicaPolicy;
-pub use dynamo_sim_core::protocol::level::Level;
-use dynamo_sim_core::protocol::level::{Count, Need, Scope};
+pub(crate) use dynamo_sim_core::protocol::Level;
+use dynamo_sim_core::protocol::{Count, Need, PendingReplicaPolicy, Scope};
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, decode_word_or, object, words, words_schema, wrong};
@@ -21,7 +20,7 @@ pub enum PerRegion {
 
 impl PerRegion {
     /// Returns the replica count for each of `regions`.
-    pub fn counts_for(&self, regions: &[String]) -> Vec<u32> {
+    pub(crate) fn counts_for(&self, regions: &[String]) -> Vec<u32> {
         let count_in = |region: &String| match self {
             PerRegion::Each(count) => *count,
             PerRegion::Named(counts) => counts.get(region).copied().unwrap_or(0),
@@ -58,7 +57,7 @@ object! {
 
 /// The file representation of N: a total, or per-region counts. Their sum is computed once the regions are known.
 #[derive(Clone, Debug)]
-pub struct ReplicationFactorRepr(pub u32, pub Option<PerRegion>);
+pub(crate) struct ReplicationFactorRepr(pub u32, pub Option<PerRegion>);
 
 impl PartialEq for ReplicationFactorRepr {
     fn eq(&self, other: &Self) -> bool {
@@ -198,7 +197,7 @@ impl Decode for Level {
 /// The file representation of R or W: a count or a level. A level's count is computed once the replica counts are
 /// known.
 #[derive(Clone, Copy, Debug)]
-pub struct QuorumSizeRepr<T>(pub T, pub Option<Level>);
+pub(crate) struct QuorumSizeRepr<T>(pub T, pub Option<Level>);
 
 impl<T: PartialEq> PartialEq for QuorumSizeRepr<T> {
     fn eq(&self, other: &Self) -> bool {

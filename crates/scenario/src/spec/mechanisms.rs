@@ -1,16 +1,15 @@
 //! Configuration of coordination, repair, gossip and storage (see `docs/reference/mechanisms.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{
     AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
     HintRetention, HintsInFlight, Idle, InitialPeerStatus, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs,
-    RemoteWriteMode, RepairMode, ReplacedNodePolicy, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart,
-    Unavailable, WriteCoordinator,
+    RemoteWriteMode, RepairMode, ReplacedNodePolicy, Rounds, RuleSet, StandIns, StreamSources, SuspectPolicy,
+    TombstoneTtlStart, Unavailable, WriteCoordinator,
 };
-pub use dynamo_sim_core::protocol::config::{
+pub use dynamo_sim_core::protocol::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
 };
-use dynamo_sim_core::protocol::membership_rules::RuleSet;
 
 use super::super::decode::{Decode, Definitions, choice, decode_word, decode_word_or, object, words, words_schema};
 use super::super::errors::Errors;

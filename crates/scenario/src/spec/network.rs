@@ -1,6 +1,6 @@
 //! The `network` section: delays and losses between nodes and clients (see `docs/reference/network.md`).
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::network::Connections;
 
 use super::super::decode::object;

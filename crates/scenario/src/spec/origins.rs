@@ -1,6 +1,6 @@
 //! The `origins` section: the provenance of scenario values (see `docs/reference/file.md`). It does not affect runs.
 
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::suggestion;
 
 use super::super::decode::{Decode, words};
 use super::super::errors::Errors;

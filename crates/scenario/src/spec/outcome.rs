@@ -1,7 +1,7 @@
 //! The `expect` field of a script step: its expected result (see `docs/reference/script.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Outcome;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words, wrong};

@@ -25,7 +25,7 @@ pub struct NamedPolicy {
 
 impl NamedPolicy {
     /// Returns the name that selects this policy in a scenario file and in dotted field paths.
-    pub fn variant_name(&self) -> String {
+    pub(crate) fn variant_name(&self) -> String {
         format!("{PREFIX}{}", self.name)
     }
 
@@ -94,14 +94,14 @@ impl Spec {
 }
 
 /// A built-in option that can be replaced by a user-defined policy.
-pub trait Pluggable: Decode + Sized {
+pub(crate) trait Pluggable: Decode + Sized {
     /// The placeholder value used when a policy replaces the option.
     const POLICY_PLACEHOLDER: Self;
 }
 
 /// The file representation of a [`Pluggable`] option: a built-in variant or a policy.
 #[derive(Clone, Debug, PartialEq)]
-pub struct OrPolicy<T>(pub T, pub Option<NamedPolicy>);
+pub(crate) struct OrPolicy<T>(pub T, pub Option<NamedPolicy>);
 
 impl<T: Pluggable> Decode for OrPolicy<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {

@@ -1,7 +1,7 @@
 //! The field `cluster.reads`: replica selection, hedging and digest reads (see `docs/stores.md`).
 
-use dynamo_sim_core::kernel::time::Span;
-pub use dynamo_sim_core::protocol::config::{
+use dynamo_sim_core::kernel::Span;
+pub use dynamo_sim_core::protocol::{
     Fanout, Hedge, HedgePercentile, HedgeSamples, NotFoundPolicy, ReadConfig, ReadErrorPolicy, ReadOrder,
 };
 use serde_json::{Value as Json, json};

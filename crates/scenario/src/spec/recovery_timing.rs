@@ -1,6 +1,6 @@
 //! Timing that depends on cluster recovery: `after`, `in_turn` and `duration` (see `docs/reference/script.md`).
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, object, words};

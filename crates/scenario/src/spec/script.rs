@@ -1,11 +1,10 @@
 //! The `script` section: scheduled operations, faults and admin commands (see `docs/reference/script.md`).
 
-use dynamo_sim_core::cluster::config::FaultFacts;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::FaultFacts;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::config::Quorum;
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::protocol::{DiskFate, Quorum};
+use dynamo_sim_core::workload::ContextRule;
 use serde_json::{Value as Json, json};
 
 use super::super::decode::{Decode, Definitions, Field, Fields, decoded, from_text, object, words};
@@ -541,7 +540,7 @@ fn check_legs(legs: &Option<Legs>, node: &Node, cx: &mut Errors) {
     for name in legs.iter().flat_map(Map::names) {
         if Leg::named(name).is_none() {
             let field = node.get("legs").unwrap_or(node);
-            let hint = dynamo_sim_data::suggestions::suggestion(name, Leg::ALL.iter().map(|leg| leg.name()));
+            let hint = dynamo_sim_data::suggestion(name, Leg::ALL.iter().map(|leg| leg.name()));
             cx.within("legs", |cx| cx.within(name, |cx| cx.error(&field.origin, format!("unknown leg{hint}"))));
         }
     }

@@ -1,10 +1,11 @@
 //! Expands a sweep into the Cartesian product of its axes. The last axis varies fastest.
 
-pub mod combinations;
+pub(crate) mod combinations;
 pub(super) mod file_axes;
 
 use std::sync::Arc;
 
+pub use combinations::axis_labels;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_data::text::escape_control_chars;
 use serde_json::Value as Json;
@@ -163,7 +164,7 @@ pub fn size(sweep: &Sweep) -> u64 {
 }
 
 /// Validates the size of the sweep, and checks that axis names and the points of each axis are unique.
-pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
+pub(crate) fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let axes = &spec.sweep.axes;
     if axes.len() > MAX_AXES {
         return cx.error_in(tree, "sweep.axes", format!("too many axes: the limit is {MAX_AXES}, got {}", axes.len()));
@@ -197,7 +198,7 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
                 _ => continue,
             };
             let text = format!("{path}: an axis cannot vary `{field}` because it is shared by all settings; {hint}");
-            cx.notice_of_kind(dynamo_sim_core::cluster::notice::NoticeKind::Untested, &text);
+            cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Untested, &text);
         }
         let points = points_of(axis);
         for (point_index, point) in points.iter().enumerate() {

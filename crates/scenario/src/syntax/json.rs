@@ -17,7 +17,7 @@ use crate::errors::Errors;
 /// The maximum input size in bytes.
 pub const MAX_BYTES: usize = 64 << 20;
 /// The maximum nesting depth.
-pub const MAX_DEPTH: usize = 128;
+pub(crate) const MAX_DEPTH: usize = 128;
 /// The maximum number of values. Each takes a few hundred bytes of memory.
 const MAX_VALUES: usize = 1 << 22;
 
@@ -210,7 +210,7 @@ impl Node {
     }
 
     /// Returns the value with the source location of all its nodes set to `origin`.
-    pub fn moved_to(mut self, origin: &Origin) -> Node {
+    pub(crate) fn moved_to(mut self, origin: &Origin) -> Node {
         self.set_origin(origin);
         self
     }
@@ -252,7 +252,7 @@ impl Node {
 
 /// Returns the source location of the value at `path`, or of its nearest existing ancestor. Errors about the path are
 /// reported there.
-pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
+pub(crate) fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
     let mut node = tree;
     let mut origin = &tree.origin;
     for segment in path.split('.').filter(|segment| !segment.is_empty()) {
@@ -266,7 +266,7 @@ pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
 }
 
 /// Returns the child selected by one path segment.
-pub fn child<'a>(node: &'a Node, segment: &str) -> Option<&'a Node> {
+pub(crate) fn child<'a>(node: &'a Node, segment: &str) -> Option<&'a Node> {
     match &node.value {
         Value::Map(entries) if segment == "*" && entries.len() == 1 => Some(&entries[0].node),
         Value::Map(entries) => entries.iter().find(|entry| entry.name == segment).map(|entry| &entry.node),
@@ -286,7 +286,7 @@ pub(crate) fn find_item(list: &[Node], segment: &str) -> Option<usize> {
 /// Parses `text` into a tree. On failure, records the error in `errors` and returns `None`.
 ///
 /// `comments` allows comments and trailing commas (`.jsonc`).
-pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
+pub(crate) fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
     if text.len() > MAX_BYTES {
         let mb = text.len() / 1_000_000;
         return errors.refuse(

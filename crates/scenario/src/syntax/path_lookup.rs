@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use crate::syntax::json::{Node, Value, child, find_item};
 
 /// Returns the value at `path`.
-pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
+pub(crate) fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
     path.split('.').try_fold(tree, child)
 }
 

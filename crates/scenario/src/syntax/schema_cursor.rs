@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 /// The subschemas that may describe the value at one path. A choice has several.
 #[derive(Clone)]
-pub struct SchemaCursor<'a> {
+pub(crate) struct SchemaCursor<'a> {
     root: &'a Json,
     pub schemas: Vec<&'a Json>,
     /// The names of the `$defs` types among the subschemas.
@@ -12,7 +12,7 @@ pub struct SchemaCursor<'a> {
 }
 
 impl<'a> SchemaCursor<'a> {
-    pub fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> SchemaCursor<'a> {
+    pub(crate) fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> SchemaCursor<'a> {
         let mut shapes = SchemaCursor { root, schemas: Vec::new(), types: Vec::new() };
         for schema in schemas {
             shapes.add(schema);
@@ -40,17 +40,17 @@ impl<'a> SchemaCursor<'a> {
     }
 
     /// Returns the value of `keyword` in each subschema that has it.
-    pub fn keyword_values(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
+    pub(crate) fn keyword_values(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
         self.schemas.iter().filter_map(move |shape| shape.get(keyword))
     }
 
-    pub fn fields(&self) -> impl Iterator<Item = (&'a String, &'a Json)> {
+    pub(crate) fn fields(&self) -> impl Iterator<Item = (&'a String, &'a Json)> {
         self.keyword_values("properties").filter_map(Json::as_object).flatten()
     }
 
     /// Returns the declared spelling of the field `name`, or `None` if it is unknown or arbitrary keys are allowed
     /// here.
-    pub fn field_name(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn field_name(&self, name: &str) -> Option<&'a str> {
         let declared = self
             .fields()
             .map(|(declared, _)| declared.as_str())
@@ -61,18 +61,18 @@ impl<'a> SchemaCursor<'a> {
         Some(declared)
     }
 
-    pub fn field(&self, name: &str) -> SchemaCursor<'a> {
+    pub(crate) fn field(&self, name: &str) -> SchemaCursor<'a> {
         let declared = self.keyword_values("properties").filter_map(|fields| fields.get(name));
         SchemaCursor::new(self.root, declared.chain(self.keyword_values("additionalProperties")))
     }
 
-    pub fn item(&self, index: usize) -> SchemaCursor<'a> {
+    pub(crate) fn item(&self, index: usize) -> SchemaCursor<'a> {
         let tuple_items = self.keyword_values("prefixItems").filter_map(|items| items.get(index));
         SchemaCursor::new(self.root, self.keyword_values("items").chain(tuple_items))
     }
 
     /// Descends by one path segment: a field, a list item, or `*` for any variant.
-    pub fn descend(&self, segment: &str) -> SchemaCursor<'a> {
+    pub(crate) fn descend(&self, segment: &str) -> SchemaCursor<'a> {
         let inner = self.field(segment).schemas.into_iter().chain(self.item(0).schemas);
         if segment == "*" {
             return SchemaCursor::new(self.root, inner.chain(self.fields().map(|(_, field)| field)));
@@ -80,34 +80,34 @@ impl<'a> SchemaCursor<'a> {
         SchemaCursor::new(self.root, inner)
     }
 
-    pub fn descend_path(&self, segments: &[String]) -> SchemaCursor<'a> {
+    pub(crate) fn descend_path(&self, segments: &[String]) -> SchemaCursor<'a> {
         segments.iter().fold(self.clone(), |shapes, segment| shapes.descend(segment))
     }
 
     /// Returns whether the fields are variants of a choice, of which a value has exactly one.
-    pub fn is_choice(&self) -> bool {
+    pub(crate) fn is_choice(&self) -> bool {
         self.keyword_values("properties").count() > 1
     }
 
-    pub fn is_type(&self, declared_type: &str) -> bool {
+    pub(crate) fn is_type(&self, declared_type: &str) -> bool {
         self.types.contains(&declared_type)
     }
 
-    pub fn is_percentiles(&self) -> bool {
+    pub(crate) fn is_percentiles(&self) -> bool {
         self.is_type("PercentilesOfDuration") || self.is_type("PercentilesOfSize")
     }
 
-    pub fn allowed_keywords(&self) -> impl Iterator<Item = &'a str> {
+    pub(crate) fn allowed_keywords(&self) -> impl Iterator<Item = &'a str> {
         let listed = self.keyword_values("enum").filter_map(Json::as_array).flatten();
         listed.chain(self.keyword_values("const")).filter_map(Json::as_str)
     }
 
-    pub fn has_type(&self, name: &str) -> bool {
+    pub(crate) fn has_type(&self, name: &str) -> bool {
         self.keyword_values("type").any(|kind| kind == name || kind[0] == name)
     }
 
     /// Returns whether a string here may be a user-defined name.
-    pub fn accepts_names(&self) -> bool {
+    pub(crate) fn accepts_names(&self) -> bool {
         self.schemas.iter().any(|shape| accepts_any_name(shape))
     }
 }

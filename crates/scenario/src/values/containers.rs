@@ -1,7 +1,7 @@
 //! `Decode` implementations for container types: options, lists, maps, on/off mechanisms and optional limits.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::suggestions::{nearest, suggestion};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::{nearest, suggestion};
 use serde_json::{Value as Json, json};
 
 use crate::decode::{Decode, Definitions, wrong};
@@ -73,7 +73,7 @@ impl Decode for Node {
 }
 
 /// Returns the path segment for a list item: its `name` if that is usable in a path, otherwise its index.
-pub fn member_name(index: usize, node: &Node) -> String {
+pub(crate) fn member_name(index: usize, node: &Node) -> String {
     match node.get("name").and_then(Node::as_text) {
         Some(name) if !name.is_empty() && !name.contains('.') => name.to_string(),
         _ => index.to_string(),

@@ -89,7 +89,7 @@ pub enum Select {
 const MAX_SELECTOR_DEPTH: usize = 16;
 
 /// Parses one term of a selector, or returns why it is invalid.
-pub fn parse_select(text: &str) -> Result<Select, String> {
+pub(crate) fn parse_select(text: &str) -> Result<Select, String> {
     let to_name = |rest: &str| parse_name(rest).map_err(|message| format!("{message} (in the selector {text:?})"));
     if text.matches(" of ").nth(MAX_SELECTOR_DEPTH).is_some() {
         return Err(format!("a selector may contain `of` at most {MAX_SELECTOR_DEPTH} times"));
@@ -110,7 +110,7 @@ pub fn parse_select(text: &str) -> Result<Select, String> {
         Some(("client", rest)) => Select::Client(to_name(rest)?),
         Some(("replicas", rest)) if !rest.is_empty() => Select::Replicas(rest.to_string()),
         Some((kind, _)) => {
-            let hint = dynamo_sim_data::suggestions::suggestion(kind, ["rack", "region", "replicas", "client"]);
+            let hint = dynamo_sim_data::suggestion(kind, ["rack", "region", "replicas", "client"]);
             return Err(format!("invalid selector {text:?}{hint}"));
         }
         None => match text {

@@ -2,9 +2,8 @@
 
 use std::ops::{Range, RangeInclusive};
 
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::quantity;
 use dynamo_sim_data::quantity::{ParseContext, QuantityError};
+use dynamo_sim_data::{InputError, quantity};
 use serde_json::{Value as Json, json};
 
 use crate::decode::{Decode, Definitions, wrong};

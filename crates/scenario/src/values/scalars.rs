@@ -2,14 +2,12 @@
 //!
 //! Durations, sizes and positions are exact: they use decimal arithmetic on integers, never `f64`.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::decimal::{Decimal, Inexact};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::quantity;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::quantity::{
     DURATION_SYNTAX, Dimension, ParseContext, RATE_SYNTAX, SIZE_SYNTAX, THROUGHPUT_SYNTAX, TIME_UNITS,
 };
 use dynamo_sim_data::text::excerpt;
+use dynamo_sim_data::{Decimal, Inexact, InputError, quantity};
 use serde_json::{Value as Json, json};
 
 use super::containers::OrUnlimited;
@@ -249,7 +247,7 @@ impl Decode for Throttle {
 pub struct Position(pub u128);
 
 /// Parses a ring position from degrees (rounded down) or from 32 hexadecimal digits.
-pub fn parse_position(text: &str) -> Result<Position, String> {
+pub(crate) fn parse_position(text: &str) -> Result<Position, String> {
     let invalid = || {
         format!(
             "invalid ring position: expected degrees in [0, 360) followed by deg, or 0x followed by 32 hex digits, \

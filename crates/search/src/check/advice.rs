@@ -7,13 +7,11 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::harms::guarantees::CLIENT_VISIBLE;
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::Guarantee;
+use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind};
+use dynamo_sim_core::check::{Guarantee, Property};
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::spec::Spec;
-use dynamo_sim_scenario::sweep::combinations::axis_labels;
+use dynamo_sim_scenario::sweep::axis_labels;
 
 use super::experiments::{RunTrials, Trial, TrialResult, Variation};
 use super::{Check, Failure, Overrides, Seeds};

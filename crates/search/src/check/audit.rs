@@ -3,11 +3,9 @@
 //! The audit takes half of the run time and says nothing about the user's cluster. It only observes, so skipping it
 //! changes no digest.
 
+use dynamo_sim_core::check::{Auditor, Expectation, Property, PropertyGroup, Subject};
+
 use super::{SeedResult, Seeds};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::audit::Auditor;
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
-use dynamo_sim_core::check::properties::PropertyGroup;
 
 const INITIAL_AUDITED_SEEDS: u64 = 20;
 const AUDIT_INTERVAL: u64 = 10;

@@ -4,17 +4,13 @@
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_campaign::harms::CheckHarmKind::*;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Deletes, Flush, JoinMode, Quorum, RepairMode, StampClock};
-use dynamo_sim_core::protocol::coverage::CoveragePoint;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{CoveragePoint, Deletes, Flush, JoinMode, Outcome, Quorum, RepairMode, StampClock};
 use dynamo_sim_core::version::MergeRule;
-use dynamo_sim_core::workload::config::ContextRule;
-use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use dynamo_sim_scenario::decode::Decode;
-use dynamo_sim_scenario::defaults::stores::Store;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::workload::ContextRule;
+use dynamo_sim_scenario::analysis::{QuorumOverride, ReplicationFactors};
 use dynamo_sim_scenario::spec::{ClientGroup, Data, Mechanism, Spec, Versioning};
+use dynamo_sim_scenario::{Decode, NameTable, Store};
 
 /// Pairs of a scenario path and a value, as `--set` takes them.
 pub type Overrides = Vec<(String, String)>;

@@ -3,7 +3,7 @@
 //!
 //! For harms without a recorded cause, `experiments` searches for one.
 
-use dynamo_sim_core::measure::metrics::{FailureReason, LossCause};
+use dynamo_sim_core::measure::{FailureReason, LossCause};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::admin::Admin;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::cluster::{Action, RunConfig, RunOutcome, StepTrigger};
+use dynamo_sim_core::kernel::{NodeId, SimTime};
+use dynamo_sim_core::protocol::Admin;
+use dynamo_sim_scenario::NameTable;
 use serde::{Deserialize, Serialize};
 
 use super::faults::step_fault;

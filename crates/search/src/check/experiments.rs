@@ -8,14 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::runs::Checks;
 use dynamo_sim_core::check::{Property, PropertyResult};
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, WindowSpan};
-use dynamo_sim_core::kernel::dist::Dist;
+use dynamo_sim_core::cluster::{Action, Fault, RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::Dist;
 use dynamo_sim_scenario::build::run_config;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
-use dynamo_sim_scenario::sweep::combinations::axis_labels;
-use dynamo_sim_scenario::sweep::describe;
+use dynamo_sim_scenario::generate::FaultKind;
+use dynamo_sim_scenario::sweep::{axis_labels, describe};
 use dynamo_sim_scenario::{Loaded, Setting};
 
 use super::advice::{Judge, Problem};

@@ -4,14 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::cluster::outcome::{FaultResult, RunOutcome};
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Action, Fault, FaultResult, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::{NodeId, SimTime, Span};
 use dynamo_sim_core::measure::RunMetrics;
 use dynamo_sim_core::measure::humanize::span;
-use dynamo_sim_scenario::generate::swarm::{FaultKind, Remedy, Swarm};
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::generate::{FaultKind, Remedy, Swarm};
 use dynamo_sim_scenario::spec::{CrashScope, Spec};
 use serde::{Deserialize, Serialize};
 
@@ -93,7 +91,7 @@ impl TriedFaults {
             tried.iter().filter(|(kind, fault)| period.is_exposed_to(*kind, fault)).map(|(kind, _)| *kind).collect()
         };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
-        let detection_time = dynamo_sim_scenario::analysis::effects::detection_time(config.node.detector);
+        let detection_time = dynamo_sim_scenario::analysis::detection_time(config.node.detector);
         let duration = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
         TriedFaults {
             detection_time,

@@ -5,13 +5,12 @@ use std::ops::Add;
 
 use dynamo_sim_campaign::harms::CheckHarmKind::*;
 use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_campaign::statistics::estimate::EventCount;
-use dynamo_sim_core::cluster::config::{Action as Step, RunConfig};
-use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp};
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_campaign::runs::RunResult;
+use dynamo_sim_campaign::statistics::EventCount;
+use dynamo_sim_core::cluster::{Action as Step, RunConfig};
+use dynamo_sim_core::measure::{FailureReason, LossCause, Metric, MetricOp, RunMetrics, Scope};
 use dynamo_sim_core::version::MergeRule;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::generate::FaultKind;
 use dynamo_sim_scenario::spec::{Action, Data, Spec};
 use serde::{Deserialize, Serialize};
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_core::measure::LossCause;
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::LossCause;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::generate::FaultKind;
 use serde::{Deserialize, Serialize};
 
 use super::advice::Effect;

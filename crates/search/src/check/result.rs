@@ -3,27 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::harms::ForbiddenHarm;
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue, RunRef};
-use dynamo_sim_campaign::runs::result::{Checks, RunResult, RunSummary};
-use dynamo_sim_campaign::runs::summaries::RunSummaries;
-use dynamo_sim_campaign::verdicts::expect::asserted_properties;
-use dynamo_sim_campaign::verdicts::missing_values::is_excluded;
-use dynamo_sim_campaign::verdicts::sampling_caveats::unconfirmed_properties;
-use dynamo_sim_campaign::verdicts::unsettled::{UNSETTLED_REASON, is_settle_too_short};
-use dynamo_sim_core::check::expectation::{Expectation, Query, SeedAggregation, Subject};
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Verdict, evaluate};
-use dynamo_sim_core::cluster::config::{Action, RunConfig};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::MetricValue;
-use dynamo_sim_core::measure::metrics::LossCause;
-use dynamo_sim_core::protocol::coverage::Coverage;
-use dynamo_sim_core::protocol::plugin;
-use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_campaign::runs::{Checks, Fact, FactValue, RunRef, RunResult, RunSummaries, RunSummary};
+use dynamo_sim_campaign::verdicts::{
+    UNSETTLED_REASON, asserted_properties, is_excluded, is_settle_too_short, unconfirmed_properties,
+};
+use dynamo_sim_core::check::{
+    Expectation, ExpectationResult, Property, PropertyResult, Query, SeedAggregation, Subject, Verdict, evaluate,
+};
+use dynamo_sim_core::cluster::{Action, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::{KeyId, NodeId, Span};
+use dynamo_sim_core::measure::{LossCause, MetricValue};
+use dynamo_sim_core::protocol::{Coverage, plugin};
+use dynamo_sim_data::narration::step_name;
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::describe;
@@ -132,7 +126,7 @@ pub(super) fn evaluate_seed(
         .cloned()
         .collect();
     let mut judgements = evaluate(&metric_expectations, &summaries);
-    dynamo_sim_campaign::verdicts::bound_rule::apply(loaded, &metric_expectations, &summaries, &mut judgements);
+    dynamo_sim_campaign::verdicts::apply(loaded, &metric_expectations, &summaries, &mut judgements);
     let runs_with_settings = runs.iter().zip(&loaded.settings);
     runs_with_settings
         .map(|((config, run), setting)| {
@@ -147,7 +141,7 @@ pub(super) fn evaluate_seed(
                 setting: describe(&setting.values),
                 digest: run.end.digest,
                 events: run.end.events,
-                lasted: run.end.ended_at.since(dynamo_sim_core::kernel::time::SimTime::ZERO),
+                lasted: run.end.ended_at.since(dynamo_sim_core::kernel::SimTime::ZERO),
                 broken: Vec::new(),
                 has_failed: false,
                 is_audited: false,

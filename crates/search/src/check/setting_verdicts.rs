@@ -1,11 +1,10 @@
 //! The verdict of a check on each setting of a sweep.
 
+use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_campaign::runs::status::Status;
-use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
-use dynamo_sim_core::check::Runs;
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_campaign::runs::Status;
+use dynamo_sim_campaign::verdicts::{Decision, ExpectationDecision};
+use dynamo_sim_core::check::{Expectation, Runs, Subject};
 use dynamo_sim_scenario::sweep::describe;
 
 use super::Seeds;

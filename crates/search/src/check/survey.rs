@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::RunResult;
 use dynamo_sim_core::check::{Property, PropertyResult};
-use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_core::version::Scheme;
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::sweep::describe;

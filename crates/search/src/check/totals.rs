@@ -2,19 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
-use dynamo_sim_campaign::runs::status::Status;
-use dynamo_sim_campaign::verdicts::checklist::{Checklist, CommandScope, Handling, Omission, handling_from_judgements};
-use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
-use dynamo_sim_campaign::verdicts::missing_values::NO_FAULT_REASON;
-use dynamo_sim_campaign::verdicts::untested;
-use dynamo_sim_campaign::verdicts::untested::OpportunityCheck;
-use dynamo_sim_core::check::expectation::{Expectation, Query};
-use dynamo_sim_core::check::{ExpectationResult, Property, PropertyResult, Runs, Verdict, evaluate};
+use dynamo_sim_campaign::runs::{Fact, FactValue, RunsWithFacts, Status};
+use dynamo_sim_campaign::verdicts::{
+    Checklist, CommandScope, Decision, ExpectationDecision, Handling, NO_FAULT_REASON, Omission, OpportunityCheck,
+    handling_from_judgements, untested,
+};
+use dynamo_sim_core::check::{
+    Expectation, ExpectationResult, Property, PropertyResult, Query, Runs, Verdict, evaluate,
+};
 use dynamo_sim_core::measure::MetricValue;
-use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_core::protocol::CoveragePoint;
 
 use super::result::{SeedResult, Sighting, Violation, is_cross_seed};
 use super::setting_verdicts::{SettingVerdict, setting_verdicts};
@@ -218,7 +217,7 @@ impl Seeds {
         let cross_seed: Vec<Expectation> =
             expectations.iter().filter(|expectation| is_cross_seed(expectation)).cloned().collect();
         let mut judgements = evaluate(&cross_seed, self);
-        dynamo_sim_campaign::verdicts::bound_rule::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
+        dynamo_sim_campaign::verdicts::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
         let mut decisions = self.decisions(campaign, &cross_seed, judgements);
         // Violations were already reported per run, so only report the expectations that no run tested.
         let named: Vec<_> = expectations

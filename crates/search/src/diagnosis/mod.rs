@@ -11,22 +11,18 @@ mod script_events;
 
 use std::sync::Arc;
 
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_campaign::runs::simulate::{simulate_observed, simulate_while};
+use dynamo_sim_campaign::runs::{Checks, simulate_observed, simulate_while};
 use dynamo_sim_core::check::{Property, PropertyResult};
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Action, Fault, Observer, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::{KeyId, SimTime, Span};
 use dynamo_sim_core::measure::humanize::timestamp;
-use dynamo_sim_core::protocol::coverage::Coverage;
+use dynamo_sim_core::protocol::Coverage;
 use dynamo_sim_scenario::source::Source;
 use dynamo_sim_scenario::spec::{Expectation, Must, Spec};
 use dynamo_sim_trace::explain::{Cause, Explanation, Mechanism, TimedClause, WriteTracker};
-pub use fixes::Cure;
+pub(crate) use fixes::Cure;
 use reduction::Reduction;
-pub use replay::Replay;
+pub(crate) use replay::Replay;
 use script_events::{ScriptEvent, StepLog};
 
 use crate::check::{Effect, Sighting};
@@ -92,7 +88,7 @@ pub struct Narration {
 
 impl Narration {
     /// Narrates a script that needs no reduction, so all its faults and all its requests for `key` are steps.
-    pub fn of_minimal_script(config: &RunConfig, property: Property, key: Option<KeyId>) -> Narration {
+    pub(crate) fn of_minimal_script(config: &RunConfig, property: Property, key: Option<KeyId>) -> Narration {
         let mut tracker = WriteTracker::new(config, key);
         let mut log = StepLog::default();
         let run = simulate_observed(config, 0, &checks_for(property), false, vec![&mut log, &mut tracker]);

@@ -7,13 +7,11 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::ops::RangeInclusive;
 
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::kernel::{NodeId, SimTime, Span};
 use dynamo_sim_core::network::DropReason;
-use dynamo_sim_scenario::analysis::effects::Timeline;
-use dynamo_sim_scenario::name_table::NameTable;
-use dynamo_sim_scenario::spec;
+use dynamo_sim_scenario::analysis::Timeline;
 use dynamo_sim_scenario::spec::{Name, Select, Step, Targets};
+use dynamo_sim_scenario::{NameTable, spec};
 use dynamo_sim_trace::explain::Explanation;
 
 use super::Examiner;

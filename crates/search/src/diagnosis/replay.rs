@@ -6,11 +6,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{KeyId, OpId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_scenario::build::failures::expand_failures;
-use dynamo_sim_scenario::build::{build_run_config, key_position};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{KeyId, OpId, SimTime, Span};
+use dynamo_sim_scenario::build::{build_run_config, expand_failures, key_position};
 use dynamo_sim_scenario::rules;
 use dynamo_sim_scenario::spec::{Position, Spec};
 

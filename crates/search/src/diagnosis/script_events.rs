@@ -1,12 +1,10 @@
 //! Lists the faults and administrative steps of a run.
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig};
-use dynamo_sim_core::cluster::observation::{Header, Interest, Observation, Observer};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Action, Header, Interest, Observation, Observer, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::measure::humanize;
 use dynamo_sim_core::network::{DropReason, MessageFate};
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::TraceFormatter;
 use dynamo_sim_trace::explain::{TimedClause, Told};
 
 /// A step of a run that acts on the cluster.

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::probe::{MAX_PROBED_NODES, NodeMask};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
-use dynamo_sim_core::protocol::config::{Fanout, Quorum, WriteCoordinator};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::{MAX_PROBED_NODES, NodeMask};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{NodeId, SegmentId};
+use dynamo_sim_core::protocol::{Fanout, Quorum, WriteCoordinator};
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::{Position, Spec};
 
 use super::clients::Clients;

@@ -1,7 +1,7 @@
 //! The clients of an execution, which behave like those of the scenario's client groups.
 
-use dynamo_sim_core::workload::config::{Failover, LoadBalancingStrategy, ReplicaOrder};
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::workload::{Failover, LoadBalancingStrategy, ReplicaOrder};
+use dynamo_sim_scenario::NameTable;
 use dynamo_sim_scenario::spec::{Among, CandidateLevel, ClientGroup, Data, Location, Reach, Routing, Spec};
 
 use super::schedules::Session;

@@ -1,7 +1,7 @@
 //! Enumerates the nodes that the client of the next operation may contact.
 
-use dynamo_sim_core::check::probe::NodeMask;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::NodeMask;
+use dynamo_sim_core::kernel::Span;
 
 use super::execution::{Choice, Onset, OutageKind, Phase};
 use super::quorums::{mask_contains, mask_from_indices, mask_indices};

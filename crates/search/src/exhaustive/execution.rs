@@ -2,12 +2,12 @@
 //!
 //! Nodes are identified by their index among the participants of the execution's case.
 
-use dynamo_sim_core::check::probe::NodeMask;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::NodeMask;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::DiskFate;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::generate::FaultKind;
 
 use super::schedules::{NextStart, Operation, Session};
 
@@ -108,7 +108,7 @@ impl Choice {
         })
     }
 
-    pub const fn is_partition(self) -> bool {
+    pub(crate) const fn is_partition(self) -> bool {
         matches!(self, Choice::Unreachable { kind: OutageKind::Partitioned, .. })
     }
 
@@ -167,7 +167,7 @@ impl Phase {
     }
 
     /// Returns whether one of the phase's choices takes effect between the get and the put of an update.
-    pub fn is_after_read(&self, choice: Choice) -> bool {
+    pub(crate) fn is_after_read(&self, choice: Choice) -> bool {
         let Some((operation, _)) = self.operation else { return false };
         match choice {
             Choice::Unreachable { onset, .. } => onset == Onset::AfterRead,
@@ -181,7 +181,7 @@ impl Phase {
     /// first node is returned.
     ///
     /// A detected outage begins early. In a gap, a join precedes the wait, and the wait precedes the other faults.
-    pub fn ordered_choices(&self) -> Vec<Choice> {
+    pub(crate) fn ordered_choices(&self) -> Vec<Choice> {
         let mut ordered = Vec::with_capacity(self.choices.len());
         let mut has_cut = false;
         for rank in 0..4 {
@@ -252,7 +252,7 @@ impl Execution {
         Execution { case, phases: vec![Phase::gap(at).into()], faults: 0 }
     }
 
-    pub fn last_phase(&self) -> &Phase {
+    pub(crate) fn last_phase(&self) -> &Phase {
         &self.phases[self.phases.len() - 1]
     }
 
@@ -281,7 +281,7 @@ impl Execution {
 
     /// Returns the session whose update has its put in the given phase: the phase's own operation, or else an update
     /// that this operation interrupts.
-    pub fn updater(&self, phase: usize) -> Option<Session> {
+    pub(crate) fn updater(&self, phase: usize) -> Option<Session> {
         let (operation, _) = self.phases[phase].operation?;
         if operation.kind == OpKind::Update {
             return Some(operation.client);
@@ -312,7 +312,7 @@ impl Execution {
 
     /// For an outage of `node` that began in `phase`, returns the phase in which the node becomes reachable again, or
     /// `None` if the outage never ends.
-    pub fn outage_end(&self, phase: usize, node: usize) -> Option<&Phase> {
+    pub(crate) fn outage_end(&self, phase: usize, node: usize) -> Option<&Phase> {
         let ends = |phase: &&Phase| match phase.operation {
             Some(_) => phase.choices.contains(&Choice::ReachableAfterRead(node)),
             None => !phase.choices.contains(&Choice::StaysUnreachable(node)),

@@ -1,9 +1,9 @@
 //! The faults that executions may have: the kinds that `chaos` enables, at the nodes that it selects.
 
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::kernel::NodeId;
+use dynamo_sim_core::protocol::DiskFate;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::generate::FaultKind;
 use dynamo_sim_scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
 
 /// A bit set of fault kinds.

@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use dynamo_sim_campaign::runs::facts::Fact;
-use dynamo_sim_campaign::runs::result::Checks;
+use dynamo_sim_campaign::runs::{Checks, Fact};
 use dynamo_sim_core::workload::OpKind;
 
 use super::execution::Execution;

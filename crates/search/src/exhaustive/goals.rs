@@ -1,12 +1,10 @@
 //! The goals of a search: the properties that it tries to violate, derived from the scenario's expectations.
 
-use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_campaign::runs::facts::RunFacts;
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_campaign::verdicts::checklist::Handling;
-use dynamo_sim_core::check::expectation::{Expectation, Query, Subject};
-use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::harms::ForbiddenHarm;
+use dynamo_sim_campaign::runs::{RunFacts, RunResult};
+use dynamo_sim_campaign::verdicts::Handling;
+use dynamo_sim_core::check::{Expectation, Property, PropertyResult, Query, Subject};
 use dynamo_sim_scenario::spec::Spec;
 
 /// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
@@ -139,7 +137,7 @@ impl Goal {
     }
 
     /// Returns whether only a read can violate the goal.
-    pub const fn concerns_reads(&self) -> bool {
+    pub(crate) const fn concerns_reads(&self) -> bool {
         use Property::*;
         matches!(self.property, Regular | Linearizable | ReadYourWrites | MonotonicReads)
     }

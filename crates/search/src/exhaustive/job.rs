@@ -2,14 +2,10 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_campaign::runs::facts::RunFacts;
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_campaign::runs::simulate::simulate_observed;
-use dynamo_sim_core::check::PropertyResult;
-use dynamo_sim_core::check::opportunities::Opportunities;
-use dynamo_sim_core::check::probe::{Probe, ProbeReport};
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_campaign::runs::{RunFacts, RunResult, simulate_observed};
+use dynamo_sim_core::check::{Opportunities, Probe, ProbeReport, PropertyResult};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::Spec;
 
 use super::execution::{Choice, Execution, Phase};

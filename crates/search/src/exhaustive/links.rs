@@ -5,7 +5,7 @@
 
 use dynamo_sim_core::network::Leg;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::generate::FaultKind;
 
 use super::execution::{Choice, OutageKind};
 use super::quorums::mask_contains;

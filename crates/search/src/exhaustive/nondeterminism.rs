@@ -4,10 +4,9 @@
 //! more replicas have a write, the fewer reads miss it, so a write reaches either all in time or only as many as its
 //! level requires.
 
-use dynamo_sim_core::check::probe::NodeMask;
+use dynamo_sim_core::check::NodeMask;
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::config::{Fanout, NotFoundPolicy};
-use dynamo_sim_core::protocol::level::{required_in_region, required_responses};
+use dynamo_sim_core::protocol::{Fanout, NotFoundPolicy, required_in_region, required_responses};
 use dynamo_sim_core::workload::OpKind;
 
 use super::execution::Choice;

@@ -1,7 +1,8 @@
 //! Enumerates the sets of replicas that can answer an operation, keeping only one of each group of symmetric sets.
 
+use dynamo_sim_core::check::NodeMask;
+
 use super::cases::Participant;
-use dynamo_sim_core::check::probe::NodeMask;
 
 pub(super) struct Quorums<'a> {
     pub participants: &'a [Participant],

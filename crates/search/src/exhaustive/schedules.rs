@@ -1,8 +1,7 @@
 //! The sequences of operations that can violate each property.
 
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::workload::{ContextRule, OpKind};
 use dynamo_sim_scenario::spec::Data;
 
 use super::clients::Clients;

@@ -3,28 +3,22 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_campaign::verdicts::checklist::Handling;
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::precomputed::Precomputed;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{
-    Deletes, Fanout, NotFoundPolicy, Quorum, RemoteWriteMode, StampClock, WriteCoordinator,
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::verdicts::Handling;
+use dynamo_sim_core::check::{Property, ViolatedPrecondition};
+use dynamo_sim_core::cluster::{Precomputed, RunConfig};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{
+    Deletes, Fanout, NotFoundPolicy, Quorum, RemoteWriteMode, StampClock, WriteCoordinator, level,
 };
-use dynamo_sim_core::protocol::level;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::analysis::quorums::ReplicationFactors;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::analysis::ReplicationFactors;
 use dynamo_sim_scenario::build::{build_run_config, config_from_template};
-use dynamo_sim_scenario::decode::defaults;
 use dynamo_sim_scenario::files::Files;
-use dynamo_sim_scenario::generate::execution_template::ExecutionTemplate;
-use dynamo_sim_scenario::generate::swarm::{CRASH_DISK_WEIGHTS, FaultKind, Swarm};
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::generate::{CRASH_DISK_WEIGHTS, ExecutionTemplate, FaultKind, Swarm};
 use dynamo_sim_scenario::source::{Edited, Source};
 use dynamo_sim_scenario::spec::{Chaos, ClientGroup, Mechanism, Spec, Versioning};
-use dynamo_sim_scenario::{Draft, Setting, load};
+use dynamo_sim_scenario::{Draft, NameTable, Setting, defaults, load};
 
 use super::cases::{CaseBuilder, SearchCase};
 use super::clients::Clients;
@@ -178,7 +172,7 @@ impl Scope {
     }
 
     /// Builds the run configuration for the scenario of an execution.
-    pub fn build_config(&self, spec: &Spec) -> Result<RunConfig, InputError> {
+    pub(crate) fn build_config(&self, spec: &Spec) -> Result<RunConfig, InputError> {
         config_from_template(&self.template, &self.template_names, spec, &self.files)
     }
 

@@ -2,16 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::probe::NodeMask;
-use dynamo_sim_core::cluster::config::MessageOverride;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::{Guarantee, NodeMask};
+use dynamo_sim_core::cluster::MessageOverride;
+use dynamo_sim_core::kernel::{NodeId, Span};
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::config::Detector;
+use dynamo_sim_core::protocol::Detector;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_scenario::build::DEFAULT_CLIENT_TIMEOUT;
-use dynamo_sim_scenario::generate::execution_template::ExpectedOutcome;
+use dynamo_sim_scenario::generate::ExpectedOutcome;
 use dynamo_sim_scenario::spec::*;
 
 use super::cases::SearchCase;

@@ -1,9 +1,9 @@
 //! Adds the kinds of a scenario's own faults to its `chaos`. The search replaces the script, so it would otherwise pass
 //! without trying the very fault that the scenario is about.
 
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_scenario::decode::{Decode, defaults};
+use dynamo_sim_core::protocol::DiskFate;
 use dynamo_sim_scenario::spec::{Action, Chaos, ChaosCrash, ChaosLink, Crash, DiskWeights, Mechanism, Spec};
+use dynamo_sim_scenario::{Decode, defaults};
 
 /// Enables each kind of fault that occurs in the `script` or `failures` of `spec`, and that the search can try.
 pub(super) fn enable_scripted_faults(chaos: &mut Chaos, spec: &Spec) {

@@ -6,13 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use dynamo_sim_core::check::opportunities::Opportunities;
-use dynamo_sim_core::check::probe::hash_ordered;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::{Opportunities, hash_ordered};
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::network::Leg;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::generate::FaultKind;
 
 use super::execution::{Choice, Execution, OpenOutage, Phase};
 use super::faults::FaultKindSet;

@@ -3,10 +3,11 @@
 //! A state has one hash per node. They are combined independently of order, so states that differ only by swapping
 //! nodes of one class are equal.
 
+use dynamo_sim_core::check::{NodeState, ProbeReport, hash_ordered, hash_unordered};
+
 use super::cases::SearchCase;
 use super::execution::{Choice, Execution, OpenOutage, Phase};
 use super::scope::Scope;
-use dynamo_sim_core::check::probe::{NodeState, ProbeReport, hash_ordered, hash_unordered};
 
 /// The state in which a phase begins.
 pub(super) struct State {

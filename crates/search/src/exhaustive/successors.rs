@@ -4,11 +4,10 @@
 //! nodes that hold data for the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No fault kind substitutes
 //! for another.
 
-use dynamo_sim_core::check::probe::{NodeMask, NodeState, ProbeReport};
-use dynamo_sim_core::protocol::config::StampClock;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::check::{NodeMask, NodeState, ProbeReport};
+use dynamo_sim_core::protocol::{DiskFate, StampClock};
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::generate::FaultKind;
 use dynamo_sim_scenario::spec::Versioning;
 
 use super::cases::SearchCase;

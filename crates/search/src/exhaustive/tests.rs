@@ -12,9 +12,9 @@ mod scopes;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_scenario::generate::swarm::{Additions, Swarm};
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_scenario::generate::{Additions, Swarm};
 use dynamo_sim_scenario::source::Memory;
 use rng::TestRng;
 

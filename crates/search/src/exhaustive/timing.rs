@@ -17,8 +17,8 @@
 //! An acknowledged write may survive only in a late message, for example after a disk loss. No further write starts
 //! until that message arrives, because the checker would mistake the write for lost.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Deletes, Detector, StampClock};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Deletes, Detector, StampClock};
 use dynamo_sim_scenario::analysis::effects;
 use dynamo_sim_scenario::build::representative_dist;
 use dynamo_sim_scenario::files::Files;

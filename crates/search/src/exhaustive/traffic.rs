@@ -1,15 +1,13 @@
 //! Observes the details of a run that decide whether it is valid, and which faults within an update can follow it.
 
-use dynamo_sim_core::check::probe::NodeMask;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::check::NodeMask;
+use dynamo_sim_core::cluster::{FinishedOperation, Header, Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, SimTime, Span};
 use dynamo_sim_core::network::{DropReason, MessageFate};
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::{NodeEvent, Outcome};
 use dynamo_sim_core::version::WriteId;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::names::parent_op;
+use dynamo_sim_data::narration::parent_op;
 
 use super::quorums::mask_from_indices;
 

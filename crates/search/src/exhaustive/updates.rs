@@ -1,6 +1,6 @@
 //! Generates the successors of an execution in which a fault begins or ends between the get and the put of an update.
 
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::DiskFate;
 
 use super::execution::{Choice, Execution, Onset, OpenOutage, OutageKind};
 use super::quorums::mask_contains;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use dynamo_sim_core::measure::humanize::compact_number;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::NameTable;
 use dynamo_sim_scenario::spec::{Spec, ValueOrigin};
 
 use super::delay::Delay;

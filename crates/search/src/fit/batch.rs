@@ -4,20 +4,14 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::OpId;
-use dynamo_sim_core::kernel::math::{exp, ln, sqrt};
-use dynamo_sim_core::kernel::rng::derive;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{FinishedOperation, Interest, Observation, Observer, RunConfig, Simulation};
+use dynamo_sim_core::kernel::{OpId, SimTime, Span, derive, exp, ln, sqrt};
 use dynamo_sim_core::network::{ClientSite, Leg, NodePlace};
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::build::build_run_config;
-use dynamo_sim_scenario::files::Files;
-use dynamo_sim_scenario::files::latencies::MeasurementPoint;
+use dynamo_sim_scenario::files::{Files, MeasurementPoint};
 use dynamo_sim_scenario::spec::{Arrival, Spec};
 
 use super::pauses::script_period;

@@ -1,12 +1,11 @@
 //! Compares measured with simulated quantiles, and computes the tolerance of each.
 
-use dynamo_sim_core::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Span, ln, normal_density, normal_quantile, pow, sqrt};
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::build::representative_dist;
-use dynamo_sim_scenario::files::latencies::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
+use dynamo_sim_scenario::files::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
 
 use super::batch::Latencies;
 use super::delay::Delay;

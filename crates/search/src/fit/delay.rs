@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::{DistSpec, Spec};
 
 /// Identifies a network or storage delay in a scenario.
@@ -72,7 +72,7 @@ impl Delay {
     }
 
     /// Returns whether this delay is a storage service time.
-    pub fn is_storage(self) -> bool {
+    pub(crate) fn is_storage(self) -> bool {
         matches!(self, Delay::Read | Delay::Write)
     }
 

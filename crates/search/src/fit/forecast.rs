@@ -1,12 +1,12 @@
 //! Forecasts latencies at the consistency levels that were not measured, and advises which measurement would narrow the
 //! forecasts most.
 
-use dynamo_sim_campaign::runs::abort::Abort;
-use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_campaign::runs::Abort;
+use dynamo_sim_core::kernel::ln;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_scenario::analysis::quorums::{QuorumOverride, ReplicationFactors};
-use dynamo_sim_scenario::files::latencies::op_kind_name;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::analysis::{QuorumOverride, ReplicationFactors};
+use dynamo_sim_scenario::files::op_kind_name;
 use dynamo_sim_scenario::spec::Spec;
 
 use super::batch::{Batch, RequestFilter};

@@ -1,6 +1,6 @@
 //! Linear algebra for least squares. The order of operations is fixed, so that rounding is identical on every machine.
 
-use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::kernel::sqrt;
 
 /// A matrix stored as a list of rows.
 pub(super) type Matrix = Vec<Vec<f64>>;

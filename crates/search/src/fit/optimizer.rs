@@ -3,7 +3,7 @@
 //! The optimizer only proposes parameters and receives their errors; the caller runs the simulations. Errors are in
 //! units of their tolerance, and the prior is a standard normal distribution.
 
-use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_core::kernel::sqrt;
 
 use super::matrix::{Matrix, NormalEquations, dot};
 
@@ -120,7 +120,7 @@ pub(super) fn max_abs(values: &[f64]) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_core::kernel::math::{exp, ln};
+    use dynamo_sim_core::kernel::{exp, ln};
 
     use super::*;
 

@@ -4,9 +4,7 @@
 //! independently. Each search parameter is the logarithm of such a value, in standard deviations from the mean of the
 //! prior.
 
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::math::{exp, exp_m1, ln, normal_quantile};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Dist, Span, exp, exp_m1, ln, normal_quantile};
 use dynamo_sim_scenario::spec::{DistSpec, Fraction, QuantilePoint, Quantiles};
 
 /// The form of a delay's distribution. The discriminant is the number of parameters.

@@ -1,6 +1,6 @@
 //! Finds the script steps that are part of normal operation, and so were in effect while latencies were measured.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_scenario::spec::{Spec, Step};
 
 /// Returns the script's timed pauses, and its slowdowns that repeat or last for the whole run.

@@ -2,13 +2,12 @@
 
 use std::ops::Range;
 
-use dynamo_sim_campaign::runs::abort::Abort;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_campaign::runs::Abort;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::build::representative_dist;
-use dynamo_sim_scenario::files::Files;
-use dynamo_sim_scenario::files::latencies::{LatencySeries, MeasurementPoint, op_kind_name};
+use dynamo_sim_scenario::files::{Files, LatencySeries, MeasurementPoint, op_kind_name};
 use dynamo_sim_scenario::spec::{ClientGroup, DistSpec, Spec, ValueOrigin};
 
 use super::batch::{Batch, Latencies, RequestFilter};

@@ -1,7 +1,7 @@
 //! The result types of a fit.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::plain;
 use dynamo_sim_scenario::spec::DistSpec;
 
 use super::warnings::Warning;

@@ -5,9 +5,8 @@
 
 use std::ops::Range;
 
-use dynamo_sim_campaign::runs::abort::Abort;
-use dynamo_sim_core::kernel::math::{exp_m1, ln, normal_quantile};
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
+use dynamo_sim_campaign::runs::Abort;
+use dynamo_sim_core::kernel::{Purpose, Stream, exp_m1, ln, normal_quantile};
 
 use super::matrix::Matrix;
 use super::optimizer::{Evaluation, Optimizer, difference, huber_loss, max_abs};

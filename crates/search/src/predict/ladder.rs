@@ -3,21 +3,19 @@
 //!
 //! A rung is built by removing from the scenario the mechanisms of all rungs above it.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Quorum, WriteCoordinator};
-use dynamo_sim_core::workload::config::Spacing;
-use dynamo_sim_scenario::decode::defaults;
-use dynamo_sim_scenario::name_table::NameTable;
-use dynamo_sim_scenario::spec::admission::AdmissionLimits;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Quorum, WriteCoordinator};
+use dynamo_sim_core::workload::Spacing;
 use dynamo_sim_scenario::spec::{
-    Among, Arrival, ClientGroup, DistSpec, Fraction, KeyChoice, LoadBalancer, Location, Mechanism, Mix, Name,
-    NodeEntry, NodeSpec, Nodes, OpenArrival, OrNever, OrUnlimited, Rate, Routing, Select, Selector, Spec,
+    AdmissionLimits, Among, Arrival, ClientGroup, DistSpec, Fraction, KeyChoice, LoadBalancer, Location, Mechanism,
+    Mix, Name, NodeEntry, NodeSpec, Nodes, OpenArrival, OrNever, OrUnlimited, Rate, Routing, Select, Selector, Spec,
 };
-use dynamo_sim_scenario::values::scalars::parse_rate;
+use dynamo_sim_scenario::values::parse_rate;
+use dynamo_sim_scenario::{NameTable, defaults};
 
 /// The mechanism that a rung adds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Rung {
+pub(crate) enum Rung {
     /// The network hop between clients and the nodes that they contact.
     ClientHop,
     /// Coordinators that are replicas, and operations that are forwarded to one.
@@ -42,7 +40,7 @@ pub enum Rung {
 
 impl Rung {
     /// All rungs, lowest first.
-    pub const ALL: [Rung; 10] = [
+    pub(crate) const ALL: [Rung; 10] = [
         Rung::ClientHop,
         Rung::Routing,
         Rung::Network,
@@ -56,7 +54,7 @@ impl Rung {
     ];
 
     /// Returns a short name for the mechanism that the rung adds.
-    pub const fn brings(self) -> &'static str {
+    pub(crate) const fn brings(self) -> &'static str {
         match self {
             Rung::ClientHop => "client hop",
             Rung::Routing => "replicas coordinate",
@@ -96,7 +94,7 @@ impl Rung {
 
 /// Returns the scenario without its expectations, and without the mechanisms of rung number `from` and all rungs above
 /// it.
-pub fn below(spec: &Spec, from: usize) -> Spec {
+pub(crate) fn below(spec: &Spec, from: usize) -> Spec {
     let name_table = NameTable::of(spec);
     let mut reduced = Spec { expect: Vec::new(), series: Vec::new(), show: None, ..spec.clone() };
     for rung in Rung::ALL[from..].iter().rev() {
@@ -294,9 +292,8 @@ fn simplify_workload(group: &mut ClientGroup) {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_scenario::decode::Decode;
-    use dynamo_sim_scenario::load;
     use dynamo_sim_scenario::source::Memory;
+    use dynamo_sim_scenario::{Decode, load};
     use serde_json::json;
 
     use super::*;

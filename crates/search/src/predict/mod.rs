@@ -3,25 +3,23 @@
 //! The prediction comes from the WARS model (`measure::models::wars`). The simulated values are read through the same
 //! metrics that expectations use, and the caller supplies the simulator.
 
-pub mod ladder;
+pub(crate) mod ladder;
 mod simulated;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use dynamo_sim_campaign::plan::Campaign;
-use dynamo_sim_campaign::runs::result::{Checks, RunResult};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
-use dynamo_sim_core::measure::models::scene::{Question, questions, trial_setup};
-use dynamo_sim_core::measure::models::wars;
-use dynamo_sim_core::measure::models::wars::{Estimate, Prediction, all_pairs};
-use dynamo_sim_core::measure::number::plain;
-use dynamo_sim_core::protocol::config::Quorum;
-use dynamo_sim_data::narration::names::group_names;
+use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::runs::{Checks, RunResult};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{
+    After, Estimate, Metric, MetricOp, Prediction, Question, Stat, VisibilityQuantile, all_pairs, plain, questions,
+    trial_setup, wars,
+};
+use dynamo_sim_core::protocol::Quorum;
+use dynamo_sim_data::narration::group_names;
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::source::{Edited, Source};

@@ -1,12 +1,9 @@
 //! Estimates the simulated values that a prediction is compared with.
 
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::kernel::math;
-use dynamo_sim_core::kernel::rng::derive;
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::freshness::Freshness;
-use dynamo_sim_core::measure::models::wars::Estimate;
+use dynamo_sim_campaign::runs::RunResult;
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::kernel::{derive, math};
+use dynamo_sim_core::measure::{Estimate, Freshness, Metric};
 
 use super::Numbers;
 

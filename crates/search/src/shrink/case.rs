@@ -2,28 +2,19 @@
 
 use std::sync::Arc;
 
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_campaign::runs::simulate::{EVENTS_PER_POLL, simulate_while};
-use dynamo_sim_campaign::runs::summaries::RunSummaries;
+use dynamo_sim_campaign::runs::{EVENTS_PER_POLL, RunResult, RunSummaries, simulate_while};
 use dynamo_sim_campaign::verdicts::{bound_rule, expect};
-use dynamo_sim_core::check::assumptions::Guarantee;
-use dynamo_sim_core::check::expectation::Expectation;
-use dynamo_sim_core::check::properties::{Property, PropertyGroup, PropertyResult};
-use dynamo_sim_core::check::{ExpectationResult, Verdict as Judged, evaluate};
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::cluster::outcome::{RunOutcome, StepResult};
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::SessionId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::workload::config::Arrival;
-use dynamo_sim_scenario::analysis::effects::Timeline;
+use dynamo_sim_core::check::{
+    Expectation, ExpectationResult, Guarantee, Property, PropertyGroup, PropertyResult, Verdict as Judged, evaluate,
+};
+use dynamo_sim_core::cluster::{Action, Observer, RunConfig, RunOutcome, Simulation, StepResult, StepTrigger};
+use dynamo_sim_core::kernel::{Dist, SessionId, SimTime, Span};
+use dynamo_sim_core::workload::Arrival;
+use dynamo_sim_scenario::analysis::Timeline;
 use dynamo_sim_scenario::build::{BuiltRun, run_config};
-use dynamo_sim_scenario::name_table::NameTable;
 use dynamo_sim_scenario::source::{Edited, Source};
 use dynamo_sim_scenario::spec::{Cluster, OneOrMany, Spec};
-use dynamo_sim_scenario::{Loaded, load, spec};
+use dynamo_sim_scenario::{Loaded, NameTable, load, spec};
 
 use super::record::Recorder;
 use super::search::Verdict;
@@ -87,7 +78,7 @@ fn stop_after_grace_period<'a>(is_stopped: &'a StopCheck<'_>) -> impl FnMut(SimT
 }
 
 /// Simulates a run with the given observers; `None` if it was cancelled.
-pub fn observe<'o>(
+pub(crate) fn observe<'o>(
     config: &'o RunConfig,
     observers: &'o mut [&'o mut dyn Observer],
     is_stopped: &StopCheck<'_>,
@@ -260,7 +251,7 @@ impl<'a> Case<'a> {
     }
 
     /// Returns whether the violation is detected while the run is in progress, so that it needs no time to settle.
-    pub fn is_seen_on_the_way(&self) -> bool {
+    pub(crate) fn is_seen_on_the_way(&self) -> bool {
         matches!(self.target, Target::Property(property) if is_seen_on_the_way(property))
     }
 
@@ -282,7 +273,7 @@ impl<'a> Case<'a> {
     /// That is allowed only if the target is a property, because its `Guarantee` reveals when a change to the cluster
     /// makes the violation expected. Properties about repair are excluded: they also depend on the time allowed for
     /// repairs, which no guarantee covers.
-    pub fn may_change_mechanisms(&self) -> bool {
+    pub(crate) fn may_change_mechanisms(&self) -> bool {
         !self.is_regression_test
             && !self.has_store
             && matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)
@@ -385,7 +376,7 @@ pub(crate) fn step_result<'a>(candidate: &Candidate, end: &'a RunOutcome, name: 
 }
 
 /// Returns the ways in which a step's result differed from its expectation.
-pub fn broken(result: &StepResult) -> &[String] {
+pub(crate) fn broken(result: &StepResult) -> &[String] {
     result.broken.as_deref().unwrap_or(&[])
 }
 

@@ -5,12 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::config::{MessageOverride, RunConfig};
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{NodeId, OpId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Interest, MessageOverride, Observation, Observer, RunConfig};
+use dynamo_sim_core::kernel::{NodeId, OpId, SimTime, Span};
 use dynamo_sim_core::network::{DropReason, Leg, MessageFate};
-use dynamo_sim_core::node::message::Message;
+use dynamo_sim_core::node::Message;
 use dynamo_sim_scenario::spec::{Action, Delete, Get, LegFates, Map, Name, Put, Seed, Spec, Step, Update};
 
 use super::case::Case;

@@ -2,14 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::config;
-use dynamo_sim_core::cluster::config::{Fault, RunConfig, StepTrigger, WipeScope};
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{Fault, RunConfig, RunOutcome, StepTrigger, WipeScope, config};
+use dynamo_sim_core::kernel::{Dist, NodeId, Span};
 use dynamo_sim_core::network::{EndpointSet, PartitionSpec};
-use dynamo_sim_core::protocol::admin::Admin as Command;
+use dynamo_sim_core::protocol::Admin as Command;
 use dynamo_sim_scenario::build::BuiltRun;
 use dynamo_sim_scenario::spec::{
     Action, Admin, Chaos, Crash, Cut, Fraction, LinkFault, Name, NodesOnly, Select, Selector, SignedSpan, Skew, Slow,

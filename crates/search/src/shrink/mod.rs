@@ -4,36 +4,36 @@
 //! are removed as long as the scenario still fails. Each candidate is written as text, parsed like any scenario, and
 //! simulated. Finally, the message delays that the failure needs are written out.
 
-pub mod case;
+pub(crate) mod case;
 mod delays;
 pub mod faults;
 mod nodes;
 mod passes;
-pub mod record;
-pub mod regression;
+pub(crate) mod record;
+pub(crate) mod regression;
 pub mod requests;
-pub mod retries;
+pub(crate) mod retries;
 pub mod script;
-pub mod search;
+pub(crate) mod search;
 mod sequences;
 
 pub use case::{Case, Target};
-use dynamo_sim_core::check::Verdict as Judged;
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
-use dynamo_sim_core::check::properties::Property;
+use dynamo_sim_core::check::{Expectation, Property, Subject, Verdict as Judged};
 use dynamo_sim_core::cluster;
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::operation::Outcome;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::build::failures::expand_failures;
-use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_core::cluster::RunOutcome;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Outcome;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::build::expand_failures;
 use dynamo_sim_scenario::source::Source;
-use dynamo_sim_scenario::spec;
 use dynamo_sim_scenario::spec::{Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
-use record::Recorder;
+use dynamo_sim_scenario::{defaults, spec};
+pub use faults::without_chaos;
+pub use record::{Recorder, Request};
+pub use regression::{has_literal_merges, with_control_operations};
 use requests::SetWrites;
-pub use search::{Judge, Verdict};
+pub use requests::original_group_name;
+pub use search::{Judge, Verdict, judge_by};
 
 /// The search for the smallest scenario.
 type Search<'a> = search::Search<'a, Spec>;
@@ -182,9 +182,8 @@ pub fn size_of_run(case: &Case<'_>, spec: &Spec) -> Size {
 fn measure_size(candidate: &case::Candidate, recorder: &Recorder, end: &RunOutcome) -> Size {
     let config = &candidate.built.config;
     let duration_ns = end.ended_at.0.saturating_sub(config.settle.0);
-    let is_fault = |step: &&cluster::config::Step| {
-        matches!(step.action, cluster::config::Action::Fault(_) | cluster::config::Action::Admin { .. })
-    };
+    let is_fault =
+        |step: &&cluster::Step| matches!(step.action, cluster::Action::Fault(_) | cluster::Action::Admin { .. });
     Size {
         nodes: config.node_names.len(),
         operations: recorder.requests.len(),
@@ -273,7 +272,7 @@ fn expectation_from_result(step: &Step, name: &str, run: &case::CandidateResult)
     let outcome =
         result.outcome.ok_or_else(|| InputError::new("cannot shrink a failed expectation of an `inspect` step"))?;
     let node =
-        |node: dynamo_sim_core::kernel::ids::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
+        |node: dynamo_sim_core::kernel::NodeId| Name(run.candidate.built.config.node_names[node.index()].clone());
     let old_expect = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;
     Ok(StepExpect {
@@ -349,7 +348,7 @@ pub fn find_violation(
     }
     let mut reasons = Vec::new();
     let run = case::run_spec(files, &single).ok_or("cannot run the scenario; use `run` to see the error")?;
-    let expectations = dynamo_sim_campaign::verdicts::expect::expectations(&run.candidate.loaded)?;
+    let expectations = dynamo_sim_campaign::verdicts::expectations(&run.candidate.loaded)?;
     let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     violated.sort_by_key(|judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
@@ -363,7 +362,7 @@ pub fn find_violation(
                 continue;
             }
             Subject::Property { .. } => {
-                dynamo_sim_campaign::verdicts::expect::asserted_properties(&run.outcome, [&expectations[index]])
+                dynamo_sim_campaign::verdicts::asserted_properties(&run.outcome, [&expectations[index]])
                     .into_iter()
                     .find_map(try_property)
             }

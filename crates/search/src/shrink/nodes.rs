@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::known_keys::KeyPosition;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_scenario::decode::defaults;
+use dynamo_sim_core::cluster::{KeyPosition, RunConfig};
+use dynamo_sim_core::kernel::NodeId;
+use dynamo_sim_scenario::defaults;
 use dynamo_sim_scenario::spec::{
     Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Picks, Put, Replace,
     ReplicaSource, Ring, Routing, RunTask, Select, Spec, Update, any_fault,
@@ -185,7 +184,7 @@ fn remove_from_action(
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_scenario::decode::{Decode, decoded};
+    use dynamo_sim_scenario::{Decode, decoded};
     use serde_json::json;
 
     use super::*;

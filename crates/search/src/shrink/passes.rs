@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_scenario::decode::defaults;
-use dynamo_sim_scenario::name_table::NameTable;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_scenario::spec::{
     Action, ClientGroup, DistSpec, FailuresKnown, Hedge, LoadBalancer, Mechanism, NodeEntry, Nodes, OrUnlimited,
     RetryPolicy, Ring, Routing, Selector, Spec, Step, Targets,
 };
+use dynamo_sim_scenario::{NameTable, defaults};
 
 use super::Search;
 use super::case::{Case, is_restart_of};

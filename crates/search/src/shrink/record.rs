@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Interest, Observation, Observer};
+use dynamo_sim_core::kernel::{GroupId, KeyId, Map, NodeId, OpId, SessionId, SimTime, Span};
 use dynamo_sim_core::network::{Leg, MessageFate};
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::node::Message;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::version::Value;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_scenario::spec::Spec;

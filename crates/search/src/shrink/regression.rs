@@ -2,9 +2,9 @@
 
 use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::workload::ContextRule;
 use dynamo_sim_scenario::spec::*;
 
 use super::case::{Case, Target};

@@ -8,14 +8,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::config::{MessageOverride, RunConfig};
-use dynamo_sim_core::cluster::known_keys::InitialValue;
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{InitialValue, MessageOverride, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, SessionId, Span};
 use dynamo_sim_core::network::{ClientSite, Leg};
 use dynamo_sim_core::version::{Scheme, Value};
-use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_core::workload::config::{Data, Routing};
+use dynamo_sim_core::workload::{Data, OpKind, Routing};
 use dynamo_sim_scenario::build::{BuiltRun, DEFAULT_CLIENT_TIMEOUT};
 use dynamo_sim_scenario::spec::{
     Action, ClientGroup, Delete, DistSpec, Get, ItemValue, LegFates, Map, Name, OneOrMany, Put, PutContext, Select,

@@ -1,8 +1,7 @@
 //! Replays the writes that contact several nodes: retried writes, and updates whose get and put go to different nodes.
 //! A script step contacts only one, so each becomes a client group with one operation.
 
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{KeyId, Span};
 use dynamo_sim_core::version::Scheme;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_scenario::build::BuiltRun;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_scenario::spec::{
     Action, Delete, Name, Put, PutContext, RepairRanges, Select, Selector, Spec, Step, Targets,
 };
@@ -204,7 +204,7 @@ pub(super) fn normalize_step_names(spec: &Spec) -> Spec {
 
 #[cfg(test)]
 mod tests {
-    use dynamo_sim_scenario::decode::{Decode, decoded};
+    use dynamo_sim_scenario::{Decode, decoded};
     use serde_json::json;
 
     use super::*;

@@ -59,7 +59,7 @@ pub(crate) fn remove_chunks<T>(
 const BATCH_SIZE: usize = 8;
 
 /// The state of a search: the smallest failing candidate so far, and the runs used.
-pub struct Search<'a, T> {
+pub(crate) struct Search<'a, T> {
     /// The smallest candidate known to fail.
     pub best: T,
     best_hash: u128,
@@ -77,7 +77,12 @@ pub struct Search<'a, T> {
 impl<'a, T: Clone + Display> Search<'a, T> {
     /// Creates a search from a candidate that is known to fail. `progress` receives the run count and the best
     /// candidate.
-    pub fn new(start: T, budget: u64, judge: &'a mut Judge<'a>, progress: &'a mut dyn FnMut(u64, &T)) -> Search<'a, T> {
+    pub(crate) fn new(
+        start: T,
+        budget: u64,
+        judge: &'a mut Judge<'a>,
+        progress: &'a mut dyn FnMut(u64, &T),
+    ) -> Search<'a, T> {
         let best_hash = xxh3_128(start.to_string().as_bytes());
         Search {
             best: start,
@@ -98,17 +103,17 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     }
 
     /// Returns whether the budget is exhausted or the search was stopped.
-    pub fn is_spent(&self) -> bool {
+    pub(crate) fn is_spent(&self) -> bool {
         self.is_stopped || self.runs >= self.budget || (self.is_cancelled)()
     }
 
     /// Sets the remaining budget to `runs`.
-    pub fn allow(&mut self, runs: u64) {
+    pub(crate) fn allow(&mut self, runs: u64) {
         self.budget = self.runs + runs;
     }
 
     /// Makes the first failing candidate the best, and returns its index. Candidates that are `None` are skipped.
-    pub fn take_first<C: Into<Option<T>>>(&mut self, candidates: impl IntoIterator<Item = C>) -> Option<usize> {
+    pub(crate) fn take_first<C: Into<Option<T>>>(&mut self, candidates: impl IntoIterator<Item = C>) -> Option<usize> {
         let candidates = candidates.into_iter().enumerate();
         let mut candidates = candidates.filter_map(|(index, candidate)| Some((index, candidate.into()?))).peekable();
         while !self.is_spent() && candidates.peek().is_some() {
@@ -151,13 +156,17 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     }
 
     /// Makes a candidate the best if it fails. Returns whether it did.
-    pub fn take(&mut self, candidate: impl Into<Option<T>>) -> bool {
+    pub(crate) fn take(&mut self, candidate: impl Into<Option<T>>) -> bool {
         self.take_first([candidate]).is_some()
     }
 
     /// Removes as many of `count` items as possible, in passes that are repeated until none can be removed.
     /// `without` builds a candidate from the original and the indices to remove. Returns whether any item was removed.
-    pub fn take_away<C: Into<Option<T>>>(&mut self, count: usize, without: impl Fn(&T, &BTreeSet<usize>) -> C) -> bool {
+    pub(crate) fn take_away<C: Into<Option<T>>>(
+        &mut self,
+        count: usize,
+        without: impl Fn(&T, &BTreeSet<usize>) -> C,
+    ) -> bool {
         if self.is_spent() {
             return false;
         }

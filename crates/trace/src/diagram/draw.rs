@@ -1,9 +1,9 @@
 //! Lays out a sequence diagram and renders it as SVG or PNG. The result is readable without colour: requests are solid
 //! lines, and responses are dashed.
 
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::narration::formatting::format_duration;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::narration::format_duration;
 use dynamo_sim_plot::{Align, BLACK, Canvas, CanvasPoint, GRAY, GRID, PAPER, SMALL, SOLID, Sheet, TITLE};
 
 use super::{Arrow, BracketKind, Delivery, Diagram, DiagramRow};

@@ -2,15 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::cluster::outcome::MembershipChangeResult;
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Action, Fault, MembershipChangeResult, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, NodeId, SimTime};
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::protocol::DiskFate;
 use dynamo_sim_core::version::Version;
-use dynamo_sim_data::narration::formatting::{format_duration, join_truncated};
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::{TraceFormatter, format_duration, join_truncated};
 
 use super::labels;
 use super::scope::Scope;

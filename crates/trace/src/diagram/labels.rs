@@ -3,15 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::observation::Reception;
-use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::cluster::Reception;
+use dynamo_sim_core::kernel::KeyId;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::version::{Scheme, Version};
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::formatting::{drop_reason_label, format_outcome, join_truncated};
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::{TraceFormatter, drop_reason_label, format_outcome, join_truncated};
 use dynamo_sim_plot::{SMALL, truncate};
 
 use crate::op_kind_name;

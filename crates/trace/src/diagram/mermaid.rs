@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::narration::formatting::format_duration;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_data::narration::format_duration;
 
 use super::{Delivery, Diagram, DiagramRow};
 

@@ -10,21 +10,19 @@ mod incidents;
 mod labels;
 mod mermaid;
 mod scope;
-pub mod violations;
+pub(crate) mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_campaign::runs::simulate::simulate;
+use dynamo_sim_campaign::runs::{Checks, simulate};
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{Endpoint, KeyId, NodeId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{Endpoint, KeyId, NodeId, SimTime, Span};
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::network::Leg;
 use dynamo_sim_core::version::{Scheme, Version};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::narration::TraceFormatter;
 use incidents::{Incident, IncidentKind};
 use scope::Scope;
 

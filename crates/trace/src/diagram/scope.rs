@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::runs::result::RunResult;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_campaign::runs::RunResult;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{KeyId, NodeId, SimTime};
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::narration::TraceFormatter;
 
 use super::labels::is_response;
 use super::violations::{Violation, collect_violations};

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::RunResult;
 use dynamo_sim_core::check::PropertyResult;
-use dynamo_sim_core::cluster::config::{Action, Inspect, RunConfig, Step};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_core::cluster::{Action, Inspect, RunConfig, Step};
+use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, SimTime};
+use dynamo_sim_data::narration::TraceFormatter;
 
 use crate::recording::{Operation, Recording};
 

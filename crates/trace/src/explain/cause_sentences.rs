@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::metrics::LossCause;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::{NodeId, SimTime};
+use dynamo_sim_core::measure::LossCause;
+use dynamo_sim_core::protocol::Outcome;
 
 use super::causes::Reason;
 use super::tracker::{ClockSkew, TrackedOp, WriteTracker};

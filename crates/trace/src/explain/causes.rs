@@ -4,11 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::checker::is_hidden_by_truncation;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::metrics::LossCause;
-use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::check::is_hidden_by_truncation;
+use dynamo_sim_core::kernel::{NodeId, SimTime};
+use dynamo_sim_core::measure::LossCause;
+use dynamo_sim_core::protocol::{Outcome, operation_of};
 use dynamo_sim_core::version::{Order, Scheme, Version, order};
 
 use super::Mechanism;

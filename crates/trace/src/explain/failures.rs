@@ -1,7 +1,7 @@
 //! Explains why a request failed.
 
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_core::protocol::Outcome;
 
 use super::Explanation;
 use super::causes::Reason;

@@ -1,10 +1,9 @@
 //! Turns the checker's account of a lost write into steps.
 
-use dynamo_sim_core::check::checker::{Incident, Loss};
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::metrics::LossCause;
-use dynamo_sim_data::narration::names::parent_op;
+use dynamo_sim_core::check::{Incident, Loss};
+use dynamo_sim_core::kernel::{NodeId, SimTime};
+use dynamo_sim_core::measure::LossCause;
+use dynamo_sim_data::narration::parent_op;
 
 use super::causes::Reason;
 use super::steps::{Absence, Change, Finding, Mention, Step};

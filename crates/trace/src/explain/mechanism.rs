@@ -1,6 +1,6 @@
 //! The ways in which a violation can come about.
 
-use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::measure::LossCause;
 
 /// What all violations with the same kind of cause have in common.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

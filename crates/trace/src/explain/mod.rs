@@ -19,11 +19,10 @@ mod tracker;
 use std::collections::BTreeSet;
 
 use causes::Reason;
-use dynamo_sim_campaign::runs::result::RunResult;
+use dynamo_sim_campaign::runs::RunResult;
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::kernel::ids::{NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::{NodeId, OpId, SimTime};
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::version::Version;
 use dynamo_sim_core::workload::OpKind;
 pub use mechanism::{Mechanism, Refusal};
@@ -236,7 +235,7 @@ impl WriteTracker<'_> {
     }
 
     /// Returns a one-line explanation of why a read that has just finished is stale.
-    pub fn stale_read_summary(&self, read: OpId) -> Option<String> {
+    pub(crate) fn stale_read_summary(&self, read: OpId) -> Option<String> {
         let read = self.operation(read)?;
         let write = self.missed_writes(read).next_back()?;
         let write_quorum = self.describe_quorum(write);

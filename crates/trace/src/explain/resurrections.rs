@@ -1,8 +1,7 @@
 //! Explains how a deleted or replaced value came back.
 
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::AppliedBy;
+use dynamo_sim_core::kernel::{NodeId, SimTime};
+use dynamo_sim_core::protocol::AppliedBy;
 
 use super::causes::Reason;
 use super::steps::{Change, Event, Finding, Mention, Step};

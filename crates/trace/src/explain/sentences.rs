@@ -2,14 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::ids::{NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::kernel::{NodeId, OpId, SimTime};
+use dynamo_sim_core::measure::LossCause;
 use dynamo_sim_core::measure::humanize::timestamp;
-use dynamo_sim_core::measure::metrics::LossCause;
 use dynamo_sim_core::network::DropReason;
-use dynamo_sim_core::protocol::config::Deletes;
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::{Deletes, DiskFate, Outcome};
 use dynamo_sim_core::workload::OpKind;
 
 use super::steps::{Absence, Change, Event, Finding, Mention, Stage, Step};

@@ -4,10 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::ids::{NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::protocol::node_event::AppliedBy;
-use dynamo_sim_core::protocol::operation::operation_of;
+use dynamo_sim_core::kernel::{NodeId, OpId, SimTime};
+use dynamo_sim_core::protocol::{AppliedBy, operation_of};
 
 use super::mechanism::Refusal;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
-use dynamo_sim_core::kernel::ids::{NodeId, OpId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::kernel::{NodeId, OpId, SimTime};
 use dynamo_sim_core::network::DropReason;
 use dynamo_sim_core::workload::OpKind;
 

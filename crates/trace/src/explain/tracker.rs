@@ -3,26 +3,22 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use dynamo_sim_core::check::checker::is_cut_between;
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::cluster::inspector::Inspector;
-use dynamo_sim_core::cluster::observation::{
-    FinishedOperation, Header, Interest, Observation, Observer, Reception, ResendKind,
+use dynamo_sim_core::check::is_cut_between;
+use dynamo_sim_core::cluster::{
+    Action, Fault, FinishedOperation, Header, Inspector, Interest, Observation, Observer, Reception, ResendKind,
+    RunConfig,
 };
-use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_core::measure::metrics::LossCause;
+use dynamo_sim_core::kernel::{GroupId, KeyId, Map, NodeId, OpId, SimTime};
+use dynamo_sim_core::measure::LossCause;
 use dynamo_sim_core::network::{DropReason, Leg, MessageFate};
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::protocol::config::{Deletes, Quorum, StampClock};
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
-use dynamo_sim_core::protocol::operation::{Outcome, operation_of};
+use dynamo_sim_core::node::Message;
+use dynamo_sim_core::protocol::{
+    AdmissionEvent, AppliedBy, Deletes, DiskFate, NodeEvent, Outcome, Quorum, StampClock, operation_of,
+};
 use dynamo_sim_core::ring::Placement;
 use dynamo_sim_core::version::Version;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::TraceFormatter;
 
 use super::mechanism::{Mechanism, Refusal};
 

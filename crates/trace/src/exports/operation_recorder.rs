@@ -1,18 +1,14 @@
 //! The observer behind the table of operations. It keeps far less than a [`Recording`](crate::recording::Recording).
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig, WindowSpan};
-use dynamo_sim_core::cluster::observation::{
-    FinishedOperation, Interest, Observation, Observer, Reception, ResendKind,
+use dynamo_sim_core::cluster::{
+    Action, FinishedOperation, Interest, Observation, Observer, Reception, ResendKind, RunConfig, WindowSpan,
 };
-use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::kernel::{GroupId, KeyId, Map, NodeId, OpId, SessionId, SimTime, Span};
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::{NodeEvent, Outcome};
 use dynamo_sim_core::version::{Siblings, Version};
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::names::parent_op;
+use dynamo_sim_data::narration::parent_op;
 use smallvec::SmallVec;
 
 /// One operation. An update includes its get and its put.

@@ -3,16 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::runs::simulate::EVENTS_PER_POLL;
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
-use dynamo_sim_core::cluster::observation::Observer;
-use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_campaign::runs::EVENTS_PER_POLL;
+use dynamo_sim_core::cluster::{Observer, RunConfig, Simulation, WindowSpan};
+use dynamo_sim_core::measure::plain;
 use dynamo_sim_core::version::Version;
-use dynamo_sim_data::csv_writer::{CsvWriter, to_strings};
-use dynamo_sim_data::files::cell_escape::encode_key_cell;
-use dynamo_sim_data::narration::formatting::join_truncated;
-use dynamo_sim_data::narration::names::{TraceFormatter, group_names};
+use dynamo_sim_data::files::encode_key_cell;
+use dynamo_sim_data::narration::{TraceFormatter, group_names, join_truncated};
+use dynamo_sim_data::{CsvWriter, to_strings};
 
 use super::operation_recorder::{OperationRecorder, RecordedOperation, Response};
 use crate::op_kind_name;

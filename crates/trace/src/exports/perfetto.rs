@@ -9,13 +9,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig};
-use dynamo_sim_core::cluster::observation::Reception;
-use dynamo_sim_core::kernel::ids::{Endpoint, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::workload::config::Routing;
-use dynamo_sim_data::narration::formatting::drop_reason_keyword;
-use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
+use dynamo_sim_core::cluster::{Action, Reception, RunConfig};
+use dynamo_sim_core::kernel::{Endpoint, NodeId, OpId, SessionId, SimTime, Span};
+use dynamo_sim_core::workload::Routing;
+use dynamo_sim_data::narration::{TraceFormatter, drop_reason_keyword, parent_op};
 
 use crate::op_kind_name;
 use crate::recording::{MessageStatus, Recording, SpanKind};
@@ -323,7 +320,7 @@ impl PerfettoWriter<'_> {
     /// Assigns thread IDs, and writes the names of processes and threads.
     fn write_metadata(&mut self) {
         let config = self.names.config;
-        let clients = dynamo_sim_data::narration::names::group_names(config);
+        let clients = dynamo_sim_data::narration::group_names(config);
         let processes = std::iter::once("faults").chain(config.node_names.iter().map(String::as_str)).chain(clients);
         let mut ids = FAULTS_PID..;
         for (name, process) in processes.zip(&mut ids) {

@@ -4,11 +4,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::check::checker::Loss;
-use dynamo_sim_core::kernel::ids::OpId;
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::check::Loss;
+use dynamo_sim_core::kernel::{Map, OpId, SimTime, Span};
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::staleness::{MISSED_SHOWN, ReadVerdict};
 use dynamo_sim_core::workload::OpKind;
 
@@ -27,7 +25,7 @@ impl Operation {
 impl Recording {
     /// Returns the `count` slowest successful operations that match `predicate`, slowest first. An update counts as one
     /// operation.
-    pub fn slowest_operations(&self, count: usize, predicate: impl Fn(&Operation) -> bool) -> Vec<Highlight> {
+    pub(crate) fn slowest_operations(&self, count: usize, predicate: impl Fn(&Operation) -> bool) -> Vec<Highlight> {
         let is_candidate = |operation: &Operation| {
             !operation.is_part && operation.outcome == Some(Outcome::Ok) && predicate(operation)
         };
@@ -43,7 +41,7 @@ impl Recording {
 
     /// Returns the operations related to a highlight: its own operation first, then the writes that a read missed, or
     /// that are concurrent with a write or have replaced it.
-    pub fn related_operations(&self, highlight: &Highlight) -> Vec<u32> {
+    pub(crate) fn related_operations(&self, highlight: &Highlight) -> Vec<u32> {
         let subject = &self.operations[highlight.operation as usize];
         let changed = self.storage_changes.partition_point(|stored| stored.at < highlight.at);
         let changed = self.storage_changes[changed..]

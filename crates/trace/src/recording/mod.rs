@@ -14,19 +14,13 @@ mod tokens;
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::observation::Reception;
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Reception, RunConfig, RunOutcome};
+use dynamo_sim_core::kernel::{Endpoint, GroupId, KeyId, Map, NodeId, OpId, SessionId, SimTime, Span};
 use dynamo_sim_core::network::{DropReason, Leg};
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::node_event::AppliedBy;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::{AppliedBy, DiskFate, Outcome};
 use dynamo_sim_core::version::{Siblings, Version, WriteId};
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::key_filter::KeyFilter;
+use dynamo_sim_data::narration::KeyFilter;
 pub use recorder::Recorder;
 use smallvec::SmallVec;
 
@@ -79,7 +73,7 @@ pub struct Recording {
     /// The time at which the run ended.
     pub end: SimTime,
     /// The checker's cause for each lost write.
-    pub(crate) loss_causes: Map<OpId, dynamo_sim_core::measure::metrics::LossCause>,
+    pub(crate) loss_causes: Map<OpId, dynamo_sim_core::measure::LossCause>,
     /// The index of each version, by write ID and hash.
     version_indices: Map<(WriteId, u64), u32>,
     /// The index of each write's last version. Two coordinators may have created two versions of one write.
@@ -90,12 +84,12 @@ impl Recording {
     /// Returns the ID of the update that a get or put belongs to, following restarts. Other operations keep their own
     /// ID.
     pub(crate) fn parent_id(&self, part: OpId) -> OpId {
-        let parent = dynamo_sim_data::narration::names::parent_op(part);
+        let parent = dynamo_sim_data::narration::parent_op(part);
         self.restarts.get(&parent).copied().unwrap_or(parent)
     }
 
     /// Returns the index of a version in `versions`.
-    pub fn version_index(&self, version: &Version) -> Option<u32> {
+    pub(crate) fn version_index(&self, version: &Version) -> Option<u32> {
         self.version_indices.get(&(version.write(), version.hash())).copied()
     }
 
@@ -222,7 +216,7 @@ impl Message {
     }
 
     /// Returns the versions of `key` that the message carries.
-    pub fn versions_for(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub(crate) fn versions_for(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         let extra = self
             .extra_entries
             .iter()

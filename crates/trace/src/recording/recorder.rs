@@ -3,24 +3,20 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::inspector::Inspector;
-use dynamo_sim_core::cluster::observation::{FinishedOperation, Header, Interest, Observation, Observer, Reception};
-use dynamo_sim_core::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::kernel::map::Map;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::check::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::{
+    FinishedOperation, Header, Inspector, Interest, Observation, Observer, Reception, RunConfig,
+};
+use dynamo_sim_core::kernel::{GroupId, KeyId, Map, NodeId, OpId, SessionId, SimTime, Span};
 use dynamo_sim_core::network::{Leg, MessageFate};
-use dynamo_sim_core::node::anti_entropy::ExchangeMessage;
-use dynamo_sim_core::node::message::{Message as Sent, ReadPart};
-use dynamo_sim_core::node::transfer::{LeftoverMessage, TransferMessage};
-use dynamo_sim_core::protocol::node_event::{AppliedBy, NodeEvent};
+use dynamo_sim_core::node::{ExchangeMessage, LeftoverMessage, Message as Sent, ReadPart, TransferMessage};
+use dynamo_sim_core::protocol::{AppliedBy, NodeEvent};
 use dynamo_sim_core::ring::Placement;
 use dynamo_sim_core::staleness::ReadVerdict;
 use dynamo_sim_core::store::HintKey;
 use dynamo_sim_core::version::{Siblings, Version};
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
+use dynamo_sim_data::narration::{TraceFormatter, parent_op};
 use smallvec::SmallVec;
 
 use super::tokens::TokenHistory;
@@ -349,7 +345,7 @@ impl<'a> Recorder<'a> {
     fn on_data_lost(
         &mut self,
         site: EventSite,
-        crash: Option<dynamo_sim_core::protocol::disk::DiskFate>,
+        crash: Option<dynamo_sim_core::protocol::DiskFate>,
         nodes: Inspector<'_>,
     ) {
         let (_, node) = site;
@@ -630,8 +626,7 @@ impl Observer for Recorder<'_> {
             Observation::Arrived { header, end: reception, .. } => self.on_arrived(now, header, reception),
             Observation::StepBegins { step } => {
                 self.recording.steps.push((now, step));
-                if let dynamo_sim_core::cluster::config::Action::Operation(operation) =
-                    &self.config.steps[step as usize].action
+                if let dynamo_sim_core::cluster::Action::Operation(operation) = &self.config.steps[step as usize].action
                 {
                     self.next_step.insert(operation.session, step);
                 }

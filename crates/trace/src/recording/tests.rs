@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::check::checker::{Checker, CheckerOptions};
-use dynamo_sim_core::cluster::Simulation;
-use dynamo_sim_core::cluster::observation::Observer;
+use dynamo_sim_core::check::{Checker, CheckerOptions};
+use dynamo_sim_core::cluster::{Observer, Simulation};
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::generate::swarm;
 use dynamo_sim_scenario::load;

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{NodeId, SegmentId, SimTime};
 use dynamo_sim_core::ring::{Boundary, Config, Layout, Ring, RingKind};
 
 #[derive(Debug)]

@@ -3,8 +3,8 @@
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
 use dynamo_sim_data::text::escape_control_chars;
-use dynamo_sim_results::cases::{CaseRow, CaseTable, StaleReads};
 use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_results::{CaseRow, CaseTable, StaleReads};
 
 use super::{MIN_RELIABLE_EVENTS, format_duration, format_rough_percent, format_two_digits, notes};
 use crate::harm_text::per_run_sentence;

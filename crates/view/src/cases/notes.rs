@@ -2,7 +2,7 @@
 
 use dynamo_sim_core::measure::humanize::{precise_percent, truncated_list, with_commas};
 use dynamo_sim_data::text::escape_control_chars;
-use dynamo_sim_results::cases::{CaseAssumptions, CaseRow, CaseTable};
+use dynamo_sim_results::{CaseAssumptions, CaseRow, CaseTable};
 
 use super::{NamedRow, format_duration, format_rough_percent, format_two_digits};
 

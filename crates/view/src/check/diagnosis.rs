@@ -1,7 +1,7 @@
 //! Formats the steps, the cause and the fix of a check's first violation.
 
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_search::diagnosis::Diagnosis;
+use dynamo_sim_search::Diagnosis;
 use serde_json::{Value as Json, json};
 
 use super::{effect_to_json, fix_line, numbered_list, wrap_with_label};

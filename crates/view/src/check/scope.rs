@@ -2,7 +2,7 @@
 
 use dynamo_sim_campaign::Status;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_scenario::generate::swarm::PinnedField;
+use dynamo_sim_scenario::generate::PinnedField;
 use dynamo_sim_search::check::SettingVerdict;
 
 use super::{Report, describe_remedy, wrap_with_label};

@@ -3,15 +3,12 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::harms::forbidden::ForbiddenHarm;
-use dynamo_sim_campaign::harms::guarantees::CLIENT_VISIBLE;
+use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind, ForbiddenHarm};
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::verdicts::decision::{Decision, ExpectationDecision};
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_campaign::verdicts::{Decision, ExpectationDecision};
+use dynamo_sim_core::check::{Expectation, Property, Subject};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
-use dynamo_sim_scenario::generate::swarm::{FaultKind, Remedy};
+use dynamo_sim_scenario::generate::{FaultKind, Remedy};
 use dynamo_sim_search::check::{CheckHarm, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation};
 
 use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};

@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::verdicts::decision::ExpectationDecision;
-use dynamo_sim_core::check::Verdict;
-use dynamo_sim_core::check::expectation::{Expectation, Subject};
+use dynamo_sim_campaign::verdicts::ExpectationDecision;
+use dynamo_sim_core::check::{Expectation, Subject, Verdict};
 use dynamo_sim_core::measure::humanize::{capitalize, pluralize};
-use dynamo_sim_core::protocol::coverage::CoveragePoint;
+use dynamo_sim_core::protocol::CoveragePoint;
 use dynamo_sim_search::check::{ADDED_FAULTS_NOTICE, CheckHarm, Outcome, Seeds, SettingVerdict, is_cross_seed};
 
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};

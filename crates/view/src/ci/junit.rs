@@ -7,10 +7,9 @@
 use std::io;
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
-use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_campaign::verdicts::{Decision, Omission, OmissionKind};
 use dynamo_sim_plot::escaped;
-use dynamo_sim_results::provenance::program;
+use dynamo_sim_results::program;
 use quick_xml::events::attributes::Attribute;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 use quick_xml::name::QName;

@@ -3,7 +3,7 @@
 use dynamo_sim_campaign::Status;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_data::text::escape_control_chars;
-use dynamo_sim_results::provenance::program;
+use dynamo_sim_results::program;
 
 use super::junit::TestCase;
 

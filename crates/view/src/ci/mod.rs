@@ -1,18 +1,27 @@
 //! Reports for CI systems. `junit` and `markdown` are the writers; the other modules build the report of each command.
 
-pub mod changes;
+pub(crate) mod changes;
 pub mod check;
 pub mod exhaustive;
 mod junit;
 pub(super) mod markdown;
 #[cfg(feature = "cli")]
-pub mod results;
+pub(crate) mod results;
 #[cfg(feature = "cli")]
-pub mod scenarios;
+pub(crate) mod scenarios;
 
+pub use changes::{comparison_markdown, comparison_suite};
 use dynamo_sim_campaign::Status;
 use junit::{Suite, TestCase};
 use markdown::Markdown;
+#[cfg(feature = "cli")]
+pub use results::Report;
+#[cfg(feature = "cli")]
+pub use scenarios::ScenarioMessage;
+#[cfg(feature = "cli")]
+pub use scenarios::ScenarioReport;
+#[cfg(feature = "cli")]
+pub use scenarios::SuiteReport;
 
 /// Introduces the commands that write regression tests.
 const TEST_ADVICE: &str = "To write a regression test:";

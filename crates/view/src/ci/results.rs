@@ -4,8 +4,7 @@ use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
 use dynamo_sim_plot::table::Table;
-use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use dynamo_sim_results::summary::{SingleRunSummary, Summary, SweepSummary};
+use dynamo_sim_results::summary::{ExpectationKind, ExpectationSubject, SingleRunSummary, Summary, SweepSummary};
 
 use super::{Markdown, Suite, TestCase};
 use crate::cases::{self, CaseSelection, CaseSheet};

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind};
 use dynamo_sim_compare::{ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
-use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_data::pretty;
 use dynamo_sim_data::text::escape_control_chars;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};

@@ -4,7 +4,7 @@
 use dynamo_sim_campaign::Status;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 use dynamo_sim_data::text::escape_control_chars;
-use dynamo_sim_scenario::generate::swarm::FaultKind;
+use dynamo_sim_scenario::generate::FaultKind;
 use dynamo_sim_trace::explain::join_with_and;
 
 use super::{Report, StoryFinding};

@@ -1,10 +1,10 @@
 //! Plots the cases of a sweep over time, with one strip per drill.
 
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
-use dynamo_sim_plot::strips::{Strip, StripChart, StripGroup, TimeSlice};
+use dynamo_sim_plot::{Strip, StripChart, StripGroup, TimeSlice};
 use dynamo_sim_results::reader::SweepFiles;
-use dynamo_sim_results::region_timelines::{Phase, WorstBucket, worst_buckets};
 use dynamo_sim_results::summary::{SettingSummary, SweepSummary};
+use dynamo_sim_results::{Phase, WorstBucket, worst_buckets};
 
 /// Cases that last longer than this many seconds get a separate time axis in hours.
 const SHORT_CASE_MAX_SECS: f64 = 3_600.0;

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ValueWithInterval};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, ValueWithInterval};
+use dynamo_sim_core::measure::{Metric, Unit, plain};
 use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, Series, SeriesStyle};
+use dynamo_sim_results::Setup;
 use dynamo_sim_results::reader::{Row, RunFiles};
-use dynamo_sim_results::setup::Setup;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 use dynamo_sim_scenario::sweep::original_axis_name;
 
 use super::settings::{Setting, Settings};

@@ -1,18 +1,16 @@
 //! Builds the columns of a scorecard from those of the sweep's tables, and from its bounds.
 
-use dynamo_sim_campaign::advice::answer::{Bound, BoundFit, Fit, SettingFit};
+use dynamo_sim_campaign::advice::{Bound, BoundFit, Fit, SettingFit};
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ZeroMeaning};
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, ZeroMeaning};
 use dynamo_sim_core::measure::humanize::{
     distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit,
 };
-use dynamo_sim_core::measure::metrics::{OpClass, Stat, Unit};
+use dynamo_sim_core::measure::{Metric, OpClass, Stat, Unit};
 use dynamo_sim_plot::scorecard::{Cell as Bar, Column, Verdict};
-use dynamo_sim_results::outcomes::sample_size::{PercentileBasis, needs_maximum};
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, GETS, PERCENTILES, PUTS, Window};
-use dynamo_sim_results::settings_table::{Average, Column as StoredColumn, ColumnScope};
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, GETS, PERCENTILES, PUTS, PercentileBasis, Window, needs_maximum};
+use dynamo_sim_results::{Average, Column as StoredColumn, ColumnScope};
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 use super::common::{describe_window, metric_phrase, unfinished_estimate, uppercase_first};
 use super::harms::{bar, format_rate};

@@ -2,8 +2,7 @@
 
 use dynamo_sim_campaign::harms::HarmKind;
 use dynamo_sim_core::measure::humanize::round_significant;
-use dynamo_sim_plot::Drawing;
-use dynamo_sim_plot::data::{Coordinate, DataRecord};
+use dynamo_sim_plot::{Coordinate, DataRecord, Drawing};
 use dynamo_sim_results::summary::SettingSummary;
 
 use super::settings::{guarantee, quorums_overlap};

@@ -1,7 +1,7 @@
 //! Applies the user's edits to a figure: labels, line styles, and axis scales and limits.
 
 use dynamo_sim_plot::Drawing;
-use dynamo_sim_scenario::show::options::StyleOverride;
+use dynamo_sim_scenario::show::StyleOverride;
 
 use super::earlier_labels::{from_released_label, to_current_wording};
 use super::metric_labels::{RELATIVE_TO, possible_labels};

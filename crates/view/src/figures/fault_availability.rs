@@ -3,7 +3,7 @@
 use std::f64::consts::LN_10;
 
 use dynamo_sim_campaign::harms::HarmKind::FailedOperations;
-use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::kernel::ln;
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle};
 use dynamo_sim_results::outcomes::Window;
 use dynamo_sim_results::summary::Levels;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_campaign::advice::axes::CANDIDATES_AXIS;
+use dynamo_sim_campaign::advice::CANDIDATES_AXIS;
 use dynamo_sim_results::summary::Levels;
 use dynamo_sim_scenario::sweep::original_axis_name;
 

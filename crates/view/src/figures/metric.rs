@@ -65,7 +65,7 @@ pub(super) fn choose_sweep_axis_scale(values: impl Iterator<Item = f64> + Clone)
         gaps.clone().fold(0.0, f64::max) / gaps.sum::<f64>()
     };
     match choose_scale(values) {
-        Scale::Log if widest_gap(dynamo_sim_core::kernel::math::ln) < widest_gap(|value| value) => Scale::Log,
+        Scale::Log if widest_gap(dynamo_sim_core::kernel::ln) < widest_gap(|value| value) => Scale::Log,
         _ => Scale::Linear,
     }
 }

@@ -1,10 +1,9 @@
 //! Builds the labels and axes for the metrics in custom figures.
 
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, Unit};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, Unit};
 use dynamo_sim_plot::figure::{Axis, NumberFormat, Scale};
-use dynamo_sim_scenario::show::custom_figure::{DataSource, POOLED_PREFIX, PlottedQuantity};
+use dynamo_sim_scenario::show::{DataSource, POOLED_PREFIX, PlottedQuantity};
 
 use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
 use crate::percentile::Percentile;

@@ -1,7 +1,7 @@
 //! Plots durability and availability in nines against a sweep axis.
 
 use dynamo_sim_campaign::nines::{Bias, RiskOutcome, SettingRisks};
-use dynamo_sim_core::measure::metrics::RiskKind;
+use dynamo_sim_core::measure::RiskKind;
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
 
 use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, truncate_label, value_label};

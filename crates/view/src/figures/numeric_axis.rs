@@ -2,7 +2,7 @@
 
 use dynamo_sim_plot::figure::Axis;
 use dynamo_sim_scenario::sweep::original_axis_name;
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::values::AxisUnit;
 
 use super::settings::{Setting, Settings};
 

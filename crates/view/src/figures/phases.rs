@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::measure::metrics::Stat;
-use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
-use dynamo_sim_results::outcomes::{Outcome, QUORUM_OPS, Window};
+use dynamo_sim_core::measure::Stat;
+use dynamo_sim_results::outcomes::{Outcome, PercentileBasis, QUORUM_OPS, Window};
 
 use super::common::{uppercase_first, value_label};
 use super::levels::{self, Group};

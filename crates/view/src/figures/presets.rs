@@ -1,13 +1,12 @@
 //! Defines the built-in figures that are custom figures with preset options.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_campaign::statistics::MissingReason;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Scale};
 use dynamo_sim_results::outcomes::{CLASSES, GETS};
-use dynamo_sim_scenario::show::built_in::BuiltIn;
-use dynamo_sim_scenario::show::options::FigureOptions;
+use dynamo_sim_scenario::show::{BuiltIn, FigureOptions};
 
 use super::common::{SERIES_MAX, axis, distinct, metric_axis, pluralize_op, uppercase_first};
 use super::custom::overview::is_ordered;

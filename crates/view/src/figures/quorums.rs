@@ -1,12 +1,11 @@
 //! Plots one R×W grid per N, with harms in the cells and latencies in the margins.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, ZeroMeaning};
-use dynamo_sim_core::check::evaluate::median;
+use dynamo_sim_campaign::statistics::{Cell, ZeroMeaning};
+use dynamo_sim_core::check::median;
 use dynamo_sim_core::measure::humanize::round_significant;
 use dynamo_sim_plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
-use dynamo_sim_plot::group_digits;
-use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
+use dynamo_sim_plot::{LegendEntry, LegendSymbol, group_digits};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, Window};
 
 use super::common::{describe_window, distinct, uppercase_first};

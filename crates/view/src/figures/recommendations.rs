@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::measure::metrics::OpClass;
+use dynamo_sim_core::measure::OpClass;
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
 use dynamo_sim_results::reader::SweepFiles;
 use dynamo_sim_results::summary::SweepSummary;
-use dynamo_sim_scenario::show::built_in::BuiltIn;
+use dynamo_sim_scenario::show::BuiltIn;
 
 use super::settings::Settings;
 use super::{

@@ -1,9 +1,9 @@
 //! The user's options for the figures of a sweep.
 
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use dynamo_sim_results::summary::{SettingSummary, SweepSummary};
 use dynamo_sim_scenario::sweep::find_axis;
-use dynamo_sim_scenario::values::quantity::find_label;
+use dynamo_sim_scenario::values::find_label;
 
 use super::common::format_list;
 

@@ -1,6 +1,6 @@
 //! Builds the scorecard, which shows which setting to choose and why: one row per setting, one column per criterion.
 
-use dynamo_sim_campaign::advice::answer::{Fit, SettingFit};
+use dynamo_sim_campaign::advice::{Fit, SettingFit};
 use dynamo_sim_campaign::harms::HarmKind;
 use dynamo_sim_core::check::Verdict::Broken;
 use dynamo_sim_core::measure::humanize::pluralize;

@@ -3,15 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use dynamo_sim_campaign::advice::answer::{Answer, SettingFit};
-use dynamo_sim_campaign::advice::axes::CANDIDATES_AXIS;
-use dynamo_sim_campaign::advice::frontier::Frontier;
-use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
-use dynamo_sim_campaign::statistics::level;
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_campaign::advice::{Answer, CANDIDATES_AXIS, Frontier, SettingFit};
+use dynamo_sim_campaign::harms::{Harm, HarmKind};
+use dynamo_sim_campaign::statistics::{Cell, MIN_SEEDS, MissingReason, Statistic, level};
+use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::share::percent;
 use dynamo_sim_plot::figure::Point;

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
-use dynamo_sim_scenario::show::custom_figure::{Dimension, PlottedQuantity};
-use dynamo_sim_scenario::show::options::FigureKind;
+use dynamo_sim_scenario::show::{Dimension, FigureKind, PlottedQuantity};
 use dynamo_sim_scenario::sweep::original_axis_name;
 
 use super::common::{OPERATIONS, distinct, pluralize_op, value_label};

@@ -2,17 +2,15 @@
 //!
 //! The table has only the whole run and the phases. The cells of other windows come from the stored samples.
 
-use dynamo_sim_campaign::advice::answer::Bound;
+use dynamo_sim_campaign::advice::Bound;
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_campaign::statistics::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, OpClass, Stat};
 use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
 use dynamo_sim_results::outcomes;
-use dynamo_sim_results::outcomes::sample_size::{PercentileBasis, common_percentile};
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, PERCENTILES};
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, PERCENTILES, PercentileBasis, common_percentile};
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 use super::common::tail_percentile;
 use super::settings::{Setting, Settings, window_query};

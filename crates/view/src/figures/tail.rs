@@ -1,13 +1,12 @@
 //! Plots the latency breakdown as stacked bars: one per setting or, for a single setting, one per band of operations,
 //! such as the slowest 1 %.
 
-use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::cluster::Component as LatencyComponent;
 use dynamo_sim_core::measure::humanize::{compact_number, precise_percent, with_commas};
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
-use dynamo_sim_plot::{Drawing, Style};
+use dynamo_sim_data::InputError;
+use dynamo_sim_plot::{Drawing, Layer, StackPanel, StackRow, StackedBar, StackedBarChart, Style};
 use dynamo_sim_results::reader::Results;
-use dynamo_sim_results::summary::latency_breakdown::{LatencyBand, LatencyBreakdown, TailSummary};
+use dynamo_sim_results::summary::{LatencyBand, LatencyBreakdown, TailSummary};
 
 use super::common::{NAMES_MAX, pluralize_op, run_subtitle, sanitize_file_name, uppercase_first};
 use super::request::Request;

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::advice::answer::Bound;
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_core::kernel::math::sqrt;
+use dynamo_sim_campaign::advice::Bound;
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
+use dynamo_sim_core::kernel::sqrt;
 use dynamo_sim_core::measure::humanize::{exact_with_unit, precise_percent};
-use dynamo_sim_core::measure::metrics::{Metric, MetricOp, OpClass, Unit};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Unit};
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
-use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, GETS, PUTS};
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, GETS, PUTS, PercentileBasis};
+use dynamo_sim_scenario::show::POOLED_PREFIX;
+use dynamo_sim_scenario::values::AxisUnit;
 
 use super::common::{
     LINES_MAX, axis, describe_window, distinct, format_list, metric_axis, metric_label, metric_phrase, not_drawn_note,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::measure::number::plain;
+use dynamo_sim_core::measure::plain;
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle, Shade};
 use dynamo_sim_plot::group_digits;
 use dynamo_sim_results::lookup::{MetricReader, ResultFiles};

@@ -1,14 +1,14 @@
 //! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
 use dynamo_sim_campaign::harms::HarmKind::StaleReads;
-use dynamo_sim_core::check::evaluate::median;
+use dynamo_sim_core::check::median;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{exact_with_unit, round_significant};
+use dynamo_sim_plot::LegendSymbol;
 use dynamo_sim_plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use dynamo_sim_plot::figure::{NumberFormat, Point, Scale};
-use dynamo_sim_plot::legend::LegendSymbol;
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, QUORUM_OPS, Window};
-use dynamo_sim_results::summary::expectation_kind::ExpectationSubject;
+use dynamo_sim_results::summary::ExpectationSubject;
 
 use super::common::{axis, describe_window, parse_metric};
 use super::harms::zero_notes;

@@ -1,9 +1,8 @@
 //! Selects the cells that the trade-off curves and grids compare.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, QUORUM_OPS};
+use dynamo_sim_campaign::statistics::Cell;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, PercentileBasis, QUORUM_OPS};
 
 use super::common::{describe_window, format_list};
 use super::levels::Parameter;

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::HarmKind::StaleReads;
-use dynamo_sim_core::kernel::math::ln;
+use dynamo_sim_core::kernel::ln;
 use dynamo_sim_core::measure::share::percent;
 use dynamo_sim_plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind};
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, SeriesStyle};
-use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
-use dynamo_sim_plot::{Drawing, facets};
+use dynamo_sim_plot::{Drawing, LegendEntry, LegendSymbol, facets};
 use dynamo_sim_results::reader::{Row, RunFiles};
 
 use super::common::{LINES_MAX, axis, finite_value, format_list, run_subtitle, series};

@@ -4,7 +4,7 @@ mod figure;
 #[cfg(feature = "cli")]
 mod text;
 
-use dynamo_sim_core::measure::number::decimal;
+use dynamo_sim_core::measure::decimal;
 use dynamo_sim_search::fit::{
     ComparedMean, ComparedQuantile, ComparedSeries, FitResult, FittedDelay, Forecast, Warning,
 };

@@ -1,11 +1,10 @@
 //! The detailed table of a run's outcomes, with a row for each kind of operation below each phase and client group.
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{precise_percent, with_commas};
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome};
-use dynamo_sim_results::overview::{OperationRow, STATS};
 use dynamo_sim_results::summary::{SingleRunSummary, Value};
+use dynamo_sim_results::{OperationRow, STATS};
 
 use super::legend::sample_factor;
 use super::measure::{Measure, RowSource, class_label, format_ms, mark_as_estimate, operation_classes};

@@ -1,7 +1,7 @@
 //! The table of client outcomes for one run or setting: one row per phase, followed by a row per client group.
 
+use dynamo_sim_results::Setup;
 use dynamo_sim_results::outcomes::{OPERATIONS_MIN, Outcome, Window, for_setting, windows};
-use dynamo_sim_results::setup::Setup;
 use dynamo_sim_results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
 
 use super::clients::ClientRows;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_core::check::REGION_PREFIX;
+use dynamo_sim_core::measure::Stat;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::measure::metrics::Stat;
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, for_setting};
-use dynamo_sim_results::rates::significantly_exceeds;
+use dynamo_sim_results::significantly_exceeds;
 
 use super::DetailLevel;
 use super::measure::Measure;

@@ -1,9 +1,8 @@
 //! The sentences below a table of client outcomes: harms that have no column, and harms that were not observed.
 
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
-use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp};
+use dynamo_sim_core::measure::{FailureReason, LossCause, Metric, MetricOp};
 use dynamo_sim_results::outcomes::{Outcome, for_setting};
 use dynamo_sim_results::summary::{SettingSummary, SingleRunSummary, SweepSummary};
 

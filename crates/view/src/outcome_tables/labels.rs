@@ -1,11 +1,11 @@
 //! Labels for the rows and windows of a table.
 
-use dynamo_sim_campaign::advice::answer::{Answer, Fit, SettingFit};
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
+use dynamo_sim_campaign::advice::{Answer, Fit, SettingFit};
+use dynamo_sim_campaign::statistics::MIN_SEEDS;
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::pluralize;
+use dynamo_sim_results::Setup;
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, Window};
-use dynamo_sim_results::setup::Setup;
 use dynamo_sim_results::summary::{AxisSummary, SettingSummary, SweepSummary};
 
 use super::{Sheet, SheetRow};

@@ -1,12 +1,13 @@
 //! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
 
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
-use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_campaign::statistics::MissingReason;
+use dynamo_sim_core::measure::Stat;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_core::measure::metrics::Stat;
-use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
-use dynamo_sim_results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, sample_size};
-use dynamo_sim_results::setup::Setup;
+use dynamo_sim_results::Setup;
+use dynamo_sim_results::outcomes::{
+    CLASSES, GETS, OperationOutcome, Outcome, PUTS, PercentileBasis, Window, sample_size,
+};
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 
 use super::measure::Measure;

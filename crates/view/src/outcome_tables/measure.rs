@@ -1,11 +1,10 @@
 //! The measures that a table of outcomes can show, with their headings and cell formats.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::{compact_number, precise_percent, round_significant, with_commas};
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat};
 use dynamo_sim_plot::APPROXIMATE_MARK;
 use dynamo_sim_results::outcomes::{CLASSES, OperationOutcome, Outcome, PERCENTILES, Window, p90, sample_size};
 use dynamo_sim_results::summary::SettingSummary;

@@ -20,9 +20,10 @@ pub(super) mod tail;
 mod whole_run;
 mod worst_step;
 
-use crate::harm_text::AffectedRuns;
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::check::Query;
 use findings::Findings;
+
+use crate::harm_text::AffectedRuns;
 
 /// How much detail a sheet contains.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,7 +1,7 @@
 //! Detects percentiles that reflect the peer timeout rather than the speed of the replicas.
 
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat};
+use dynamo_sim_core::measure::{MetricOp, OpClass, Stat};
 use dynamo_sim_results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
 
 use crate::scope_labels::describe_window;

@@ -1,10 +1,9 @@
 //! Formats the harms that are counted only per run, such as lost writes, as columns or as sentences that list settings.
 
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator, Harm};
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::humanize::{capitalize, pluralize, precise_percent};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, Window};
 use dynamo_sim_results::summary::{SettingSummary, SweepSummary};

@@ -2,7 +2,7 @@
 
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_data::encoding::Named;
-use dynamo_sim_results::setup::Setup;
+use dynamo_sim_results::Setup;
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 use dynamo_sim_scenario::sweep::original_axis_name;
 

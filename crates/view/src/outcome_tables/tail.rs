@@ -3,11 +3,12 @@
 
 use std::cmp::Reverse;
 
-use dynamo_sim_core::cluster::critical_path::Component as LatencyComponent;
+use dynamo_sim_core::cluster::Component as LatencyComponent;
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_commas};
 use dynamo_sim_plot::group_digits;
-use dynamo_sim_results::summary::latency_breakdown::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
-use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+use dynamo_sim_results::summary::{
+    ComponentTime, LatencyBand, LatencyBreakdown, SingleRunSummary, SweepSummary, TailSummary,
+};
 
 use super::labels::settings_sheet;
 use super::{Sheet, SheetColumn, SheetRow};

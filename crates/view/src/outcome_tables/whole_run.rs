@@ -1,8 +1,8 @@
 //! Finds the percentiles for which a whole run has enough samples and one of its phases does not. A table of phases
 //! alone would hide a tail that comes from a short fault.
 
-use dynamo_sim_campaign::statistics::cell::MissingReason;
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_campaign::statistics::MissingReason;
+use dynamo_sim_core::measure::{OpClass, Stat};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
 
 /// Returns each operation's highest percentile, over all clients, for which some setting has enough samples in the whole

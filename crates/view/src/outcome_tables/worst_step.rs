@@ -2,9 +2,8 @@
 //! the fault-free time between the faults.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::measure::{Metric, MetricOp};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, Window, find};
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use dynamo_sim_core::measure::humanize::capitalize;
-use dynamo_sim_results::error::{Cause, StoredError};
 use dynamo_sim_results::reader::{Results, RunFiles, SweepFiles, Table};
 use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_results::{Cause, StoredError};
 use dynamo_sim_scenario::sweep::original_axis_name;
-use dynamo_sim_scenario::syntax::hashing::without_addresses;
+use dynamo_sim_scenario::without_addresses;
 use serde_json::{Value as Json, json};
 
 use crate::cases::{CaseSelection, CaseSheet};

@@ -7,9 +7,8 @@ mod numbers;
 
 use dynamo_sim_plot::figure::Figure;
 use dynamo_sim_plot::{Drawing, escaped, key_elements, marks};
-use dynamo_sim_results::error::StoredError;
-use dynamo_sim_results::provenance::program;
 use dynamo_sim_results::reader::Results;
+use dynamo_sim_results::{StoredError, program};
 
 use super::html::{Page, fill_template};
 

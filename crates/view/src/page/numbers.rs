@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, ZeroMeaning};
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic, ZeroMeaning};
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::with_unit;
-use dynamo_sim_core::measure::metrics::{Metric, OpClass, Stat, Unit};
+use dynamo_sim_core::measure::{Metric, OpClass, Stat, Unit};
+use dynamo_sim_results::Column;
 use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
 use dynamo_sim_results::reader::{Results, RunFiles, SweepFiles};
-use dynamo_sim_results::settings_table::Column;
-use dynamo_sim_scenario::show::custom_figure::POOLED_PREFIX;
+use dynamo_sim_scenario::show::POOLED_PREFIX;
 use serde_json::{Map, Value as Json, json};
 
 use crate::cell::{cell_remarks, cell_text};

@@ -2,18 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::cluster::observation::Reception;
-use dynamo_sim_core::kernel::ids::{ActorId, KeyId, NodeId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::cluster::{Action, Fault, Reception, RunConfig};
+use dynamo_sim_core::kernel::{ActorId, KeyId, NodeId, SimTime};
 use dynamo_sim_core::network::{DropReason, Leg, TrafficClass};
-use dynamo_sim_core::protocol::config::StampClock;
-use dynamo_sim_core::protocol::node_event::AppliedBy;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::{AppliedBy, Outcome, StampClock};
 use dynamo_sim_core::version::Scheme;
-use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, Signed, SignedDelta};
-use dynamo_sim_data::column_encoding::{VersionNumbers, encode_lists, encode_strings, encode_table};
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::ColumnEncoding::{Delta, Plain, Signed, SignedDelta};
+use dynamo_sim_data::narration::TraceFormatter;
+use dynamo_sim_data::{VersionNumbers, encode_lists, encode_strings, encode_table};
 use dynamo_sim_trace::recording::{
     HighlightKind, Hint, HintOutcome, Message, MessageRole, MessageStatus, Operation, Recording, SpanKind,
     StorageChange,

@@ -1,7 +1,7 @@
 //! Chooses the moment at which a playback page opens: the violation or the most relevant anomaly.
 
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_trace::diagram::violations::Violation;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_trace::Violation;
 use dynamo_sim_trace::recording::{Highlight, HighlightKind, Recording, SpanKind};
 
 /// The kinds of anomaly, most severe first.

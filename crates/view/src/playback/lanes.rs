@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
+use dynamo_sim_core::cluster::{Action, Fault, RunConfig};
+use dynamo_sim_core::kernel::{Endpoint, GroupId, NodeId, SessionId};
 use dynamo_sim_core::network::{ClientSite, EndpointSet, PartitionSpec};
-use dynamo_sim_core::workload::config::{GroupConfig, Routing};
-use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_core::workload::{GroupConfig, Routing};
+use dynamo_sim_data::narration::TraceFormatter;
 use dynamo_sim_trace::recording::Operation;
 use serde_json::{Value as Json, json};
 

@@ -6,17 +6,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use dynamo_sim_campaign::runs::simulate::simulate_observed;
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::inspector::NodeInspector;
-use dynamo_sim_core::cluster::observation::{Header, Interest, NodeStep, Observation, Observer};
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId, SegmentId};
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_campaign::runs::simulate_observed;
+use dynamo_sim_core::cluster::{Header, Interest, NodeInspector, NodeStep, Observation, Observer, RunConfig};
+use dynamo_sim_core::kernel::{KeyId, NodeId, SegmentId, SimTime};
 use dynamo_sim_core::network::MessageFate;
-use dynamo_sim_core::node::anti_entropy::{ExchangeMessage, merkle_tree};
-use dynamo_sim_core::node::members::gossip::GossipMessage;
-use dynamo_sim_core::node::message::Message;
-use dynamo_sim_core::node::transfer::TransferMessage;
+use dynamo_sim_core::node::{ExchangeMessage, GossipMessage, Message, TransferMessage, merkle_tree};
 use dynamo_sim_core::ring::{Directory, Layout, Ring};
 use serde_json::{Value as Json, json};
 

@@ -3,7 +3,7 @@
 //! Background messages are omitted first, unless they were lost. Then the messages furthest from any anomaly are
 //! omitted, so that the page still shows what went wrong.
 
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::kernel::{SimTime, Span};
 use dynamo_sim_core::network::TrafficClass;
 use dynamo_sim_trace::recording::{HighlightKind, Message, Recording};
 

@@ -14,13 +14,12 @@ mod tokens;
 mod versions;
 mod visibility;
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::time::SimTime;
-use dynamo_sim_data::column_encoding::deflate_base64;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::SimTime;
+use dynamo_sim_data::{InputError, deflate_base64};
 use dynamo_sim_scenario::sweep::AxisValue;
-use dynamo_sim_scenario::values::scalars::duration_text;
-use dynamo_sim_trace::diagram::violations::Violation;
+use dynamo_sim_scenario::values::duration_text;
+use dynamo_sim_trace::Violation;
 use dynamo_sim_trace::recording::Recording;
 use encoder::RunEncoder;
 pub use mechanisms::record_mechanisms;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::ids::{KeyId, NodeId};
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::{KeyId, NodeId, SimTime, Span};
+use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_trace::recording::Recording;
 use serde_json::{Value as Json, json};

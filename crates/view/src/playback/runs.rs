@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::runs::result::Checks;
-use dynamo_sim_campaign::runs::simulate::simulate_observed;
+use dynamo_sim_campaign::runs::{Checks, simulate_observed};
 use dynamo_sim_core::check::Property;
-use dynamo_sim_core::cluster::config::{Action, RunConfig};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::cluster::{Action, RunConfig};
+use dynamo_sim_data::InputError;
 use dynamo_sim_results::command::choices;
-use dynamo_sim_trace::diagram::violations::collect_violations;
+use dynamo_sim_trace::collect_violations;
 use dynamo_sim_trace::recording::Recorder;
 use serde_json::Value as Json;
 
@@ -121,7 +120,7 @@ pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String
     let runs = simulate_seed(campaign, settings, seed, &InitialView::default())?;
     let page = PlaybackPage {
         name: &loaded.name,
-        about: dynamo_sim_results::overrides::display_about(loaded),
+        about: dynamo_sim_results::display_about(loaded),
         seeds: &[seed],
         settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
         initial_setting: runs.initial_setting(0),

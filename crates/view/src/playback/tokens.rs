@@ -1,8 +1,8 @@
 //! Encodes the ring's tokens and the positions of the keys for the playback page.
 
 use dynamo_sim_core::ring::RingKind;
-use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
-use dynamo_sim_data::column_encoding::encode_table;
+use dynamo_sim_data::ColumnEncoding::{Delta, Plain, SignedDelta};
+use dynamo_sim_data::encode_table;
 use serde_json::{Value as Json, json};
 
 use super::encoder::RunEncoder;

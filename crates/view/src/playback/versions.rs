@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::ids::KeyId;
+use dynamo_sim_core::kernel::KeyId;
 use dynamo_sim_core::version::{Entry, Order, Scheme, Value, WriteId, order};
-use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
-use dynamo_sim_data::column_encoding::{encode_lists, encode_strings, encode_table};
+use dynamo_sim_data::ColumnEncoding::{Delta, Plain, SignedDelta};
+use dynamo_sim_data::{encode_lists, encode_strings, encode_table};
 use dynamo_sim_trace::recording::CreatedVersion;
 use serde_json::Value as Json;
 

@@ -4,17 +4,13 @@
 //! The reads share their random samples, so their messages have the same delays and only the start time differs. A
 //! page shows one read at a time.
 
-use dynamo_sim_core::cluster::config::{
-    Action, MessageOverrides, RunConfig, ScriptedKind, ScriptedOp, Step, StepTrigger,
+use dynamo_sim_core::cluster::{
+    Action, MessageOverrides, RunConfig, RunOutcome, ScriptedKind, ScriptedOp, Step, StepTrigger,
 };
-use dynamo_sim_core::cluster::outcome::RunOutcome;
-use dynamo_sim_core::kernel::dist::Dist;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::models::scene::{Question, trial_setup};
-use dynamo_sim_core::measure::models::wars::simulate;
-use dynamo_sim_core::protocol::config::WriteCoordinator;
-use dynamo_sim_core::protocol::operation::Outcome;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::kernel::{Dist, Span};
+use dynamo_sim_core::measure::{Question, simulate, trial_setup};
+use dynamo_sim_core::protocol::{Outcome, WriteCoordinator};
+use dynamo_sim_data::InputError;
 use serde_json::{Value as Json, json};
 
 /// The number of model trials for each setting, which keeps the standard error below 0.2 %.

@@ -1,13 +1,11 @@
 //! Builds the one-line facts below a run's operations table.
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::{capitalize, compact_number, duration_ms, percent, pluralize, with_commas};
-use dynamo_sim_core::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
-use dynamo_sim_core::measure::sync::SyncState;
-use dynamo_sim_results::overview::{BusiestNode, RunOverview};
+use dynamo_sim_core::measure::{FailureReason, LevelName, LevelSide, LossCause, Metric, MetricOp, Stat, SyncState};
 use dynamo_sim_results::summary::{FaultOutcome, SingleRunSummary, Value};
+use dynamo_sim_results::{BusiestNode, RunOverview};
 
 use super::{RED, RESET, Verbosity, YELLOW, write_paragraph};
 use crate::outcome_tables::DetailLevel;

@@ -5,14 +5,15 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::cell::Cell;
-use dynamo_sim_core::check::query::REGION_PREFIX;
+use dynamo_sim_campaign::statistics::Cell;
+use dynamo_sim_core::check::REGION_PREFIX;
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::{OpClass, Stat};
+use dynamo_sim_core::measure::{OpClass, Stat};
 use dynamo_sim_data::encoding::Named;
 use dynamo_sim_results::outcomes;
-use dynamo_sim_results::outcomes::sample_size::PercentileBasis;
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, QUORUM_OPS, Window, recovery, sample_size, windows};
+use dynamo_sim_results::outcomes::{
+    ALL_CLIENTS, Outcome, PercentileBasis, QUORUM_OPS, Window, recovery, sample_size, windows,
+};
 use dynamo_sim_results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
 use dynamo_sim_scenario::sweep::original_axis_name;
 

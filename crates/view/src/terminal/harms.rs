@@ -1,12 +1,10 @@
 //! Renders a sweep's harms for the detailed output: the settings that had each harm, and an upper bound for the others.
 
-use dynamo_sim_campaign::harms::total::Harm;
-use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind};
 use dynamo_sim_core::measure::humanize::{
     confidence_interval, pluralize, precise_percent, truncated_list, with_commas,
 };
-use dynamo_sim_core::measure::metrics::MetricOp;
+use dynamo_sim_core::measure::{Metric, MetricOp};
 use dynamo_sim_results::summary::SweepSummary;
 
 use super::facts::{format_failures, format_lost_writes};
@@ -147,7 +145,7 @@ fn describe_worst_setting(sweep: &SweepSummary, kind: CheckHarmKind) -> Option<S
     let mean = mean.map_or(String::new(), |mean| {
         format!(
             " ({} per run)",
-            dynamo_sim_core::measure::humanize::with_unit(mean, dynamo_sim_core::measure::metrics::Unit::Count)
+            dynamo_sim_core::measure::humanize::with_unit(mean, dynamo_sim_core::measure::Unit::Count)
         )
     });
     let runs = if worst.runs > 1 { format!(" across {}{mean}", pluralize(worst.runs, "run")) } else { String::new() };

@@ -1,12 +1,10 @@
 //! Writes the header of a run's or sweep's output: the verdict and the setup.
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::verdicts::checklist::Omission;
-use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_campaign::verdicts::{Decision, Omission};
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
+use dynamo_sim_results::summary::{ExpectationKind, ExpectationSubject, SingleRunSummary, SweepSummary};
 
 use super::recommendation::undecided_settings;
 use super::{BOLD, NO_BREAK_SPACE, RESET, display_width, verdict_symbol, write_paragraph};

@@ -1,12 +1,12 @@
 //! Builds the column headings of a settings table, and the note on how its runs were aggregated.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::measure::metrics::{Kind, Unit};
+use dynamo_sim_core::measure::{Kind, Unit};
 use dynamo_sim_results::outcomes::windows;
-use dynamo_sim_results::settings_table::{Average, Column};
 use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_results::{Average, Column};
 
 use super::{NO_BREAK_SPACE, wrap_text};
 use crate::percentile::{Percentile, WITH_FAILURES};

@@ -1,14 +1,13 @@
 //! Renders the metrics that accompany the client outcomes: those from `show`, bounds and mechanisms.
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason};
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::{
     compact_number, distinct_from_limit, duration_ms, pluralize, precise_percent, round_significant, with_unit,
 };
-use dynamo_sim_core::measure::metrics::{Topic, Unit};
-use dynamo_sim_results::settings_table::{Average, Column};
+use dynamo_sim_core::measure::{Metric, Topic, Unit};
 use dynamo_sim_results::summary::SweepSummary;
+use dynamo_sim_results::{Average, Column};
 
 use super::headings::Headings;
 use super::{sheet, write_paragraph};

@@ -6,11 +6,9 @@ use dynamo_sim_campaign::nines::{
     Bias, CrossCheck, EpisodeOptions, RiskOutcome, SettingRisks, distinct_messages, independence_note,
 };
 use dynamo_sim_core::check::ExpectationResult;
+use dynamo_sim_core::measure::RiskKind;
+use dynamo_sim_core::measure::RiskKind::{AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes};
 use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, with_commas};
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_core::measure::metrics::RiskKind::{
-    AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
-};
 use dynamo_sim_data::text::escape_control_chars;
 
 use super::{

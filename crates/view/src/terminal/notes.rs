@@ -1,6 +1,6 @@
 //! Writes the warnings and notes at the end of a run's or sweep's output.
 
-use dynamo_sim_core::cluster::notice::NoticeKind;
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_results::summary::SweepSummary;
 
 use super::grid::Grids;

@@ -2,16 +2,13 @@
 
 use std::fmt::Write;
 
-use dynamo_sim_campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
-use dynamo_sim_campaign::advice::evidence::BEFORE;
-use dynamo_sim_campaign::advice::precision::{FIRST_ANALYSIS_SEEDS, Precision};
-use dynamo_sim_campaign::harms::total::missed_problem_note;
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::advice::{Answer, BEFORE, Bound, BoundFit, FIRST_ANALYSIS_SEEDS, Fit, Precision, SettingFit};
+use dynamo_sim_campaign::harms::missed_problem_note;
+use dynamo_sim_campaign::statistics::MIN_SEEDS;
 use dynamo_sim_core::measure::humanize::{
     confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent,
 };
-use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::{Metric, Unit};
 use dynamo_sim_results::summary::SweepSummary;
 
 use super::{BOLD, DIM, GREEN, NO_BREAK_SPACE, RED, RESET, Verbosity, YELLOW, display_width, padding, write_paragraph};

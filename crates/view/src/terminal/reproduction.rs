@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::verdicts::checklist::{Omission, OmissionKind};
-use dynamo_sim_compare::file_diff::{FileDiff, ValueMismatch};
+use dynamo_sim_campaign::verdicts::{Omission, OmissionKind};
+use dynamo_sim_compare::{FileDiff, ValueMismatch};
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 use dynamo_sim_data::text::escape_control_chars;

@@ -4,8 +4,7 @@ use std::fmt::Write;
 
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::{duration_ms, pluralize, truncated_list};
-use dynamo_sim_results::summary::SingleRunSummary;
-use dynamo_sim_results::summary::expectation_kind::ExpectationKind;
+use dynamo_sim_results::summary::{ExpectationKind, SingleRunSummary};
 
 use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, header, metric_tables, notes,

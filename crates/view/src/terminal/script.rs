@@ -3,10 +3,9 @@
 use std::fmt::Write;
 
 use dynamo_sim_core::check::Verdict;
-use dynamo_sim_core::kernel::time::SimTime;
+use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::measure::humanize::timestamp;
-use dynamo_sim_results::summary::SweepSummary;
-use dynamo_sim_results::summary::script::ScriptLine;
+use dynamo_sim_results::summary::{ScriptLine, SweepSummary};
 
 use super::{BOLD, RESET, display_width, verdict_symbol, write_paragraph};
 

@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::advice::frontier::Frontier;
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_campaign::advice::Frontier;
+use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_results::summary::{SweepSummary, ViolatedStep};
 

@@ -1,7 +1,7 @@
 //! Renders `report --text --show TOPIC`: the header, the topic, and any violations.
 
 use dynamo_sim_core::check::Verdict;
-use dynamo_sim_results::settings_table::Column;
+use dynamo_sim_results::Column;
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 
 use super::{Verbosity, collapse_blank_lines, expectations, facts, header, metric_tables, notes, run, sweep, tail};

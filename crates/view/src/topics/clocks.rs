@@ -1,8 +1,7 @@
 //! Describes the outcome of concurrent writes: siblings under vector clocks, and losing writes under timestamps.
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{compact_number, pluralize, with_commas};
-use dynamo_sim_core::measure::metrics::{LossCause, Stat};
+use dynamo_sim_core::measure::{LossCause, Metric, Stat};
 
 use super::{Clause, TopicMetrics, format_count};
 

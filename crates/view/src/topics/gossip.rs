@@ -1,8 +1,7 @@
 //! Describes how quickly nodes learned of faults and membership changes, and which nodes they suspected.
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{duration_ms, pluralize, precise_percent, with_commas};
-use dynamo_sim_core::measure::metrics::Stat;
+use dynamo_sim_core::measure::{Metric, Stat};
 
 use super::{Clause, DurationValue, TopicMetrics};
 

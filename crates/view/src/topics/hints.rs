@@ -1,8 +1,7 @@
 //! Describes why hints were stored and what happened to them.
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::duration_ms;
-use dynamo_sim_core::measure::metrics::HintTotal;
+use dynamo_sim_core::measure::{HintTotal, Metric};
 
 use super::{Clause, DurationValue, TopicMetrics, format_nonzero_counts};
 

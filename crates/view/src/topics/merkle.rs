@@ -1,9 +1,8 @@
 //! Describes what anti-entropy exchanges compared and sent.
 
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_core::measure::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas, with_unit};
-use dynamo_sim_core::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
-use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_core::measure::{Metric, Unit};
 
 use super::{Clause, TopicMetrics, format_count};
 

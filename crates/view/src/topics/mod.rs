@@ -9,9 +9,8 @@ mod merkle;
 mod quorum;
 mod ring;
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::with_commas;
-use dynamo_sim_core::measure::metrics::{MetricOp, Topic};
+use dynamo_sim_core::measure::{Metric, MetricOp, Topic};
 use dynamo_sim_results::outcomes::OPERATIONS_MIN;
 use dynamo_sim_results::summary::{SingleRunSummary, Value};
 use dynamo_sim_scenario::spec::Store;

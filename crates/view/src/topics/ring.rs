@@ -2,9 +2,8 @@
 
 use std::cmp::Ordering;
 
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
-use dynamo_sim_core::measure::metrics::LoadKind;
+use dynamo_sim_core::measure::{LoadKind, Metric};
 
 use super::{Clause, TopicMetrics, format_count, has_load};
 

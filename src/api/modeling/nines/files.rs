@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use dynamo_sim_results::files::{NewFile, is_ignorable, output_error, remove, replace_all, sorted_entries};
-use dynamo_sim_results::folders::names::default_folder;
-use dynamo_sim_results::folders::replacement::replacement_note;
+use dynamo_sim_results::folders::{default_folder, replacement_note};
 use dynamo_sim_results::untrusted::read_metadata_file;
 use serde_json::Value as Json;
 

@@ -13,17 +13,15 @@ use dynamo_sim_campaign::nines::{
     Episode, EpisodeOptions, EpisodeRunner, MAX_EPISODES, RepairTimeCache, RiskAnalysis, SettingRisks, evaluate_limits,
     refers_to_nines,
 };
-use dynamo_sim_campaign::runs::abort::Abort;
-use dynamo_sim_campaign::runs::facts::{Fact, FactValue};
-use dynamo_sim_campaign::verdicts::expect;
-use dynamo_sim_campaign::verdicts::untested::OpportunityCheck;
+use dynamo_sim_campaign::runs::{Abort, Fact, FactValue};
+use dynamo_sim_campaign::verdicts::{OpportunityCheck, expect};
 use dynamo_sim_core::check::ExpectationResult;
-use dynamo_sim_core::cluster::notice::texts;
+use dynamo_sim_core::cluster::texts;
+use dynamo_sim_core::measure::RiskKind;
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_core::measure::metrics::RiskKind;
-use dynamo_sim_data::json_text::pretty;
+use dynamo_sim_data::pretty;
 use dynamo_sim_plot::Drawing;
-use dynamo_sim_results::provenance::data_hashes;
+use dynamo_sim_results::data_hashes;
 use dynamo_sim_scenario::Loaded;
 
 use crate::api::{Error, Figure, Host, Progress, Scenario, Status};
@@ -212,7 +210,7 @@ impl Nines {
 
     /// Returns a figure for each axis that has several values.
     pub fn figures(&self) -> Vec<Figure> {
-        dynamo_sim_view::figures::nines::figures(self.name(), &self.rows)
+        dynamo_sim_view::figures::figures(self.name(), &self.rows)
             .into_iter()
             .map(Drawing::Chart)
             .map(|drawing| Figure { inputs: data_hashes(&self.loaded), ..Figure::from_drawing(drawing) })

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
 use dynamo_sim::version::{Version, WriteId};
-use dynamo_sim_core::kernel::ids::KeyId;
-use dynamo_sim_core::protocol::node_event::NodeEvent;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::kernel::KeyId;
+use dynamo_sim_core::protocol::{NodeEvent, Outcome};
 use dynamo_sim_core::workload::OpKind;
 
 use super::*;

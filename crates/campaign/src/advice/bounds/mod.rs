@@ -9,14 +9,15 @@ mod reading;
 mod requirement;
 mod verdict;
 
-use dynamo_sim_core::check::expectation::BoundKind;
+use dynamo_sim_core::check::BoundKind;
 use dynamo_sim_data::encoding::rounded_option;
 pub use reading::Reading;
 pub(super) use reading::is_guaranteed_zero;
-pub use requirement::{Requirement, format_query, requirements};
+pub(crate) use requirement::format_query;
+pub use requirement::{Requirement, requirements};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-pub use verdict::InterimAnalysis;
+pub(crate) use verdict::InterimAnalysis;
 
 /// The verdict on whether a setting meets one bound, or all bounds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]

@@ -2,10 +2,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use dynamo_sim_core::check::PropertyResult;
-use dynamo_sim_core::check::expectation::{BoundKind, Query};
-use dynamo_sim_core::measure::metrics::{Kind, MetricOp};
-use dynamo_sim_core::measure::{Metric, MetricValue};
+use dynamo_sim_core::check::{BoundKind, PropertyResult, Query};
+use dynamo_sim_core::measure::{Kind, Metric, MetricOp, MetricValue};
 
 use super::requirement::{Requirement, Target};
 use crate::aggregate::{Distributions, Row};
@@ -148,7 +146,7 @@ impl Requirement {
 
     /// Counts the operations of a run that failed or were slower than the percentile's limit. Operations in the
     /// histogram bucket that contains the limit count against the bound.
-    pub fn count_over_limit(&self, latencies: &Distributions) -> Option<EventCount> {
+    pub(crate) fn count_over_limit(&self, latencies: &Distributions) -> Option<EventCount> {
         self.read_latencies(latencies)?.events()
     }
 

@@ -1,9 +1,7 @@
 //! Collects the expectations that apply to every setting as bounds.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::expectation::{BoundKind, Expectation, Query, QueryFilter, SeedAggregation, Subject};
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_core::measure::{Metric, humanize};
+use dynamo_sim_core::check::{BoundKind, Expectation, Property, Query, QueryFilter, SeedAggregation, Subject};
+use dynamo_sim_core::measure::{Metric, Unit, humanize};
 use dynamo_sim_scenario::Loaded;
 
 use super::reading::Reading;
@@ -276,7 +274,7 @@ impl Requirement {
 
     /// Returns whether a measurement satisfies the bound. For a percentile, `value` is the fraction of operations over
     /// the limit.
-    pub fn allows_reading(&self, value: f64) -> bool {
+    pub(crate) fn allows_reading(&self, value: f64) -> bool {
         match self.percentile() {
             Some(percentile) => (value <= (1.0 - percentile.q) * (1.0 + 1e-9)) == self.bound.is_upper,
             None => self.allows(value),
@@ -285,12 +283,12 @@ impl Requirement {
 }
 
 /// Formats a metric with the window, client group, nodes or fault that it is narrowed to.
-pub fn format_query(query: &Query) -> String {
+pub(crate) fn format_query(query: &Query) -> String {
     query.to_string()
 }
 
 /// Formats the clients, nodes or step that a query is narrowed to.
 pub(super) fn format_scope(query: &Query) -> Option<String> {
-    let narrow = dynamo_sim_core::check::expectation::QueryFilter { window: None, ..query.narrow.clone() };
+    let narrow = dynamo_sim_core::check::QueryFilter { window: None, ..query.narrow.clone() };
     narrow.to_string().strip_prefix(' ').map(String::from)
 }

@@ -9,9 +9,8 @@
 //! The metrics in the first two rows are not checked per run, because with enough seeds some run would violate any
 //! bound on a varying quantity.
 
-use dynamo_sim_core::check::expectation::{BoundKind, Query, SeedAggregation};
-use dynamo_sim_core::measure::metrics::{GaugeStat, Kind, Unit};
-use dynamo_sim_core::measure::{Metric, MetricValue, humanize};
+use dynamo_sim_core::check::{BoundKind, Query, SeedAggregation};
+use dynamo_sim_core::measure::{GaugeStat, Kind, Metric, MetricValue, Unit, humanize};
 
 use super::reading::{Reading, is_guaranteed_zero};
 use super::requirement::{Requirement, Target};
@@ -209,7 +208,7 @@ impl Requirement {
     }
 
     /// Returns whether a single event violates the bound, so that no interval can lie within the limit.
-    pub fn forbids_any_event(&self) -> bool {
+    pub(crate) fn forbids_any_event(&self) -> bool {
         match &self.target {
             Target::Properties { .. } => true,
             _ if self.is_nines_bound() => false,

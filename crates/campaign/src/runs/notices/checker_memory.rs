@@ -1,6 +1,6 @@
 //! Warns when the checker's bounded memory may have caused violations to go uncounted.
 
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::RunMetrics;
 
 /// Returns a notice if violations of session guarantees may be undercounted, because the checker forgets old session

@@ -1,10 +1,9 @@
 //! Notices about default values that cause a harm which the scenario's author probably did not intend.
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::measure::metrics::{FailureReason, LossCause, MetricOp};
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::cluster::{Action, Fault, RunConfig};
+use dynamo_sim_core::measure::{FailureReason, LossCause, Metric, MetricOp, RunMetrics, Scope};
 use dynamo_sim_core::network::LinkRule;
-use dynamo_sim_core::workload::config::{OperationKind, Routing};
+use dynamo_sim_core::workload::{OperationKind, Routing};
 
 /// Returns one notice for each default that caused a harm.
 pub(super) fn harmful_default_notices(config: &RunConfig, measured: &RunMetrics) -> impl Iterator<Item = String> {

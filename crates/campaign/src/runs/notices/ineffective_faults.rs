@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig, StepTrigger, WindowSpan};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind};
-use dynamo_sim_core::cluster::outcome::{FaultResult, RunOutcome};
+use dynamo_sim_core::cluster::{
+    Action, Fault, FaultResult, Notice, NoticeKind, RunConfig, RunOutcome, StepTrigger, WindowSpan,
+};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
-use dynamo_sim_core::protocol::config::StampClock;
+use dynamo_sim_core::protocol::StampClock;
 use dynamo_sim_core::version::Scheme;
-use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_data::narration::step_name;
 use dynamo_sim_scenario::Setting;
 
 use crate::runs::names::describe_step;

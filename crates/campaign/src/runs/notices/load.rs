@@ -1,14 +1,11 @@
 //! Notices about overload, predicted before a run or measured after it, and about misleading measurements.
 
-use dynamo_sim_core::cluster::config::{RunConfig, WindowSpan};
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
-use dynamo_sim_core::kernel::ids::GroupId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject, RunConfig, WindowSpan};
+use dynamo_sim_core::kernel::{GroupId, SimTime, Span};
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
-use dynamo_sim_core::measure::metrics::{MetricOp, Stat};
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope, humanize};
-use dynamo_sim_core::protocol::config::{Fanout, Quorum, Storage};
-use dynamo_sim_core::workload::config::{Arrival, GroupConfig, KeyDistribution, OperationKind};
+use dynamo_sim_core::measure::{Metric, MetricOp, RunMetrics, Scope, Stat, humanize};
+use dynamo_sim_core::protocol::{Fanout, Quorum, Storage};
+use dynamo_sim_core::workload::{Arrival, GroupConfig, KeyDistribution, OperationKind};
 use dynamo_sim_scenario::spec::Store;
 
 use super::phases::{Phase, predict_phases};

@@ -3,9 +3,9 @@
 pub(super) mod checker_memory;
 mod defaults;
 pub mod ineffective_faults;
-pub mod kind;
-pub mod load;
+pub(crate) mod kind;
+pub(crate) mod load;
 pub(super) mod partition_noise;
 mod phases;
-pub mod recovery;
+pub(crate) mod recovery;
 pub(super) mod throttles;

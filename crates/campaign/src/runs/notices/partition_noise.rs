@@ -3,12 +3,10 @@
 //! A policy that hashes each partition, as it would hash a key, gives a node a binomial number of them. With few
 //! partitions, that noise hides the balance that the algorithm has with many keys.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::notice::Notice;
-use dynamo_sim_core::kernel::math::{normal_quantile, sqrt};
+use dynamo_sim_core::cluster::{Notice, RunConfig};
+use dynamo_sim_core::kernel::{normal_quantile, sqrt};
 use dynamo_sim_core::measure::humanize::{round_significant, with_commas};
-use dynamo_sim_core::measure::metrics::LoadKind;
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::measure::{LoadKind, Metric, RunMetrics, Scope};
 use dynamo_sim_scenario::rules::MAX_PARTITIONS;
 
 /// The noise in `ring.max_over_mean` that is too small to mention. A perfectly fair hash has no imbalance but noise, so

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::config::{Action, RunConfig, StepTrigger};
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::cluster::{Action, RunConfig, StepTrigger};
+use dynamo_sim_core::kernel::{NodeId, SimTime, Span};
+use dynamo_sim_core::protocol::Admin;
 use dynamo_sim_core::workload::rate_at;
 
 /// The maximum number of repetitions of a step to examine. Later ones are assumed to be alike.

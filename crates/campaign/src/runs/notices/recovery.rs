@@ -1,12 +1,10 @@
 //! Checks whether a run was long enough for the cluster to recover from its faults.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::cluster::outcome::FaultResult;
-use dynamo_sim_core::kernel::time::{SimTime, Span};
-use dynamo_sim_core::measure::checker_metrics::MIN_SETTLE;
-use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics, Scope};
-use dynamo_sim_core::protocol::config::Flush;
-use dynamo_sim_data::narration::names::step_name;
+use dynamo_sim_core::cluster::{FaultResult, RunConfig};
+use dynamo_sim_core::kernel::{SimTime, Span};
+use dynamo_sim_core::measure::{MIN_SETTLE, Metric, MetricValue, RunMetrics, Scope};
+use dynamo_sim_core::protocol::Flush;
+use dynamo_sim_data::narration::step_name;
 
 use crate::runs::names::is_unnamed;
 
@@ -81,7 +79,7 @@ fn step_with_unread_stale_copies(measured: &RunMetrics, load_ends: SimTime) -> O
 }
 
 /// Formats the notice for a fault that outlasted the load.
-pub fn notice(fault: &str) -> String {
+pub(crate) fn notice(fault: &str) -> String {
     let fault = if is_unnamed(fault) { "a fault".into() } else { format!("`{fault}`") };
     format!("the load ends before the cluster has recovered from {fault}")
 }

@@ -1,10 +1,10 @@
 //! Warns about throttles that have little effect. A sender waits after a batch rather than before it, so it finishes
 //! one batch too early.
 
-use dynamo_sim_core::cluster::config::RunConfig;
+use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_core::measure::humanize::duration_ms;
 use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
-use dynamo_sim_core::protocol::stats::Stats;
+use dynamo_sim_core::protocol::Stats;
 
 /// A single batch defeats the throttle if it takes more than this fraction of the total time.
 const MAX_BATCH_FRACTION: f64 = 0.25;

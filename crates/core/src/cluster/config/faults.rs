@@ -200,7 +200,7 @@ impl FaultFacts {
         self.messages != Messages::Unchanged
     }
 
-    pub fn delays_messages(&self) -> bool {
+    pub(crate) fn delays_messages(&self) -> bool {
         matches!(self.messages, Messages::Delayed | Messages::DelayedOrLost)
     }
 

@@ -48,7 +48,7 @@ impl FailureBurst {
     }
 
     /// Returns the mean number of concurrent bursts.
-    pub fn mean_active(self) -> f64 {
+    pub(crate) fn mean_active(self) -> f64 {
         self.rate * self.mean_duration
     }
 }

@@ -11,8 +11,7 @@ use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SegmentId, SessionId};
 use crate::kernel::map::Map;
 use crate::network::{ClientSite, Leg, Network};
-use crate::protocol::config::WriteCoordinator;
-use crate::protocol::config::{Fanout, Hedge, NotFoundPolicy, RemoteWriteMode};
+use crate::protocol::config::{Fanout, Hedge, NotFoundPolicy, RemoteWriteMode, WriteCoordinator};
 use crate::version::Scheme;
 use crate::workload::config::{Arrival, GroupConfig, LoadBalancingStrategy, OperationKind, Routing};
 
@@ -66,7 +65,7 @@ pub fn questions(config: &RunConfig) -> Vec<Question> {
 
 /// Returns why WARS does not apply to `config`, if it does not. The model contacts all N replicas and accepts any R or
 /// W responses.
-pub fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
+pub(crate) fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
     let node = &config.node;
     let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
     if config.groups.iter().any(|group| group.levels.is_some()) {

@@ -7,6 +7,5 @@ mod band;
 mod recorder;
 mod sums;
 
-pub use band::{ComponentTotal, TailBand};
 pub use recorder::TailRecorder;
 pub use sums::{BucketSums, OperationSums, TailSums};

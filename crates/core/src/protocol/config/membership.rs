@@ -106,7 +106,7 @@ impl HandoffTicks {
     }
 
     /// Returns the time until `partitions` partitions have started to move.
-    pub fn time_for(self, partitions: usize) -> Span {
+    pub(crate) fn time_for(self, partitions: usize) -> Span {
         Span(self.interval.0.saturating_mul((partitions as u64).div_ceil(self.partitions.into()))).min(Span::MAX)
     }
 }
@@ -161,7 +161,7 @@ pub enum Detector {
 impl Detector {
     /// The longest time between two announcements that a node sends to a peer that it suspects. Returns `None` if this
     /// detector uses no announcements.
-    pub fn announces_within(self) -> Option<Span> {
+    pub(crate) fn announces_within(self) -> Option<Span> {
         let Detector::Ping { every, announce_every, .. } = self else { return None };
         Some(Span(announce_every?.0.saturating_add(every.0)).min(Span::MAX))
     }

@@ -30,7 +30,7 @@ impl Deletes {
     }
 
     /// Whether replicas ever lose the record of a delete, because tombstones expire or are not written at all.
-    pub const fn are_forgotten(self) -> bool {
+    pub(crate) const fn are_forgotten(self) -> bool {
         !matches!(self, Deletes::Tombstone { keep: None, .. })
     }
 }

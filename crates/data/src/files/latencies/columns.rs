@@ -9,7 +9,7 @@ mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
 use dynamo_sim_core::workload::OpKind;
 pub use levels::Quorums;

@@ -45,7 +45,7 @@ pub fn ycsb_operation(name: &str) -> Option<OpKind> {
 
 /// Extracts the operation name from a heading such as `[READ] 99thPercentileLatency(us)`, in a table with one row per
 /// run.
-pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
+pub(crate) fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
     let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
     let metric = metric.to_ascii_lowercase();
     if !metric.contains("percentilelatency") && !metric.contains("averagelatency") {

@@ -3,5 +3,5 @@
 mod column_role;
 pub mod columns;
 pub mod keywords;
-pub mod load_generators;
+pub(crate) mod load_generators;
 pub mod series;

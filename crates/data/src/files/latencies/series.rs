@@ -1,7 +1,6 @@
 //! Measured latency quantiles and their resolution.
 
-use dynamo_sim_core::kernel::math::{ln, sqrt};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Span, ln, sqrt};
 use dynamo_sim_core::workload::OpKind;
 
 /// The consistency levels and the request rate of a measurement, where they differ from the scenario's.

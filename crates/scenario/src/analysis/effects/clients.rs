@@ -1,8 +1,8 @@
 //! Queries about the behaviour of a client group, whether it is defined by a mix or by a trace.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::Hedge;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Hedge;
+use dynamo_sim_core::workload::ContextRule;
 
 use crate::spec::{Action, Arrival, ClientGroup, DistSpec, DriverKind, FailuresKnown, Mix, Spec, TraceContents};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::clients::duration_bounds;
 use crate::name_table::{NameTable, step_indices};
@@ -135,7 +135,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns whether the nodes of the step `crash` may restart.
-    pub fn may_restart(&self, crash: usize) -> bool {
+    pub(crate) fn may_restart(&self, crash: usize) -> bool {
         let is_restart = |step: &Step| matches!(step.action, Action::Restart(_));
         self.ends[crash].is_some() || self.spec.script.iter().any(is_restart)
     }

@@ -4,11 +4,9 @@
 //! decides how it affects timing. Queueing delay has no bound here. Instead, the run itself checks whether its queues
 //! have drained by the end, and is inconclusive if they have not.
 
-use dynamo_sim_core::kernel::math::ln;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Span, ln};
 use dynamo_sim_core::network::{Connections, Leg};
-use dynamo_sim_core::protocol::config;
-use dynamo_sim_core::protocol::config::{HeartbeatMode, WriteCoordinator};
+use dynamo_sim_core::protocol::{HeartbeatMode, WriteCoordinator, config};
 
 use crate::decode::defaults;
 use crate::distributions::delay_for_leg;
@@ -231,7 +229,7 @@ impl<'a> Timing<'a> {
         }
     }
 
-    pub fn min_client_delay(&self) -> f64 {
+    pub(crate) fn min_client_delay(&self) -> f64 {
         self.client_delay_quantile(FAST_TAIL)
     }
 
@@ -254,14 +252,14 @@ impl<'a> Timing<'a> {
     }
 
     /// Returns whether a put may be forwarded to a second coordinator while the first is merely slow.
-    pub fn may_forward_twice(&self, has_faults: bool) -> bool {
+    pub(crate) fn may_forward_twice(&self, has_faults: bool) -> bool {
         self.requests
             .forward_timeout
             .is_some_and(|timeout| has_faults || self.max_round_trip(&[Leg::Forward]) >= timeout.0 as f64)
     }
 
     /// Returns whether a healthy replica may respond too late, and be suspected as a result.
-    pub fn may_respond_late(&self) -> bool {
+    pub(crate) fn may_respond_late(&self) -> bool {
         self.requests.shortest_timeout.is_some_and(|timeout| {
             self.disk.has_limited_throughput
                 || self.disk.access_time() > 0.0
@@ -270,11 +268,11 @@ impl<'a> Timing<'a> {
     }
 
     /// Returns the maximum time from the arrival of a request to its reply.
-    pub fn max_request_time(&self) -> Option<Span> {
+    pub(crate) fn max_request_time(&self) -> Option<Span> {
         self.requests.max_response_times[0]
     }
 
-    pub fn max_put_time(&self) -> Option<Span> {
+    pub(crate) fn max_put_time(&self) -> Option<Span> {
         self.requests.max_response_times[1]
     }
 
@@ -286,7 +284,7 @@ impl<'a> Timing<'a> {
     }
 
     /// Returns how long a node may keep suspecting a peer that is responding again.
-    pub fn max_stale_suspicion(&self) -> Span {
+    pub(crate) fn max_stale_suspicion(&self) -> Span {
         let spread = |every: Span| every.0.saturating_mul(SPREADING_PERIODS);
         // The ignored fields determine only when a suspicion begins.
         Span(match self.detector {
@@ -308,7 +306,7 @@ impl<'a> Timing<'a> {
     }
 
     /// Returns the duration of a background round with this many sequential messages and storage accesses.
-    pub fn round_duration(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
+    pub(crate) fn round_duration(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
         let message = self.messages.max_delay(&[leg], SERIES_TAIL, MEASURED_DELAY_NS[1]);
         Span((f64::from(messages) * message + accesses * self.disk.access_time()) as u64)
     }

@@ -1,6 +1,6 @@
 //! Determines which kinds of faults and membership changes a scenario can contain.
 
-use dynamo_sim_core::protocol::config::Flush;
+use dynamo_sim_core::protocol::Flush;
 
 use super::KeySetFacts;
 use crate::name_table::{NodeInfo, any_action};

@@ -1,8 +1,8 @@
 //! Determines whether a run is long enough for tombstones or hints to expire, or for hints to reach their limit.
 
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
+use dynamo_sim_core::check::ViolatedPrecondition;
 use dynamo_sim_core::cluster::DRAIN_LIMIT;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::KeySetFacts;
 use crate::spec::*;

@@ -12,9 +12,8 @@ mod writers;
 
 use std::rc::Rc;
 
-use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
-use dynamo_sim_core::check::properties::Property;
-use dynamo_sim_core::protocol::config::{Quorum, RepairMode, WriteCoordinator};
+use dynamo_sim_core::check::{Guarantee, Property, ViolatedPrecondition};
+use dynamo_sim_core::protocol::{Quorum, RepairMode, WriteCoordinator};
 
 use super::effects::key_sharing::KeySharingClients;
 use super::effects::{Timeline, Timing};
@@ -24,7 +23,7 @@ use crate::spec::*;
 
 /// Returns the smallest R, the smallest W and the largest N among the scenario's operations, and whether all of them
 /// use strict quorums.
-pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
+pub(crate) fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
     let requirements = QuorumRequirements::from_spec(spec, &NameTable::of(spec));
     let min_count = |requirements: &[QuorumRequirement]| {
         requirements.iter().map(|requirement| requirement.responses.count).min().expect("there is a read and a write")
@@ -34,7 +33,7 @@ pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
 }
 
 /// Returns whether any client may write.
-pub fn has_writes(spec: &Spec) -> bool {
+pub(crate) fn has_writes(spec: &Spec) -> bool {
     spec.clients.iter().any(ClientGroup::writes) || any_action(spec, is_write)
 }
 

@@ -1,12 +1,11 @@
 //! Determines whether `settle` is long enough for the properties that must hold eventually.
 
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::checker_metrics::REPAIR_SETTLE_TIME;
+use dynamo_sim_core::check::{Property, ViolatedPrecondition};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::REPAIR_SETTLE_TIME;
 use dynamo_sim_core::network::Leg;
 use dynamo_sim_core::node::EXCHANGE_TIMEOUT;
-use dynamo_sim_core::protocol::config::{Pairs, REPAIR_ROUNDS, TombstoneTtlStart};
+use dynamo_sim_core::protocol::{Pairs, REPAIR_ROUNDS, TombstoneTtlStart};
 
 use super::KeySetFacts;
 use crate::name_table::NameTable;

@@ -1,19 +1,15 @@
 //! Decides for each `ViolatedPrecondition` (a violated precondition of a property) whether it applies to a scenario.
 
-use dynamo_sim_core::check::assumptions::{Guarantee, ViolatedPrecondition};
-use dynamo_sim_core::check::properties::Property;
-use dynamo_sim_core::kernel::mutant;
-use dynamo_sim_core::kernel::mutant::Mutant;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::{Guarantee, Property, ViolatedPrecondition};
+use dynamo_sim_core::kernel::{Mutant, Span, mutant};
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::config::{
+use dynamo_sim_core::protocol::{
     Conflicts, Counting, Deliver, GOSSIP_ROUNDS, HintsInFlight, JoinMode, LeftoverPolicy, PendingReplicaPolicy, Quorum,
-    ReplacedNodePolicy,
+    ReplacedNodePolicy, Scope,
 };
-use dynamo_sim_core::protocol::level::Scope;
 use dynamo_sim_core::ring::{Assignment, Spread};
 use dynamo_sim_core::version::NextCounter;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::workload::ContextRule;
 
 use super::KeySetFacts;
 use super::writers::context_rules;

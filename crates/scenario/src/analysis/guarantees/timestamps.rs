@@ -2,8 +2,7 @@
 //! not supersede.
 
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::config::StampClock;
-use dynamo_sim_core::protocol::operation::Outcome;
+use dynamo_sim_core::protocol::{Outcome, StampClock};
 
 use super::KeySetFacts;
 use crate::spec::*;

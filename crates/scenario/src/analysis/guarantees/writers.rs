@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::version::MergeRule;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::workload::ContextRule;
 
 use super::{KeySetFacts, is_write};
 use crate::analysis::effects::{Timeline, Timing};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::protocol::config::WriteCoordinator;
+use dynamo_sim_core::protocol::WriteCoordinator;
 
 use super::client_region;
 use crate::name_table::NameTable;

@@ -1,14 +1,13 @@
 //! Computes the quorums that a scenario's operations wait for, and whether read and write quorums intersect.
 
-pub mod coordinators;
-pub mod overlap;
-pub mod write_spread;
+pub(crate) mod coordinators;
+pub(crate) mod overlap;
+pub(crate) mod write_spread;
 
-use dynamo_sim_core::protocol::config::{Quorum, WriteCoordinator};
-use dynamo_sim_core::protocol::level::{
-    Count, Need, Quota, ReplicaCounts, Scope, required_in_region, required_responses,
+use dynamo_sim_core::protocol::{
+    Count, Need, Quorum, Quota, ReplicaCounts, Scope, WriteCoordinator, required_in_region, required_responses,
 };
-use dynamo_sim_core::workload::config::Failover;
+use dynamo_sim_core::workload::Failover;
 use serde_json::Value as Json;
 
 use super::effects::key_sharing::KeySharingClients;
@@ -49,7 +48,7 @@ impl QuorumOverride {
 
     /// Returns the group's overrides for each listed read level and for each listed write level. Without a list, the
     /// group's own R or W is used.
-    pub fn per_level(group: &ClientGroup) -> [Vec<QuorumOverride>; 2] {
+    pub(crate) fn per_level(group: &ClientGroup) -> [Vec<QuorumOverride>; 2] {
         let overrides = QuorumOverride::from_group(group);
         let Some(LevelChoice { r, w, .. }) = &group.levels else { return [vec![overrides], vec![overrides]] };
         [
@@ -63,7 +62,7 @@ impl QuorumOverride {
     }
 
     /// Returns the overrides of a scripted operation.
-    pub fn from_operation(op: &Operation<'_>) -> QuorumOverride {
+    pub(crate) fn from_operation(op: &Operation<'_>) -> QuorumOverride {
         QuorumOverride { n: *op.n, r: (*op.r, op.read_level), w: (*op.w, op.write_level), quorum: *op.quorum }
     }
 }
@@ -175,7 +174,7 @@ impl QuorumRequirement {
     }
 
     /// Returns whether some responses must come from owners.
-    pub fn needs_owners(&self) -> bool {
+    pub(crate) fn needs_owners(&self) -> bool {
         self.quorum == Quorum::Strict || self.has_scope(Scope::Owners)
     }
 }
@@ -356,7 +355,7 @@ fn client_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Optio
 }
 
 /// Returns the maximum number of responses that can count towards `need`.
-pub fn max_responses(need: Need, copies: ReplicaCounts<'_>) -> u32 {
+pub(crate) fn max_responses(need: Need, copies: ReplicaCounts<'_>) -> u32 {
     let regions = || copies.per_region.iter().copied().filter(|&copies| copies > 0);
     match (need.of, need.count) {
         (Scope::HintsToo, Count::Number(_)) => 1,

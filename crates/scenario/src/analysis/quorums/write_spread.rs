@@ -11,9 +11,9 @@ mod tests;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::protocol::level::{Quota, Scope, required_in_region, required_responses};
+use dynamo_sim_core::protocol::{Quota, Scope, required_in_region, required_responses};
 use dynamo_sim_core::ring::{Layout, Spread};
-use dynamo_sim_core::workload::config::Failover;
+use dynamo_sim_core::workload::Failover;
 use dynamo_sim_data::encoding::is_default;
 
 use super::coordinators::coordinator_regions;

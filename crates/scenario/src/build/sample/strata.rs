@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use dynamo_sim_core::kernel::weights::Stratum;
+use dynamo_sim_core::kernel::Stratum;
 use dynamo_sim_core::workload::{SCRAMBLED_RANKS, zipf_sum};
 
 use super::{changes_membership, real_keys_per_declared_key};

@@ -5,16 +5,12 @@ mod changes;
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::config::{Action as RunAction, Fault, RunConfig};
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::measure::metrics::{FailureReason, MetricOp, Stat};
-use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
+use dynamo_sim_core::cluster::{Action as RunAction, Fault, RunConfig};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::measure::{FailureReason, Metric, MetricOp, RunMetrics, Scope, Stat};
 use dynamo_sim_core::network::PartitionSpec;
-use dynamo_sim_core::protocol::admin::{Admin, Task};
-use dynamo_sim_core::protocol::config::{Deletes, Hedge, JoinMode};
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::level::Scope as LevelScope;
-use dynamo_sim_core::workload::config::ContextRule;
+use dynamo_sim_core::protocol::{Admin, Deletes, DiskFate, Hedge, JoinMode, Scope as LevelScope, Task};
+use dynamo_sim_core::workload::ContextRule;
 
 use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
 use crate::analysis::effects::Timeline;

@@ -5,8 +5,8 @@
 
 mod gaps;
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::Hedge;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::Hedge;
 
 use crate::decode::{Decode, Definitions, words};
 use crate::errors::Errors;
@@ -30,7 +30,7 @@ words! {
 /// The `store` field of a scenario. The first value is the store as written in the file. The second records the store
 /// after its defaults have been merged in and the field removed; a file cannot set it.
 #[derive(Clone, Copy, Debug)]
-pub struct StoreField(pub Option<Store>, pub Option<Store>);
+pub(crate) struct StoreField(pub Option<Store>, pub Option<Store>);
 
 impl PartialEq for StoreField {
     fn eq(&self, other: &Self) -> bool {
@@ -97,7 +97,7 @@ impl Store {
     }
 
     /// Returns the store that a tree names, if the name is valid.
-    pub fn from_tree(tree: &Node) -> Option<Store> {
+    pub(crate) fn from_tree(tree: &Node) -> Option<Store> {
         Store::decode(tree.get("store")?, &mut Errors::default())
     }
 }

@@ -1,6 +1,6 @@
 //! Searches the schema for "did you mean" suggestions for an unknown field name.
 
-use dynamo_sim_data::suggestions::nearest;
+use dynamo_sim_data::nearest;
 
 use crate::metrics::synonyms::synonyms;
 use crate::syntax::schema_cursor::SchemaCursor;

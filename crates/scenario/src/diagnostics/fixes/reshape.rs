@@ -1,6 +1,6 @@
 //! Generates alternative shapes of a value that the user may have intended. The decoder decides which are valid.
 
-use dynamo_sim_data::suggestions::nearest;
+use dynamo_sim_data::nearest;
 use serde_json::{Value as Json, json};
 
 use super::fix::Fix;

@@ -3,7 +3,7 @@
 //! [`extract`] removes these settings when the test is written, and `fill_in` restores them when it is read.
 
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 use serde_json::{Value as Json, json};
 
 use super::FIELD;

@@ -1,6 +1,6 @@
 //! Handles the `regression` field, which marks a generated test and limits what it inherits from its base scenario.
 
-pub mod groups;
+pub(crate) mod groups;
 pub(crate) mod overrides;
 mod requests;
 

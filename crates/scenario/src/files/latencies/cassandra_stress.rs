@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;

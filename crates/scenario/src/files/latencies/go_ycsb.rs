@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::text::{contains, excerpt};
 
 use super::Resolution;

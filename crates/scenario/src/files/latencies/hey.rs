@@ -1,7 +1,7 @@
 //! Parses a hey report: `99% in 0.0220 secs`. Its percentiles cover all responses, whatever their status, but no
 //! request without a response.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::files::FileErrors;
 use dynamo_sim_data::text::contains;
 

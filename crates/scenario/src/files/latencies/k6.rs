@@ -1,8 +1,7 @@
 //! Parses the k6 summary: `http_req_duration...: avg=4.1ms med=3.71ms p(95)=6.53ms`, followed by lines for some tags.
 
-use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::files::latencies::load_generators::K6_METRIC;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::files::{FileErrors, K6_METRIC};
 use dynamo_sim_data::text::contains;
 
 use super::report::{Report, parse_count, parse_percentage, parse_span};

@@ -1,8 +1,8 @@
 //! Parses the label with which the user supplies information that a latency file lacks.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 
 use super::MeasurementSetup;
 use super::keywords::{normalize_level, parse_op_kind};

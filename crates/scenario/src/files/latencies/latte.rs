@@ -1,7 +1,7 @@
 //! Parses a latte report: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
 
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::text::{contains, excerpt};
 
 use super::columns::QuantileRow;

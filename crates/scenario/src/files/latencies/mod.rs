@@ -16,11 +16,10 @@ mod wrk;
 mod ycsb;
 
 use columns::{QuantileRow, Quorums, RawSeries};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::workload::OpKind;
-use dynamo_sim_data::files::latencies::{columns, keywords, series};
-use dynamo_sim_data::files::{FileErrors, Parsed, histogram_log};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
+use dynamo_sim_data::files::{FileErrors, Parsed, columns, histogram_log, keywords, series};
 use dynamo_sim_data::text::{ascii_lowercase, excerpt, normalize_text};
 pub use keywords::op_kind_name;
 use keywords::{parse_op_kind, ycsb_operation};

@@ -1,9 +1,9 @@
 //! Discards the unreliable percentiles of a parsed series: those that failed requests may have distorted, and those
 //! that rest on too few requests.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_data::InputError;
 
 use super::USABLE_QUANTILES;
 use super::columns::{QuantileRow, RawSeries};

@@ -2,13 +2,12 @@
 
 use std::borrow::Cow;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::quantity;
 use dynamo_sim_data::quantity::{DecimalMark, Dimension, ParseContext};
 use dynamo_sim_data::text::excerpt;
+use dynamo_sim_data::{InputError, quantity};
 
 use super::columns::{QuantileRow, RawSeries};
 use super::keywords::normalize_level;

@@ -1,8 +1,8 @@
 //! Parses scylla-bench output: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
 use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::text::contains;
 
 use super::keywords::{normalize_level, parse_op_kind};

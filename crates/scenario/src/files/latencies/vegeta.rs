@@ -1,7 +1,7 @@
 //! Parses a vegeta text report: `Latencies [mean, 50, 99] 8ms, 7.1ms, 18.4ms`. Its percentiles include failed requests.
 
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::text::contains;
 
 use super::report::{Report, parse_count, parse_percentage};

@@ -1,8 +1,8 @@
 //! Parses wrk and wrk2 reports: `99.000%   19.10ms` below `Latency Distribution`. They cover responses of any status.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::quantity::{Dimension, ParseContext};
 use dynamo_sim_data::text::contains;
 

@@ -5,10 +5,10 @@ mod not_found;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::workload::OpKind;
+use dynamo_sim_data::InputError;
 use dynamo_sim_data::files::FileErrors;
-use dynamo_sim_data::input_error::InputError;
 use dynamo_sim_data::text::contains;
 
 use super::Resolution;

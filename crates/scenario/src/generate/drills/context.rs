@@ -1,8 +1,7 @@
 //! The facts about a cluster that drills depend on: its load, and which node to target.
 
-use dynamo_sim_core::cluster::config::RunConfig;
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::kernel::{NodeId, Span};
 use dynamo_sim_core::network::{ClientSite, NodePlace};
 use dynamo_sim_core::ring::shares_any;
 use serde_json::{Value as Json, json};

@@ -1,8 +1,8 @@
 //! Drills that depend on the real size of the data. Those that last for hours set the scenario's `sample`, so that each
 //! simulated key and operation represents many real ones.
 
-use dynamo_sim_core::cluster::config::StreamingConfig;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::StreamingConfig;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::round_significant;
 use serde_json::{Value as Json, json};
 

@@ -1,7 +1,7 @@
 //! Drills that last seconds or minutes, and run at full load.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{CrashVisibility, Flush};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{CrashVisibility, Flush};
 use serde_json::{Value as Json, json};
 
 use super::{DrillCase, DrillContext, LOAD_AFTER_RECOVERY, START, duration_json, until_recovered};

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim_core::kernel::{NodeId, SegmentId};
 use dynamo_sim_core::network::ClientSite;
-use dynamo_sim_core::workload::config::Routing;
+use dynamo_sim_core::workload::Routing;
 
 use super::DrillContext;
 use super::context::loads_by_region;

@@ -8,10 +8,9 @@ mod locations;
 mod spare;
 
 pub use context::DrillContext;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_data::suggestions::suggestion;
+use dynamo_sim_data::{InputError, suggestion};
 pub use locations::target_region;
 use locations::{Locations, Target};
 use serde_json::{Value as Json, json};

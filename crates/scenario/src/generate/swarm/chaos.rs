@@ -1,7 +1,7 @@
 //! Samples the frequency, length and severity of faults around their defaults, for the fields of `chaos` that the user
 //! leaves unset.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::Swarm;
 use super::sampler::FieldSampler;

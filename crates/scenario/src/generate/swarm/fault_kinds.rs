@@ -1,8 +1,8 @@
 //! Classifies faults as an operator would, and suggests how to add each kind to a check.
 
-use dynamo_sim_core::cluster::config::Fault;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::disk::DiskFate;
+use dynamo_sim_core::cluster::Fault;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::DiskFate;
 
 use super::Swarm;
 use super::chaos::CRASH_DISK_WEIGHTS;

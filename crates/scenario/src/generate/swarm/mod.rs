@@ -17,9 +17,8 @@ mod stores;
 use std::borrow::Cow;
 
 pub use chaos::CRASH_DISK_WEIGHTS;
-use dynamo_sim_core::check::Property;
-use dynamo_sim_core::check::assumptions::ViolatedPrecondition;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::check::{Property, ViolatedPrecondition};
+use dynamo_sim_core::kernel::Span;
 pub use fault_kinds::{FaultKind, Remedy};
 pub use pinned::PinnedField;
 use sampler::FieldSampler;
@@ -38,7 +37,7 @@ pub const BUILT_IN: &str = "@check";
 
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
-const DEFAULT_SETTLE: Span = dynamo_sim_core::measure::checker_metrics::REPAIR_SETTLE_TIME;
+const DEFAULT_SETTLE: Span = dynamo_sim_core::measure::REPAIR_SETTLE_TIME;
 
 /// The additions that `check` makes to a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,13 +1,12 @@
 //! The main per-seed choices of the built-in profile: the cluster, the clients, their pace, and the fault classes.
 
-use dynamo_sim_core::kernel::math::pow;
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{
+use dynamo_sim_core::kernel::{Span, pow};
+use dynamo_sim_core::protocol::{
     Conflicts, Counting, Deliver, Flush, GossipMode, HeartbeatMode, Pairs, Quorum, RepairMode, StampClock, StandIns,
     Unavailable, WriteCoordinator,
 };
 use dynamo_sim_core::version::{MergeRule, NextCounter};
-use dynamo_sim_core::workload::config::{ContextRule, LoadBalancingStrategy};
+use dynamo_sim_core::workload::{ContextRule, LoadBalancingStrategy};
 
 use super::sampler::{FieldSampler, exponential};
 use super::stores::{is_enabled, set_json};

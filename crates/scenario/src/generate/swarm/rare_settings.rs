@@ -3,7 +3,7 @@
 //!
 //! Each is rare, so that most properties stay guaranteed in most seeds. A test lists the fields that no seed samples.
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 use serde_json::{Value as Json, json};
 
 use super::sampler::FieldSampler;

@@ -1,8 +1,6 @@
 //! Samples scenario field values for one seed. Each field has its own random stream.
 
-use dynamo_sim_core::kernel::math::pow;
-use dynamo_sim_core::kernel::rng::{Purpose, Stream};
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::{Purpose, Span, Stream, pow};
 
 use crate::decode::Decode;
 use crate::errors::Errors;

@@ -1,8 +1,8 @@
 //! Samples the mechanisms of Dynamo's descendants for the built-in profile: regions, consistency levels, reads that
 //! contact few replicas, hints at the coordinator, and drivers.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::config::{Detector, Fanout, Quorum};
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Detector, Fanout, Quorum};
 use serde_json::{Value as Json, json};
 
 use super::sampler::FieldSampler;

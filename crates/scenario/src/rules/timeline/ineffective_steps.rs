@@ -2,11 +2,8 @@
 //!
 //! The run itself reports faults that have no effect and commands that no node executes.
 
-use dynamo_sim_core::kernel::time::Span;
-use dynamo_sim_core::protocol::admin::Task;
-use dynamo_sim_core::protocol::config::{Deliver, Fanout, Flush};
-use dynamo_sim_core::protocol::disk::DiskFate;
-use dynamo_sim_core::protocol::membership_rules::Command;
+use dynamo_sim_core::kernel::Span;
+use dynamo_sim_core::protocol::{Command, Deliver, DiskFate, Fanout, Flush, Task};
 
 use crate::rules::RuleChecker;
 use crate::spec::*;
@@ -18,7 +15,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
             ineffective_fields(&spec.cluster, &step.action).into_iter().chain(ineffective_picks(&spec.cluster, step))
         {
             rules.cx.notice_of_kind(
-                dynamo_sim_core::cluster::notice::NoticeKind::Untested,
+                dynamo_sim_core::cluster::NoticeKind::Untested,
                 &format!("{}.{field}: {reason}", rules.step_paths[index]),
             );
         }

@@ -3,7 +3,7 @@
 //! The normal score z of a fraction is its quantile in the standard normal distribution, such as 2.33 for 0.99. The
 //! logarithm of a lognormal quantile is linear in z, with slope sigma.
 
-use dynamo_sim_core::kernel::math::{exp, ln, normal_cdf, normal_quantile, sqrt};
+use dynamo_sim_core::kernel::{exp, ln, normal_cdf, normal_quantile, sqrt};
 
 use super::Percentiles;
 use crate::spec::distribution::{QuantilePoint, Quantity};

@@ -3,10 +3,10 @@
 mod curve;
 mod sparse_quantiles;
 
-use dynamo_sim_core::cluster::notice::NoticeKind;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::NoticeKind;
+use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_data::files::quantile_labels::parse_named_quantile;
+use dynamo_sim_data::files::parse_named_quantile;
 use serde_json::{Value as Json, json};
 pub(crate) use sparse_quantiles::sparse_quantiles_warning;
 

@@ -1,6 +1,6 @@
 //! Warns about `quantiles` that are too sparse for linear interpolation.
 
-use dynamo_sim_core::kernel::math::normal_quantile;
+use dynamo_sim_core::kernel::normal_quantile;
 use serde_json::json;
 
 use super::{MAX_FIELDS, Percentiles, to_percent};

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::aggregate::slice::MetricSlice;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic, ZeroMeaning};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_scenario::show::custom_figure::{DataSource, PlottedQuantity};
+use dynamo_sim_campaign::aggregate::MetricSlice;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic, ZeroMeaning};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_data::InputError;
+use dynamo_sim_scenario::show::{DataSource, PlottedQuantity};
 use dynamo_sim_scenario::sweep::{find_axis, original_axis_name};
-use dynamo_sim_scenario::values::quantity::find_label;
+use dynamo_sim_scenario::values::find_label;
 
 use super::Subject;
 use crate::figures::common::{distinct, format_list, lowercase_first, value_label};

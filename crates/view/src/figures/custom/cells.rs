@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::statistics::cell::Cell;
+use dynamo_sim_campaign::statistics::Cell;
+use dynamo_sim_core::measure::Unit;
 use dynamo_sim_core::measure::humanize::with_unit;
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_data::input_error::InputError;
-use dynamo_sim_plot::APPROXIMATE_MARK;
+use dynamo_sim_data::InputError;
 use dynamo_sim_plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
-use dynamo_sim_plot::legend::LegendSymbol;
 use dynamo_sim_plot::table::{Column, Table, TableRow};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
+use dynamo_sim_plot::{APPROXIMATE_MARK, LegendSymbol};
+use dynamo_sim_scenario::show::{CustomFigure, Dimension, XAxis};
 
 use super::Subject;
 use super::values::Values;

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
+use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_core::measure::metrics::{Distribution, OpClass, Unit};
-use dynamo_sim_core::measure::samples::Samples;
+use dynamo_sim_core::measure::{Distribution, OpClass, Samples, Unit};
 use dynamo_sim_plot::figure::{Axis, Point, Scale, SeriesStyle};
 use dynamo_sim_results::lookup::{LookupError, MIN_SLOWER_OPERATIONS, MetricReader};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
+use dynamo_sim_scenario::show::{CustomFigure, DataSource, PlottedQuantity};
 
 use super::{Content, Subject, Trace};
 use crate::figures::common::format_list;
@@ -196,7 +195,7 @@ fn cdf_points(samples: &Samples, distribution: Distribution, is_tail: bool) -> V
     if count == 0.0 || last <= 0.0 {
         return Vec::new();
     }
-    let ratio = dynamo_sim_core::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
+    let ratio = dynamo_sim_core::kernel::exp(-std::f64::consts::LN_10 / f64::from(POINTS_PER_DECADE));
     let tail = std::iter::successors(Some(0.1), |remaining| Some(remaining * ratio))
         .take_while(|remaining| *remaining > (1.0 - last).max(0.5 / count));
     let body = (1..QUANTILE_STEPS).map(|step| succeeded * f64::from(step) / f64::from(QUANTILE_STEPS));

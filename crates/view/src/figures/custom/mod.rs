@@ -13,16 +13,15 @@ mod topics;
 mod values;
 mod zeros;
 
-use dynamo_sim_core::check::expectation::QueryFilter;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_core::check::QueryFilter;
+use dynamo_sim_data::InputError;
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
 use dynamo_sim_plot::grids::Grids;
 use dynamo_sim_plot::table::Table;
 use dynamo_sim_results::lookup::{LookupError, MetricReader, ResultFiles};
 use dynamo_sim_results::reader::Results;
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, Split, XAxis};
-use dynamo_sim_scenario::show::options::{FigureKind, FigureOptions};
+use dynamo_sim_scenario::show::{CustomFigure, Dimension, FigureKind, FigureOptions, PlottedQuantity, Split, XAxis};
 use panels::Layout;
 use values::Values;
 

@@ -1,9 +1,9 @@
 //! Builds a figure's notes on values that cannot be plotted or could mislead.
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::measure::Distribution;
 use dynamo_sim_core::measure::humanize::{pluralize, with_unit};
-use dynamo_sim_core::measure::metrics::Distribution;
-use dynamo_sim_scenario::show::custom_figure::PlottedQuantity;
+use dynamo_sim_scenario::show::PlottedQuantity;
 
 use crate::cell::{cell_text, outlier_seed_range};
 use crate::figures::common::{distinct, format_list, unfinished_note_prefix};

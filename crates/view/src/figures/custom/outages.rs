@@ -1,6 +1,6 @@
 //! Detects outages that latency over time would hide: buckets in which operations fail or closed-loop clients stall.
 
-use dynamo_sim_campaign::statistics::cell::MissingReason;
+use dynamo_sim_campaign::statistics::MissingReason;
 use dynamo_sim_core::measure::humanize::{duration_ms, precise_percent};
 
 use super::over_time::Bucket;

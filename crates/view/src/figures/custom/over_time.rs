@@ -1,13 +1,14 @@
 //! Plots time series: one line per setting, with a band over its seeds and its faults shaded.
 
-use dynamo_sim_campaign::runs::series::FaultSpan;
-use dynamo_sim_campaign::statistics::cell::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic};
+use dynamo_sim_campaign::runs::FaultSpan;
+use dynamo_sim_campaign::statistics::{Cell, MIN_REPORTED_FAILURE_RATE, MissingReason, Statistic};
 use dynamo_sim_core::measure::humanize::duration_ms;
-use dynamo_sim_core::measure::metrics::{GaugeStat, Kind, Metric, OpClass};
+use dynamo_sim_core::measure::{GaugeStat, Kind, Metric, OpClass};
 use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle, Shade};
-use dynamo_sim_results::lookup::series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
-use dynamo_sim_results::lookup::{LookupError, MetricReader, ResultFiles};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, DataSource, PlottedQuantity};
+use dynamo_sim_results::lookup::{
+    LookupError, MetricReader, ResultFiles, SeriesByQuery, SeriesPoint, sparse_buckets_note,
+};
+use dynamo_sim_scenario::show::{CustomFigure, DataSource, PlottedQuantity};
 
 use super::{Content, Subject, Trace, outages};
 use crate::figures::common::{axis, distinct, format_list, unfinished_note_prefix};

@@ -1,11 +1,10 @@
 //! Arranges traces into lines and panels. Metrics with the same unit share a panel.
 
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_plot::Drawing;
+use dynamo_sim_core::measure::Unit;
 use dynamo_sim_plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind, PanelRow};
 use dynamo_sim_plot::figure::{Axis, Figure, NumberFormat, Panel, Point, Scale, Series, SeriesStyle, Shade};
-use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, XAxis};
+use dynamo_sim_plot::{Drawing, LegendEntry, LegendSymbol};
+use dynamo_sim_scenario::show::{CustomFigure, Dimension, XAxis};
 
 use super::{Content, Trace};
 use crate::figures::common::{PANELS_MAX, SERIES_MAX, distinct, format_list, not_drawn_note, series};

@@ -1,10 +1,9 @@
 //! Plots metrics against a sweep axis, against windows, groups or regions, or against another metric.
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, ValueWithInterval};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, ValueWithInterval};
 use dynamo_sim_core::measure::humanize::round_significant;
 use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, PlottedQuantity, XAxis};
-use dynamo_sim_scenario::show::options::FigureKind;
+use dynamo_sim_scenario::show::{CustomFigure, Dimension, FigureKind, PlottedQuantity, XAxis};
 
 use super::cells::grid_cell;
 use super::values::{Values, is_pooled_column};

@@ -1,16 +1,13 @@
 //! Builds topic figures: selects a topic's metrics and shows them in a scorecard.
 
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
-use dynamo_sim_core::check::expectation::QueryFilter;
-use dynamo_sim_core::measure::Metric;
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
+use dynamo_sim_core::check::QueryFilter;
 use dynamo_sim_core::measure::humanize::{compact_number, pluralize};
-use dynamo_sim_core::measure::metrics::{Kind as MetricKind, Topic};
+use dynamo_sim_core::measure::{Kind as MetricKind, Metric, Topic};
 use dynamo_sim_plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use dynamo_sim_results::lookup::{LookupError, MetricReader};
-use dynamo_sim_results::settings_table::{Column as StoredColumn, hide_idle};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, XAxis, parse_topic};
-use dynamo_sim_scenario::show::entry::collect_successes;
-use dynamo_sim_scenario::show::options::{FigureKind, FigureOptions};
+use dynamo_sim_results::{Column as StoredColumn, hide_idle};
+use dynamo_sim_scenario::show::{CustomFigure, FigureKind, FigureOptions, XAxis, collect_successes, parse_topic};
 
 use super::Subject;
 use super::values::Values;

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::aggregate::slice::MetricSlice;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_data::input_error::InputError;
+use dynamo_sim_campaign::aggregate::MetricSlice;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_data::InputError;
+use dynamo_sim_results::Column;
 use dynamo_sim_results::lookup::{LookupError, MetricReader};
-use dynamo_sim_results::settings_table::Column;
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, DataSource, POOLED_PREFIX, PlottedQuantity};
-use dynamo_sim_scenario::show::options::FigureKind;
+use dynamo_sim_scenario::show::{CustomFigure, DataSource, FigureKind, POOLED_PREFIX, PlottedQuantity};
 
 use super::baseline::Baseline;
 use super::{Subject, zeros};

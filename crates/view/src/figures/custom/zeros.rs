@@ -1,11 +1,10 @@
 //! Distinguishes a harm's two kinds of zero in a custom figure: unobserved and guaranteed.
 
-use dynamo_sim_campaign::statistics::cell::{Cell, ZeroMeaning};
-use dynamo_sim_core::check::expectation::QueryFilter;
+use dynamo_sim_campaign::statistics::{Cell, ZeroMeaning};
+use dynamo_sim_core::check::QueryFilter;
 use dynamo_sim_plot::Drawing;
 use dynamo_sim_plot::facets::LabelPlacement;
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, PlottedQuantity, XAxis};
-use dynamo_sim_scenario::show::options::FigureKind;
+use dynamo_sim_scenario::show::{CustomFigure, FigureKind, PlottedQuantity, XAxis};
 
 use super::Subject;
 use crate::cell::{ZERO_LABELS, unseen_zeros_note, zero_label_index};

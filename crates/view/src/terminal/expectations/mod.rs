@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::advice::answer::{Answer, Fit};
-use dynamo_sim_campaign::statistics::estimate::MIN_SEEDS;
-use dynamo_sim_campaign::verdicts::decision::Decision;
-use dynamo_sim_core::check::Verdict;
-use dynamo_sim_core::check::expectation::Query;
+use dynamo_sim_campaign::advice::{Answer, Fit};
+use dynamo_sim_campaign::statistics::MIN_SEEDS;
+use dynamo_sim_campaign::verdicts::Decision;
+use dynamo_sim_core::check::{Query, Verdict};
 use dynamo_sim_core::measure::humanize::pluralize;
-use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use dynamo_sim_results::summary::{RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value};
+use dynamo_sim_results::summary::{
+    ExpectationKind, ExpectationSubject, RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value,
+};
 use passed::{DisplayedMetrics, unguaranteed_note};
 use rows::ExpectationRow;
 

@@ -1,13 +1,11 @@
 //! Decides which passed expectations get no line of their own and are only counted in the headline. Also explains why
 //! an asserted property can fail, if the configuration does not guarantee it.
 
-use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::harms::guarantees::PropertyGuarantee;
-use dynamo_sim_core::check::expectation::Query;
-use dynamo_sim_core::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_campaign::harms::{CheckHarmKind, PropertyGuarantee};
+use dynamo_sim_core::check::Query;
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 use dynamo_sim_core::measure::Metric;
-use dynamo_sim_results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
-use dynamo_sim_results::summary::expectation_text::ExpectationText;
+use dynamo_sim_results::summary::{ExpectationKind, ExpectationSubject, ExpectationText};
 use dynamo_sim_scenario::expectations::NOT_GUARANTEED;
 
 /// The metrics that the output already shows.

@@ -1,15 +1,13 @@
 //! Formats expectations as rows: what was measured and where, the value, and the target.
 
-use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::harms::guarantees::CLIENT_VISIBLE;
-use dynamo_sim_campaign::verdicts::decision::Decision;
+use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind};
+use dynamo_sim_campaign::verdicts::Decision;
 use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::measure::Unit;
 use dynamo_sim_core::measure::humanize::{occurrences, pluralize, with_unit};
-use dynamo_sim_core::measure::metrics::Unit;
-use dynamo_sim_results::summary::expectation_kind::ExpectationKind;
-use dynamo_sim_results::summary::expectation_text::ExpectationText;
 use dynamo_sim_results::summary::{
-    PropertyOutcome, RunExpectation, SingleRunSummary, SweepExpectation, SweepSummary, Value,
+    ExpectationKind, ExpectationText, PropertyOutcome, RunExpectation, SingleRunSummary, SweepExpectation,
+    SweepSummary, Value,
 };
 use dynamo_sim_scenario::sweep::original_axis_name;
 

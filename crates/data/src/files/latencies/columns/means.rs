@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::{Columns, SeriesKey, SeriesMap};
 use crate::files::heading::{Heading, is_unit};

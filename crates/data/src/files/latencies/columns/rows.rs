@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::{Columns, SeriesKey, TableSelection, cell, find_column};
 use crate::files::heading::Heading;

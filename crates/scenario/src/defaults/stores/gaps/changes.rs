@@ -1,12 +1,10 @@
 //! Detects the runs whose membership changes reach a gap.
 
-use dynamo_sim_core::cluster::config::{Action, Fault, RunConfig};
-use dynamo_sim_core::cluster::outcome::{FaultResult, MembershipChangeResult};
-use dynamo_sim_core::kernel::ids::NodeId;
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::cluster::{Action, Fault, FaultResult, MembershipChangeResult, RunConfig};
+use dynamo_sim_core::kernel::{NodeId, Span};
 use dynamo_sim_core::measure::RunMetrics;
 use dynamo_sim_core::network::{EndpointSet, PartitionSpec};
-use dynamo_sim_core::protocol::admin::Admin;
+use dynamo_sim_core::protocol::Admin;
 
 /// Cassandra's `internode_streaming_tcp_user_timeout`.
 const STREAM_TIMEOUT: Span = Span::from_secs(300);

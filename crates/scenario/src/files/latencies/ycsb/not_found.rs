@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::kernel::time::Span;
+use dynamo_sim_core::kernel::Span;
 
 use super::ReturnCounts;
 use crate::files::latencies::columns::RawSeries;

@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason, Statistic};
-use dynamo_sim_core::check::expectation::{Query, QueryFilter};
-use dynamo_sim_core::measure::Metric;
-use dynamo_sim_core::measure::metrics::{MetricOp, OpClass, Stat, Unit};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic};
+use dynamo_sim_core::check::{Query, QueryFilter};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat, Unit};
 use dynamo_sim_plot::Style;
-use dynamo_sim_results::outcomes::sample_size::needs_maximum;
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, windows};
-use dynamo_sim_results::settings_table::is_seen_by_clients;
-use dynamo_sim_scenario::show::custom_figure::{DataSource, PlottedQuantity};
+use dynamo_sim_results::is_seen_by_clients;
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, needs_maximum, windows};
+use dynamo_sim_scenario::show::{DataSource, PlottedQuantity};
 
 use super::ranking::Relevance;
 use crate::cell::cells_agree;

@@ -2,7 +2,7 @@
 
 use dynamo_sim_plot::facets::{Dot, Facet, Line, PanelRow};
 use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale};
-use dynamo_sim_plot::legend::{LegendEntry, LegendSymbol};
+use dynamo_sim_plot::{LegendEntry, LegendSymbol};
 use dynamo_sim_results::outcomes::{Window, windows};
 use dynamo_sim_results::summary::SweepSummary;
 

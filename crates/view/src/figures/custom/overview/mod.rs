@@ -5,12 +5,11 @@ mod grid;
 mod ranking;
 
 use curves::Curve;
-use dynamo_sim_campaign::statistics::cell::{Cell, Statistic};
+use dynamo_sim_campaign::statistics::{Cell, Statistic};
 use dynamo_sim_plot::facets::{Facets, LabelPlacement, Line, LineKind};
 use dynamo_sim_plot::figure::{Axis, Scale};
-use dynamo_sim_scenario::show::custom_figure::{CustomFigure, Dimension, Split, XAxis};
-use dynamo_sim_scenario::show::options::FigureKind;
-use dynamo_sim_scenario::values::quantity::AxisUnit;
+use dynamo_sim_scenario::show::{CustomFigure, Dimension, FigureKind, Split, XAxis};
+use dynamo_sim_scenario::values::AxisUnit;
 use grid::PanelGrid;
 
 use super::notes::point_notes;

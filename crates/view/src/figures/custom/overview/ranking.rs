@@ -1,7 +1,7 @@
 //! Limits the overview to the panels in which the settings differ most.
 
-use dynamo_sim_campaign::statistics::cell::{Cell, MissingReason};
-use dynamo_sim_core::measure::metrics::Unit;
+use dynamo_sim_campaign::statistics::{Cell, MissingReason};
+use dynamo_sim_core::measure::Unit;
 use dynamo_sim_results::outcomes::Window;
 
 use super::curves::Curve;

@@ -203,11 +203,6 @@ impl Staleness {
         self.newest.prefetch(key);
     }
 
-    /// Reserves capacity for `keys` keys.
-    pub(crate) fn reserve(&mut self, keys: usize) {
-        self.newest.reserve(keys);
-    }
-
     /// Records the initial value of a key, unless the key is already tracked.
     #[inline]
     pub(crate) fn ensure_initial_value<'a>(&mut self, key: KeyId, initial_value: impl FnOnce() -> Option<&'a Version>) {

@@ -111,12 +111,6 @@ pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
 }
 
 #[cfg(not(target_family = "wasm"))]
-/// Renders an arbitrary drawing of `size` as a PNG file, for the default sheet.
-pub(crate) fn png_of(size: CanvasPoint, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
-    png_on_sheet(size, &Sheet::default(), draw)
-}
-
-#[cfg(not(target_family = "wasm"))]
 /// Renders an arbitrary drawing of `size` as a PNG file, with the same physical size as [`svg_of`] on the same sheet.
 pub fn png_on_sheet(size: CanvasPoint, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     const METRES_PER_SHEET_PIXEL: f64 = 0.0254 / 96.0;

@@ -91,18 +91,6 @@ fn deserialize_window<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Wind
     WINDOWS.into_iter().find(|window| *window == name).ok_or_else(|| de::Error::unknown_variant(&name, &WINDOWS))
 }
 
-/// Computes the frontier of a finished sweep. Returns `None` if no two settings compete.
-///
-/// # Errors
-/// Fails if a row cannot be read.
-pub(crate) fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontier>, String> {
-    let request = AdviceRequest { requirements: &[], rank_by: None };
-    let evidence = Evidence::from_aggregate(aggregate, loaded.settings.len(), request, TAIL_95)
-        .map_err(|error| error.to_string())?;
-    let seed = aggregate.seeds().first().copied().unwrap_or(loaded.base.seed.0);
-    Ok(Frontier::with_ranking(&Contender::for_all_settings(loaded, seed)?, &setting_facts(loaded), &evidence, None))
-}
-
 /// The facts about a setting that only its scenario has.
 pub(crate) struct SettingFacts {
     /// The initial number of nodes.

@@ -350,20 +350,6 @@ impl Aggregate {
         Ok(())
     }
 
-    /// Returns the columns for all `keys`. They are held in memory together, so use this only for a few columns.
-    ///
-    /// # Errors
-    /// Fails if a row cannot be read.
-    pub(crate) fn some_columns<K>(
-        &self,
-        keys: &[K],
-        extract: impl Fn(&Row, &K) -> Option<f64>,
-    ) -> Result<Vec<Numbers>, String> {
-        let mut columns = Vec::with_capacity(keys.len());
-        self.columns(keys, extract, |_, numbers| columns.push(numbers))?;
-        Ok(columns)
-    }
-
     /// Returns the summaries of all runs, against which expectations are evaluated.
     pub fn summaries_for_verdicts(&self, checks: &Checks) -> RunSummaries {
         let complete = |(summary, _): &(Arc<RunSummary>, Place)| {
@@ -427,8 +413,10 @@ mod tests {
             assert!(aggregate.insert(record(setting, seed)));
         }
         assert!(!aggregate.insert(record(1, 2)), "it is there");
-        let columns =
-            aggregate.some_columns(&aggregate.metrics(), |row, metric| row.number(metric)).expect("all is in memory");
+        let mut columns = Vec::new();
+        aggregate
+            .columns(&aggregate.metrics(), |row, metric| row.number(metric), |_, numbers| columns.push(numbers))
+            .expect("all is in memory");
         assert_eq!(columns, [vec![vec![None; 2]; 2], vec![vec![Some(1.0), Some(2.0)], vec![Some(11.0), Some(12.0)]]]);
         let windows: Vec<(&str, u64)> =
             aggregate.windows(0).iter().map(|(name, window)| (*name, window.seeds)).collect();

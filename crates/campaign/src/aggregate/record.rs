@@ -208,11 +208,6 @@ impl Row {
     pub fn number_in(&self, window: &str, metric: &Metric) -> Option<f64> {
         self.window(window).and_then(|values| metric_value(values, metric))
     }
-
-    /// Returns a headline metric of a window, falling back to the whole run if there is no such window.
-    pub(crate) fn number_about(&self, window: &str, metric: &Metric) -> Option<f64> {
-        metric_value(self.window(window).unwrap_or(&self.columns), metric)
-    }
 }
 
 fn window_name(narrow: &QueryFilter) -> Option<&String> {

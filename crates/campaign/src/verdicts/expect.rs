@@ -96,12 +96,7 @@ pub struct Inspection {
     pub not_asserted: Option<&'static str>,
 }
 
-impl Inspection {
-    /// Returns whether the property was violated in a run that does not assert it.
-    pub(crate) fn is_violated_unasserted(&self) -> bool {
-        self.not_asserted.is_some() && matches!(self.finding, PropertyResult::Violated { .. })
-    }
-}
+impl Inspection {}
 
 /// Lists the properties checked in a run, in the order of the reference manual, with a reason for each unasserted one.
 pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {

@@ -49,11 +49,6 @@ impl<T> KeyMap<T> {
         }
     }
 
-    /// Reserves capacity for `keys` values in total.
-    pub(crate) fn reserve(&mut self, keys: usize) {
-        self.values.reserve_exact(keys.saturating_sub(self.values.len()));
-    }
-
     #[cold]
     fn insert(&mut self, key: KeyId, new: impl FnOnce() -> T) -> &mut T {
         let slot = self.values.len();

@@ -262,11 +262,6 @@ fn prorate(count: u64, part: u64, whole: u64) -> u64 {
     ((u128::from(count) * u128::from(part) + u128::from(whole) / 2) / u128::from(whole)) as u64
 }
 
-/// Returns the `q`-quantile of `count` values given as ascending `(low, high, count)` cells, or 0 if empty.
-pub(crate) fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64) -> u64 {
-    value_at_rank(cells, rank(q, count))
-}
-
 /// Returns a quantile from the `(index, count)` cells of a `Histogram<B>`, or `None` if it lies beyond the last cell.
 pub(super) fn sparse_quantile<const B: u32>(cells: &[(usize, u64)], q: f64, count: u64) -> Option<u64> {
     let mut rank = rank(q, count);

@@ -237,12 +237,6 @@ impl Message {
         }
     }
 
-    /// Returns whether the message represents a refused connection. The simulator makes such messages; no process sends
-    /// them.
-    pub(crate) fn is_refusal(&self) -> bool {
-        matches!(self, Message::Refused(_))
-    }
-
     /// Returns whether the message comes from the host of a crashed process.
     pub(crate) fn is_sent_by_host(&self) -> bool {
         matches!(self, Message::Refused(_) | Message::Closed)

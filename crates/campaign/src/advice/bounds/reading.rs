@@ -144,12 +144,6 @@ impl Requirement {
         })
     }
 
-    /// Counts the operations of a run that failed or were slower than the percentile's limit. Operations in the
-    /// histogram bucket that contains the limit count against the bound.
-    pub(crate) fn count_over_limit(&self, latencies: &Distributions) -> Option<EventCount> {
-        self.read_latencies(latencies)?.events()
-    }
-
     /// Measures a bound on a percentile from a run's latencies. Returns `None` for other bounds, or without latencies.
     pub fn read_latencies(&self, latencies: &Distributions) -> Option<Reading> {
         let Target::Metric { kind, limit, percentile: Some(percentile), .. } = &self.target else { return None };

@@ -63,7 +63,6 @@ pub trait Canvas {
     fn close(&mut self) {}
 
     /// Returns whether the canvas discards everything, so that work which does not affect the size may be skipped.
-    #[doc(hidden)]
     fn is_null(&self) -> bool {
         false
     }

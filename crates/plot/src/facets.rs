@@ -58,7 +58,6 @@ pub struct Facets {
 
 /// The position of a line's label.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum LabelPlacement {
     /// Before the line's first point.
     Start,
@@ -113,7 +112,6 @@ pub struct Line {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum LineKind {
     /// Markers with error bars, connected by a line.
     ConnectedMarkers,

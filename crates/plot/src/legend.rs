@@ -21,7 +21,6 @@ pub struct LegendEntry {
 
 /// The symbol in front of the text of a [`LegendEntry`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum LegendSymbol {
     /// No symbol.
     None,

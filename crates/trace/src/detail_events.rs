@@ -40,7 +40,6 @@ impl Trace<'_> {
                     (format!("anti-entropy: already has these versions of {}", names.key(key)), Vec::new())
                 });
             }
-            _ => unreachable!("{work:?} has no line"),
         }
     }
 }

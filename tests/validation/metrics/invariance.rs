@@ -70,7 +70,6 @@ fn apply_edit(file: &Json, edit: NeutralEdit, rng: &mut TestRng) -> Json {
         NeutralEdit::Spares => file["cluster"]["spares"] = rng.between(1, 3).into(),
         NeutralEdit::Settle => file["settle"] = "70s".into(),
         NeutralEdit::Buckets => file["measure"] = json!({ "bucket": rng.pick(&["70ms", "3s"]) }),
-        _ => unreachable!("{edit:?} is not drawn"),
     }
     file
 }

@@ -17,13 +17,12 @@ use super::axes::Contender;
 pub use super::dominance::dominators;
 use super::dominance::{Advantage, Criterion, MARGIN, PairwiseComparison};
 use super::evidence::{
-    AdviceRequest, ComparedLatencies, DURING, Evidence, RunMeasurements, fault_latencies, find_pooled, percentile_label,
+    ComparedLatencies, DURING, Evidence, RunMeasurements, fault_latencies, find_pooled, percentile_label,
 };
 use super::ranking::{RankBy, Ranking};
-use crate::aggregate::Aggregate;
 use crate::harms::guarantees::guarantees;
 use crate::harms::{CheckHarmKind, HarmKind};
-use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS, TAIL_95};
+use crate::statistics::estimate::{EventCount, MIN_RUNS_WITH_EVENTS, MIN_SEEDS};
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.
 const MAX_DOMINATORS: usize = 10;

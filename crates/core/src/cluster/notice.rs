@@ -16,7 +16,6 @@ pub struct Notice {
 /// The structured facts of a notice, for code that groups or filters notices. Unlike the kind, they do not change when
 /// a sweep lowers the notice's severity.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NoticeSubject {
     /// A resource, such as `disk`, was nearly saturated.
     BusyResource(String),
@@ -76,7 +75,6 @@ pub fn texts(notices: &[Notice]) -> Vec<String> {
 
 /// The category of a notice.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NoticeKind {
     /// The load ended before the cluster had recovered from a fault.
     Unrecovered,
@@ -120,7 +118,6 @@ pub enum NoticeKind {
 
 /// How strongly a notice affects the results, which determines where it is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NoticeSeverity {
     /// Invalidates the results. Shown before all other warnings.
     Critical,

@@ -352,7 +352,6 @@ pub(crate) type WritesInFlight = Map<KeyId, Vec<(NodeId, Version)>>;
 
 /// The kind of work that is still queued at the end of a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum BacklogKind {
     Storage,
     Cpu,

@@ -13,7 +13,6 @@ const MAX_CHECKPOINTS: usize = 4096;
 
 /// How a large causal context is hashed into the digest. Does not affect the simulation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum ContextHash {
     /// As a single sum, updated incrementally as the context grows.
     #[default]

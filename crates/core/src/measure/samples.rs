@@ -9,7 +9,6 @@ use super::tally::{DurationStats, Tally};
 
 /// A distribution from one run, or pooled from several.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Samples {
     /// A histogram, and the number of failed operations or unfinished durations, which rank after all its values.
     Histogram(SparseHistogram, u64),

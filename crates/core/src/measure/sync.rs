@@ -24,7 +24,6 @@ pub struct SyncStatus {
 
 /// The progress of the owners towards holding all acknowledged writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 #[serde(rename_all = "snake_case")]
 pub enum SyncState {
     /// Every owner can serve the writes.

@@ -13,7 +13,6 @@ use crate::protocol::config::{AdminCommandPolicy, Config, StreamSources};
 
 /// The system whose rules membership changes follow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum RuleSet {
     /// The paper's rules.
     Dynamo,
@@ -27,7 +26,6 @@ pub enum RuleSet {
 
 /// A membership command, as the stores distinguish them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Command {
     /// A new node becomes a member.
     Join,

@@ -185,7 +185,6 @@ pub enum NodeEvent {
 
 /// An internal protocol step that is reported only in traces.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum TraceDetail {
     /// A coordinator asks a stand-in in the place of an owner.
     StandInAsked { op: OpId, key: KeyId, stand_in: NodeId, owner: NodeId, is_write: bool },

@@ -334,7 +334,6 @@ impl TraceFormatter<'_> {
                     keys => format!("{text}, requests {}", self.keys(keys.iter().copied())),
                 }
             }
-            _ => "compares keys".into(),
         }
     }
 

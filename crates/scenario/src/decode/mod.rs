@@ -437,8 +437,6 @@ macro_rules! choice {
                     $crate::decode::Decode::encode(&match self.clone() {
                         $( self::$name::$variant { $($field),* } => $name::$variant($variant { $($field),* }), )+
                         $( self::$name::$apart { .. } => return serde_json::Value::Null, )?
-                        #[allow(unreachable_patterns, reason = "only a `non_exhaustive` enum needs this arm")]
-                        _ => unreachable!("each variant has a form"),
                     })
                 }
                 fn schema(defs: &mut $crate::decode::Definitions) -> serde_json::Value {

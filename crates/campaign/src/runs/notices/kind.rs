@@ -49,7 +49,6 @@ fn subject_key(subject: &NoticeSubject) -> String {
         NoticeSubject::FailuresWithoutDuration => "failures_without_duration".into(),
         NoticeSubject::Field(path) => format!("field:{path}"),
         NoticeSubject::Property { name, reasons } => format!("property:{name}:{reasons}"),
-        _ => unreachable!("{subject:?} has no key"),
     }
 }
 

@@ -6,7 +6,6 @@ use crate::kernel::rng::Stream;
 
 /// A class of random faults. Its number identifies its random stream, and must never be reused for another class.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Class {
     Crash = 1,
     Pause = 2,

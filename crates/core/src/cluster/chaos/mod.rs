@@ -69,7 +69,6 @@ pub type Domains = Vec<Vec<NodeId>>;
 
 /// The nodes that one crash takes down.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Scope {
     Node,
     /// The sampled node and all others of its domain.

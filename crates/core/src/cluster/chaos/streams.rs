@@ -5,7 +5,6 @@ use crate::kernel::rng::{Purpose, Stream};
 
 /// A use of random numbers that must be independent of all others.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum FaultStream {
     /// The plan of a search.
     Plan,

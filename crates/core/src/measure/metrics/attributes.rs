@@ -4,7 +4,6 @@ use super::{AntiEntropyCount, FilterDimension, HintCount, LevelName, LevelSide, 
 
 /// The statistical type of a metric.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Kind {
     /// How often something happened, such as hints created.
     Count,
@@ -20,7 +19,6 @@ pub enum Kind {
 
 /// The statistic that summarises a gauge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum GaugeStat {
     /// The time-weighted mean.
     Mean,
@@ -126,9 +124,7 @@ pub(in crate::measure) enum Scaling {
 }
 
 /// A scenario edit that is invisible to clients and members. Only metrics that list it under `moved by` may change.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NeutralEdit {
     /// A fault that has no effect.
     VoidFault,
@@ -136,6 +132,7 @@ pub enum NeutralEdit {
     Spares,
     /// A longer `settle`, after the cluster is idle.
     Settle,
+    /// An `inspect` step.
     Inspection,
     /// A different bucket width.
     Buckets,

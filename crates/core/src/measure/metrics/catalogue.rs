@@ -18,17 +18,16 @@ pub(super) enum Subject {
 }
 
 /// A section of the catalogue.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Section {
+    /// The title of the section.
     pub heading: String,
     /// Pairs of name and one-line description.
     pub entries: Vec<(String, String)>,
 }
 
 /// Returns a section per topic and per other subject, followed by a legend of the path placeholders.
-#[doc(hidden)]
 pub fn catalogue() -> Vec<Section> {
     use Subject::*;
     let topics = Topic::ALL.iter().copied().map(Mechanism);

@@ -4,7 +4,6 @@ use super::{FilterDimension, Metric, MetricOp, Preference, RiskKind, Unit};
 
 /// The effect of a change in a metric on clients and their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Direction {
     /// An increase harms clients, as with latency.
     HigherIsWorse,

@@ -4,7 +4,6 @@ use super::{Metric, MetricOp, OpClass, Stat, Unit, VisibilityQuantile};
 
 /// A set of samples, such as get latencies. Each variant is named after its metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the table of metrics describes them")]
 pub enum Distribution {
     Latency(OpClass),

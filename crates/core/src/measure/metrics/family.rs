@@ -4,9 +4,8 @@ use super::Metric;
 
 /// A family of related metrics. Effects on clients and operators sort before costs. Harm and latency metrics always get
 /// columns.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
+#[allow(missing_docs, reason = "each variant is named after its metrics")]
 pub enum MetricFamily {
     Shadowing,
     Items,

@@ -159,7 +159,6 @@ macro_rules! metrics {
             }
 
             /// Returns the source of the metric's error in a sampled run.
-            #[doc(hidden)]
             pub fn sampling_error(&self) -> SamplingError {
                 use SamplingError::*;
                 match self {
@@ -170,7 +169,6 @@ macro_rules! metrics {
 
             /// If the metric is undefined unless certain events occur, returns the metric that is zero without those
             /// events.
-            #[doc(hidden)]
             pub fn events(&self) -> Option<Metric> {
                 match self {
                     $( Metric::$variant { .. } => metrics!(@or_none $(Some($events))?), )+
@@ -187,7 +185,6 @@ macro_rules! metrics {
             }
 
             /// Returns the label for figures, which must be clear without an accompanying table.
-            #[doc(hidden)]
             pub fn figure_label(&self) -> String {
                 let custom_label: Option<&str> = match self {
                     $( Metric::$variant $(($($part),+))? => metrics!(@or_none $($has_figure_label.then_some($figure_label))?), )+
@@ -203,7 +200,6 @@ macro_rules! metrics {
             }
 
             /// Returns whether the metric may legitimately change under `edit`.
-            #[doc(hidden)]
             pub fn is_moved_by(&self, edit: NeutralEdit) -> bool {
                 match self {
                     $( Metric::$variant { .. } => [$($(NeutralEdit::$edit),+)?].contains(&edit), )+
@@ -319,7 +315,6 @@ impl Metric {
     }
 
     /// Returns why the value may be only a lower bound, other than the run ending.
-    #[doc(hidden)]
     pub fn cause_of_lower_bound(&self) -> Option<&'static str> {
         match self.row() {
             Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(HISTORY_TRUNCATED_REASON),

@@ -4,7 +4,6 @@ use super::{Metric, MetricOp, Stat};
 
 /// Operations that are measured together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum OpClass {
     /// Operations on one key.
     Single(MetricOp),

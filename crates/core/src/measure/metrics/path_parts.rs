@@ -149,7 +149,6 @@ impl LevelName {
 
 /// A risk computed by `nines`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum RiskKind {
     /// The annual probability that any data loses its last replica.
     AnyLoss,

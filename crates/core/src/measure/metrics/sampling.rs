@@ -3,9 +3,7 @@
 use super::{AntiEntropyCount, Metric};
 
 /// The source of a metric's sampling error.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum SamplingError {
     /// The metric is either unchanged by sampling or unavailable.
     Unaffected,
@@ -23,7 +21,6 @@ pub enum SamplingError {
 
 /// A group of metrics that share one estimate of their sampling error.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum SamplingErrorGroup {
     /// The operation count of a client group.
     Operations,
@@ -47,7 +44,6 @@ pub enum SamplingErrorGroup {
 
 impl SamplingErrorGroup {
     /// Returns a label for use within a sentence.
-    #[doc(hidden)]
     pub fn label(self) -> &'static str {
         match self {
             SamplingErrorGroup::Operations => "operation counts",

@@ -6,7 +6,6 @@ use super::{AntiEntropyTotal, HintCount, HintTotal, LoadKind, LossCause, Metric,
 
 /// A Dynamo mechanism, or staleness. In any list of metrics, a topic's name expands to its key metrics.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum Topic {
     /// Ring placement, and the data that joins and leaves move.
     Ring,
@@ -202,7 +201,6 @@ impl Topic {
 
 impl Metric {
     /// Returns the metric that measures the same quantity in one window or over time.
-    #[doc(hidden)]
     pub fn per_window(&self) -> Metric {
         match self {
             Metric::RequestImbalance => Metric::MaxOverMean(LoadKind::Load),

@@ -6,7 +6,6 @@ use super::{AntiEntropyCount, HintCount, Metric};
 
 part! {
     /// A hint total, by origin or outcome.
-    #[non_exhaustive]
     pub enum HintTotal "<what>" {
         ForWrites = "for_writes", ByReadRepair = "by_read_repair", Delivered = "delivered", Replaced = "replaced",
         Expired = "expired", Lost = "lost", Dropped = "dropped", PastWindow = "past_window",
@@ -14,7 +13,6 @@ part! {
 }
 part! {
     /// A total of anti-entropy work.
-    #[non_exhaustive]
     pub enum AntiEntropyTotal "<what>" {
         Rounds = "rounds", Skipped = "skipped", Hashes = "hashes", Keys = "keys", Unneeded = "unneeded",
     }
@@ -49,7 +47,6 @@ impl AntiEntropyTotal {
 
 impl Metric {
     /// If this is a total, returns the count that it sums over the windows `all` and `settle`.
-    #[doc(hidden)]
     pub fn summed_count(&self) -> Option<Metric> {
         match self {
             Metric::HintsTotal(total) => Some(total.count()),

@@ -102,7 +102,6 @@ pub struct RangeBounds {
 /// A message with which two nodes find their differing keys under a reconciliation policy. The transfer then uses
 /// [`ExchangeMessage`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum ReconciliationMessage {
     /// Opens the exchange with the ranges to compare.
     Offer {

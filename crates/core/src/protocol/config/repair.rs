@@ -108,7 +108,6 @@ pub struct Hints {
 
 /// How many hints a node sends to an owner before it waits for an acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum HintsInFlight {
     /// One batch, whose hints the owner stores one after another.
     Batch,

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Runs the tests that `cargo test` leaves out because of their time.
 #   scripts/slow-tests.sh              the unit tests and the slow tier, with small searches, which .ci/run runs too
+#   scripts/slow-tests.sh --unit       only the unit tests
+#   scripts/slow-tests.sh --ignored    only the slow tier and the small searches
 #   scripts/slow-tests.sh --beyond-ci  the searches at their full size, and all that is too slow for .ci/run
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -27,10 +29,12 @@ with_release() {
 
 case ${1:-} in
   "")
-    cargo test "${crates[@]}" --lib
-    with_release run_ignored 'slow: a search"'
-    with_release run_ignored 'slow"'
+    scripts/slow-tests.sh --unit
+    scripts/slow-tests.sh --ignored
     ;;
+  --unit) cargo test --no-fail-fast "${crates[@]}" --lib ;;
+  # One run, so that the long searches overlap with the other tests.
+  --ignored) with_release run_ignored 'slow\(: a search\)\?"' ;;
   --beyond-ci)
     # Debug assertions are among what a search may trip.
     run_ignored 'slow: a search"'
@@ -42,5 +46,5 @@ case ${1:-} in
     scripts/cassandra/report.py --check
     scripts/reference.sh --check ledger scorecard paper nines error-rates fit pbs intervals
     ;;
-  *) echo "usage: $0 [--beyond-ci]" >&2; exit 2 ;;
+  *) echo "usage: $0 [--unit | --ignored | --beyond-ci]" >&2; exit 2 ;;
 esac

@@ -32,4 +32,4 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup default "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)"
       - run: rustup target add ${{ matrix.target }}
-      - run: cargo check --locked --all-targets --target ${{ matrix.target }}
+      - run: cargo check --locked --workspace --exclude dynamo-sim-python --all-targets --target ${{ matrix.target }}

@@ -4,8 +4,10 @@
 //! The short test is part of the slow tier. The long one generates `results/reference/error-rates.md`, and is run by
 //! `scripts/reference.sh error-rates`.
 
-use dynamo_sim::{Fit, Frontier, Harm, HarmKind};
+use dynamo_sim::{Fit, HarmKind};
 use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::advice::pareto_frontier;
+use dynamo_sim_campaign::advice::total_harm;
 use dynamo_sim_campaign::advice::{
     Contender, Estimator, Evidence, PooledLatency, Reading, Requirement, RunMeasurements, Sampling, SequentialTest,
     dominators,
@@ -47,12 +49,12 @@ impl Study {
 
     /// Measures how often the 95 % interval of a harm misses the pool's true fraction.
     fn measure_harm_intervals(&mut self, name: &str, runs: &[RunMeasurements], kind: HarmKind, most: f64) {
-        let truth = Harm::of(0, kind, runs).expect("it was measured");
+        let truth = total_harm(0, kind, runs).expect("it was measured");
         assert!(truth.total > 0, "{name} has no {}", kind.words());
         for seeds in [3, 8, 30, 100] {
             let what = format!("the interval misses the {} of {name} ({}), {seeds} seeds", kind.words(), truth.text());
             self.measure(what, most, |rng| {
-                let harm = Harm::of(0, kind, &resample(runs, seeds, rng)).expect("it was measured");
+                let harm = total_harm(0, kind, &resample(runs, seeds, rng)).expect("it was measured");
                 !(harm.low..=harm.high).contains(&truth.fraction)
             });
         }
@@ -68,7 +70,7 @@ impl Study {
                 |runs: &Vec<RunMeasurements>| indices[..seeds].iter().map(|index| runs[*index].clone()).collect();
             let mut evidence = Evidence::new(0);
             evidence.settings = pool.evidence.settings.iter().map(select).collect();
-            let frontier = Frontier::of(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
+            let frontier = pareto_frontier(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
             frontier.expect("they are compared").dominated.iter().any(|dominated| settings.contains(&dominated.setting))
         });
     }
@@ -134,7 +136,7 @@ impl Study {
     }
 
     fn measure_loss_verdicts(&mut self, name: &str, runs: &[RunMeasurements], most: [f64; 2]) {
-        let truth = Harm::of(0, HarmKind::LostWrites, runs).expect("it was measured");
+        let truth = total_harm(0, HarmKind::LostWrites, runs).expect("it was measured");
         let run = |rng: &mut Stream| Reading::Events(pick(runs, rng).harms[HarmKind::LostWrites as usize]);
         self.measure_false_passes(
             &format!("the lost writes of {name}"),

@@ -33,4 +33,5 @@ pub use plan::{Campaign, MAX_RUNS, Results, SummaryOptions};
 pub use runs::result::{Checks, RunResult, RunSummary};
 pub use runs::simulate::simulate;
 pub use runs::status::Status;
+pub use runs::status::StatusExt;
 pub use runs::summaries::RunSummaries;

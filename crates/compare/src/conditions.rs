@@ -1,6 +1,7 @@
 //! Checks whether two settings ran under the same duration, faults and load. Any cluster looks better in an easier
 //! test.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;

@@ -87,9 +87,15 @@ impl ChangeVerdict {
             Self::Changed => "changed",
         }
     }
+}
 
-    #[doc(hidden)]
-    pub const fn status(self) -> Status {
+/// The methods of [`ChangeVerdict`] that the root crate does not export.
+pub trait ChangeVerdictExt {
+    fn status(self) -> Status;
+}
+
+impl ChangeVerdictExt for ChangeVerdict {
+    fn status(self) -> Status {
         match self {
             Self::Worse => Status::Violated,
             Self::Undecided => Status::Inconclusive,

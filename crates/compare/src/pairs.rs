@@ -1,5 +1,6 @@
 //! Pairs the old and new runs of a setting and measures their differences. Two-element arrays are `[old, new]`.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::MetricSlice;

@@ -1,5 +1,6 @@
 //! Extracts the compared values from a stored run.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 

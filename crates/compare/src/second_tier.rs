@@ -1,6 +1,7 @@
 //! The second tier of a comparison tests every stored metric, so that changes outside the main table are found too. It
 //! has its own significance level and a larger tolerance, so it does not reduce the power of the first tier.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::aggregate::OperationSubset;

@@ -1,5 +1,6 @@
 //! Builds the comparison rows and notes for one pair of settings.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 

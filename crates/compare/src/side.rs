@@ -1,5 +1,6 @@
 //! Loads the settings and runs of one side of a comparison from stored results.
 
+use dynamo_sim_campaign::harms::PropertyGuaranteeExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::Row;

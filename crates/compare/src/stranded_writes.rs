@@ -1,6 +1,7 @@
 //! Makes lost writes comparable with results from before version 0.14, which did not count stranded writes as lost. A
 //! write is stranded if only non-owners hold it, and no mechanism will deliver it to an owner.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::rc::Rc;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;

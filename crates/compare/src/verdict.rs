@@ -2,6 +2,7 @@
 //! See `docs/methods/compare.md` for the error rates.
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::statistics::{Cell, LatencyPool, MIN_SEEDS, TAIL_95, mean_and_error};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_unit};
 use dynamo_sim_core::measure::share::student_t_critical;

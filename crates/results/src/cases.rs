@@ -208,12 +208,6 @@ impl CaseRow {
         self.stale_remote as f64 / self.stale_total.max(1) as f64
     }
 
-    /// Returns the failed operations of all clients. Older formats count only the worst region.
-    #[doc(hidden)]
-    pub fn total_failures(&self) -> u64 {
-        self.failed_in_all_regions.max(self.failed)
-    }
-
     fn from_runs(setting: &Setting, label: &str, aggregate: &Aggregate) -> io::Result<CaseRow> {
         let spec = &setting.spec;
         let step_index = spec.script.iter().position(|step| step.action.disturbs());
@@ -349,9 +343,22 @@ impl CaseRow {
             self.repair_within_s = Some((keep.as_secs() - outage).max(0.0));
         }
     }
+}
 
-    #[doc(hidden)]
-    pub fn compare_harm(&self, other: &CaseRow) -> Ordering {
+/// The methods of [`CaseRow`] that the root crate does not export.
+pub trait CaseRowExt {
+    /// Returns the failed operations of all clients. Older formats count only the worst region.
+    fn total_failures(&self) -> u64;
+
+    fn compare_harm(&self, other: &CaseRow) -> Ordering;
+}
+
+impl CaseRowExt for CaseRow {
+    fn total_failures(&self) -> u64 {
+        self.failed_in_all_regions.max(self.failed)
+    }
+
+    fn compare_harm(&self, other: &CaseRow) -> Ordering {
         harm_rank(self).partial_cmp(&harm_rank(other)).unwrap_or(Ordering::Equal)
     }
 }

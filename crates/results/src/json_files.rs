@@ -22,7 +22,6 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
 
 impl ManifestFile {
     /// Parses the file.
-    #[doc(hidden)]
     pub fn parse(bytes: &[u8]) -> serde_json::Result<ManifestFile> {
         parse(bytes)
     }
@@ -30,13 +29,11 @@ impl ManifestFile {
 
 impl SingleRunSummary {
     /// Parses the file.
-    #[doc(hidden)]
     pub fn parse(bytes: &[u8]) -> serde_json::Result<SingleRunSummary> {
         parse(bytes)
     }
 
     /// Returns the text of the file.
-    #[doc(hidden)]
     pub fn to_file(&self) -> String {
         to_text(self)
     }
@@ -44,13 +41,11 @@ impl SingleRunSummary {
 
 impl SweepSummary {
     /// Parses the file.
-    #[doc(hidden)]
     pub fn parse(bytes: &[u8]) -> serde_json::Result<SweepSummary> {
         parse(bytes)
     }
 
     /// Returns the text of the file.
-    #[doc(hidden)]
     pub fn to_file(&self) -> String {
         to_text(self)
     }

@@ -49,6 +49,7 @@ mod unfinished;
 pub mod untrusted;
 mod upgrade;
 
+pub use cases::CaseRowExt;
 pub use cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use error::{Cause, StoredError};
 pub use file_store::Store;

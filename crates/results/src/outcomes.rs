@@ -3,6 +3,8 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use dynamo_sim_campaign::harms::HarmExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 mod accumulator;
 pub(super) mod builder;
 pub mod p90;
@@ -10,6 +12,7 @@ pub mod recovery;
 pub mod sample_size;
 mod window;
 
+use dynamo_sim_campaign::harms::HeadlineHarm;
 use dynamo_sim_campaign::harms::{Harm, HarmKind};
 use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic, falls_among_failures};
 use dynamo_sim_core::measure::{MetricOp, OpClass, Stat};
@@ -121,11 +124,10 @@ impl Outcome {
     /// Returns the rate of stale reads or failed operations. Lost writes are known only for whole runs, so this table
     /// lacks them.
     pub fn harm(&self, kind: HarmKind) -> Cell {
-        let cell = match kind {
-            HarmKind::StaleReads => rate_cell(self.stale, self.reads),
-            HarmKind::FailedOperations => rate_cell(self.failed, self.count),
-            HarmKind::LostWrites => gap_cell(MissingReason::NoData),
-            _ => unreachable!("{kind:?} has no cell"),
+        let cell = match kind.headline() {
+            HeadlineHarm::StaleReads => rate_cell(self.stale, self.reads),
+            HeadlineHarm::FailedOperations => rate_cell(self.failed, self.count),
+            HeadlineHarm::LostWrites => gap_cell(MissingReason::NoData),
         };
         let with_interval = self.harms.iter().find(|harm| harm.kind == kind);
         Cell { interval: with_interval.and_then(|harm| harm.cell(false).interval), ..cell }

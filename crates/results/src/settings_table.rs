@@ -10,6 +10,7 @@ mod subset_columns;
 mod topics;
 mod varying;
 
+use dynamo_sim_core::check::QueryExt;
 use std::io;
 
 use dynamo_sim_campaign::Results;

@@ -1,5 +1,7 @@
 //! Builds a sweep's result files from its aggregated runs.
 
+use dynamo_sim_campaign::advice::AnswerExt;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 

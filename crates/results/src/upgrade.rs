@@ -6,14 +6,16 @@
 //! on averages of runs and may have been reached too early, so they are recomputed from the journal. Before format 7
 //! the table of cases was not stored, so it is also computed from the journal.
 
+use dynamo_sim_campaign::advice::AnswerExt;
 pub(crate) mod contents;
 pub(super) mod rows;
 mod topic_metrics;
 
+use dynamo_sim_campaign::advice::pareto_frontier;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::advice::{
-    ALL, Advice, AdviceRequest, AxisInfo, Bound, COMPARISONS, Contender, Evidence, Frontier, QuorumGuarantees, RankBy,
+    ALL, Advice, AdviceRequest, AxisInfo, Bound, COMPARISONS, Contender, Evidence, QuorumGuarantees, RankBy,
     Requirement, Sampling, SequentialTest, requirements,
 };
 use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row};
@@ -403,7 +405,7 @@ fn add_advice(sweep: &mut SweepFiles, AdviceInputs { contenders, requirements, c
     for (run, row) in sweep.runs.rows().filter_map(|cells| run_from_csv_row(cells, &columns, &checks, &passed)) {
         evidence.add(&run, &row, &Distributions::default(), questions);
     }
-    sweep.values.set_frontier(Frontier::of(&contenders, &evidence));
+    sweep.values.set_frontier(pareto_frontier(&contenders, &evidence));
     let trial = SequentialTest::new(&requirements, contenders.len(), Vec::new());
     let advice = Advice::new(contenders, evidence, questions, Sampling::Fixed, &trial, false);
     sweep.values.harms = advice.harms;

@@ -1,5 +1,6 @@
 //! Trace lines that break an operation's latency down along its critical path.
 
+use dynamo_sim_core::cluster::ComponentExt;
 use std::cmp::Reverse;
 
 use dynamo_sim_core::cluster::{Component, CriticalPaths, FinishedOperation, Segment, time_by_component};

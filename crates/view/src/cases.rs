@@ -5,6 +5,7 @@ mod notes;
 
 use dynamo_sim_core::measure::humanize::{pluralize, round_significant, with_commas};
 use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::CaseRowExt;
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{CaseRow, CaseTable, StaleReads};
 pub(super) use headline::headline;

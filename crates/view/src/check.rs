@@ -5,6 +5,8 @@ mod fixes;
 mod scope;
 mod summary;
 
+use dynamo_sim_campaign::StatusExt;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Status;
@@ -80,11 +82,10 @@ pub struct Report<'a> {
 }
 
 pub(super) fn status_symbol(status: Status) -> char {
-    match status {
-        Status::Passed => '✓',
-        Status::Inconclusive => '?',
-        Status::Violated | Status::Failed => '✗',
-        _ => unreachable!("every variant is listed"),
+    match status.verdict() {
+        Verdict::Held => '✓',
+        Verdict::NotJudged => '?',
+        Verdict::Broken => '✗',
     }
 }
 

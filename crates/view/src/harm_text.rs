@@ -1,6 +1,7 @@
 //! Text about harms that is shared by the terminal, pages and figures: causes of lost writes, and per-run counts.
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_core::measure::humanize::{compact_number, pluralize, round_significant, with_commas};
 use dynamo_sim_core::measure::{LossCause, Metric};
 use dynamo_sim_results::summary::SettingSummary;

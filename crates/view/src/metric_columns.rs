@@ -1,6 +1,7 @@
 //! Selects the metrics that accompany a sweep's client outcomes, in its second table and in its figures.
 
 use dynamo_sim_core::check::Query;
+use dynamo_sim_core::check::QueryExt;
 use dynamo_sim_core::measure::{Metric, MetricOp};
 use dynamo_sim_results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
 use dynamo_sim_results::summary::SweepSummary;

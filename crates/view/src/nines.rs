@@ -1,6 +1,7 @@
 //! Formats the results of `nines` as JSON and CSV.
 
 use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::StatusExt;
 use dynamo_sim_campaign::nines::{Bias, CrossCheck, EpisodeOptions, Risk, RiskOutcome, SettingRisks};
 use dynamo_sim_core::check::ExpectationResult;
 use dynamo_sim_core::measure::RiskKind;

@@ -1,5 +1,6 @@
 //! The terminal's table as data: one row per setting, phase, clients and measure.
 
+use dynamo_sim_campaign::harms::HarmExt;
 use dynamo_sim_campaign::harms::HarmKind;
 use dynamo_sim_campaign::statistics::{Cell, MissingReason};
 use dynamo_sim_core::check::Query;

@@ -1,5 +1,7 @@
 //! Repeats individual runs of a check with a write tracker, to explain their violations and stale reads.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_search::check::CheckHarmExt;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};

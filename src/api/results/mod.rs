@@ -1,6 +1,7 @@
 //! The results of a run or a sweep. Fresh results are also read back from their files, so they equal results that are
 //! opened later.
 
+use dynamo_sim_campaign::advice::AnswerExt;
 pub(super) mod changes;
 pub(super) mod choose;
 pub(super) mod compare;
@@ -17,6 +18,7 @@ pub(super) mod stored_scenario;
 pub(super) mod stored_source;
 pub(super) mod summary;
 
+use dynamo_sim_campaign::StatusExt;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,6 +1,7 @@
 //! Repeats one run of a scenario or sweep, and compares it with the stored run if there is one.
 
 use dynamo_sim_campaign::RunSummaries;
+use dynamo_sim_campaign::StatusExt;
 use dynamo_sim_campaign::runs::RunResult;
 #[cfg(feature = "cli")]
 use dynamo_sim_compare::{Drift, main_metrics};

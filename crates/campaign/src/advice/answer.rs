@@ -99,26 +99,10 @@ impl Answer {
         self.settings.iter().filter(move |setting| setting.fit == fit)
     }
 
-    /// Returns `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
-    #[doc(hidden)]
-    pub fn status(&self) -> Status {
-        match self.settings.first().map(|setting| setting.fit) {
-            Some(Fit::Meets) => Status::Passed,
-            Some(Fit::Fails) => Status::Violated,
-            Some(Fit::Undecided) | None => Status::Inconclusive,
-        }
-    }
-
     /// Returns whether a setting meets all bounds defined by one expectation.
-    #[doc(hidden)]
-    pub fn is_met(&self, expectation: usize, setting: usize) -> bool {
+    pub(crate) fn is_met(&self, expectation: usize, setting: usize) -> bool {
         let fits = self.fits(expectation, setting);
         !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
-    }
-
-    #[doc(hidden)]
-    pub fn is_violated(&self, expectation: usize, setting: usize) -> bool {
-        self.fits(expectation, setting).contains(&Fit::Fails)
     }
 
     fn fits(&self, expectation: usize, setting: usize) -> Vec<Fit> {
@@ -132,17 +116,40 @@ impl Answer {
         fits
     }
 
-    /// Returns whether the answer only says that there are too few seeds for a verdict.
-    #[doc(hidden)]
-    pub fn has_too_few_seeds(&self) -> bool {
-        self.status() == Status::Inconclusive
-            && self.load_limits.is_empty()
-            && self.settings.iter().all(|setting| setting.seeds < MIN_SEEDS)
-    }
-
     /// Returns the recommended setting: the first of [`Answer::best`].
     pub fn choice(&self) -> Option<&SettingFit> {
         self.settings.iter().find(|setting| self.best.first() == Some(&setting.setting))
+    }
+}
+
+/// The methods of [`Answer`] that the root crate does not export.
+pub trait AnswerExt {
+    /// Returns `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
+    fn status(&self) -> Status;
+
+    fn is_violated(&self, expectation: usize, setting: usize) -> bool;
+
+    /// Returns whether the answer only says that there are too few seeds for a verdict.
+    fn has_too_few_seeds(&self) -> bool;
+}
+
+impl AnswerExt for Answer {
+    fn status(&self) -> Status {
+        match self.settings.first().map(|setting| setting.fit) {
+            Some(Fit::Meets) => Status::Passed,
+            Some(Fit::Fails) => Status::Violated,
+            Some(Fit::Undecided) | None => Status::Inconclusive,
+        }
+    }
+
+    fn is_violated(&self, expectation: usize, setting: usize) -> bool {
+        self.fits(expectation, setting).contains(&Fit::Fails)
+    }
+
+    fn has_too_few_seeds(&self) -> bool {
+        self.status() == Status::Inconclusive
+            && self.load_limits.is_empty()
+            && self.settings.iter().all(|setting| setting.seeds < MIN_SEEDS)
     }
 }
 

@@ -1,5 +1,7 @@
 //! The per-run measurements from which the harms, the frontier and the answer are computed.
 
+use crate::harms::CheckHarmKindExt;
+use crate::harms::HarmExt;
 use std::io;
 
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
@@ -213,7 +215,6 @@ impl Evidence {
     }
 
     /// Adds a run, unless its setting is out of range.
-    #[doc(hidden)]
     pub fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, request: AdviceRequest<'_>) {
         let Some(runs) = self.settings.get_mut(run.setting as usize) else { return };
         let AdviceRequest { requirements, rank_by } = request;
@@ -360,19 +361,16 @@ pub(crate) fn recovery_warnings(evidence: &Evidence) -> Vec<String> {
     faults.first().map(|fault| prefix + &recovery::notice(fault)).into_iter().collect()
 }
 
-impl Harm {
-    /// Sums one kind of harm over the runs of a setting. Returns `None` if no run had operations that it could affect.
-    #[doc(hidden)]
-    pub fn of(setting: usize, kind: HarmKind, measurements: &[RunMeasurements]) -> Option<Harm> {
-        let runs: Vec<EventCount> = measurements.iter().filter_map(|run| run.harm(kind)).collect();
-        Harm::from_runs(setting, kind, &runs, measurements.first()?.sample_factor)
-    }
+/// Sums one kind of harm over the runs of a setting. Returns `None` if no run had operations that it could affect.
+pub fn total_harm(setting: usize, kind: HarmKind, measurements: &[RunMeasurements]) -> Option<Harm> {
+    let runs: Vec<EventCount> = measurements.iter().filter_map(|run| run.harm(kind)).collect();
+    Harm::from_runs(setting, kind, &runs, measurements.first()?.sample_factor)
 }
 
 /// Returns the total harms of a sweep, ordered by setting and then by kind.
 pub(crate) fn total_harms(evidence: &Evidence) -> Vec<Harm> {
     let settings = evidence.settings.iter().enumerate();
-    settings.flat_map(|(setting, runs)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, runs))).flatten().collect()
+    settings.flat_map(|(setting, runs)| HarmKind::ALL.map(|kind| total_harm(setting, kind, runs))).flatten().collect()
 }
 
 fn highest_common_percentile(runs: &[&RunMeasurements], window: &str, op: OpClass) -> Option<Stat> {

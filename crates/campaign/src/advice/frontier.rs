@@ -3,6 +3,7 @@
 //! A setting dominates another of the same size if it guarantees at least as much, did no more harm, is shown not to be
 //! slower, and is shown to be better in some metric. Replicas and nodes are a cost, so sizes are not compared.
 
+use crate::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_core::kernel::exp;
@@ -110,14 +111,13 @@ pub(crate) fn setting_facts(loaded: &Loaded) -> Vec<SettingFacts> {
     facts
 }
 
-impl Frontier {
-    /// Computes the Pareto frontier. Returns `None` if no two settings compete, a setting has no run, or nothing was
-    /// measured.
-    #[doc(hidden)]
-    pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
-        Frontier::with_ranking(contenders, &[], evidence, None)
-    }
+/// Computes the Pareto frontier. Returns `None` if no two settings compete, a setting has no run, or nothing was
+/// measured.
+pub fn pareto_frontier(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
+    Frontier::with_ranking(contenders, &[], evidence, None)
+}
 
+impl Frontier {
     /// Computes the frontier, where a setting cannot dominate another that ranks better according to `by`. `facts`
     /// is empty if the scenario is unknown. The settings then count as having equally many nodes.
     pub(crate) fn with_ranking(

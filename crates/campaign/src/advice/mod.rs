@@ -21,13 +21,15 @@ pub(crate) mod sampling;
 mod saturation;
 pub(crate) mod sequential_test;
 
+pub use answer::AnswerExt;
 pub use answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 pub use axes::{AxisInfo, BEST_FIT_LABEL, CANDIDATES_AXIS, Contender, FIT_AXIS, QUORUM_PATHS, Role, is_fit_axis};
+pub use bounds::BoundExt;
 pub use bounds::{COMPARISONS, Reading, Requirement, requirements};
 pub use cases::group_by_candidate;
-pub use evidence::{ALL, AdviceRequest, BEFORE, Evidence, RunMeasurements, find_pooled};
+pub use evidence::{ALL, AdviceRequest, BEFORE, Evidence, RunMeasurements, find_pooled, total_harm};
 use evidence::{ComparedLatencies, total_harms};
-pub use frontier::{DominatedSetting, Frontier, TradeOff, dominators};
+pub use frontier::{DominatedSetting, Frontier, TradeOff, dominators, pareto_frontier};
 pub use latency::{COMPARED_OPS, COMPARED_PERCENTILES, Estimator, PooledLatency};
 pub use load_limit::LoadLimit;
 pub use precision::{FIRST_ANALYSIS_SEEDS, LatencyEstimate, Precision, SettingPrecision};

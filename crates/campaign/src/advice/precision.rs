@@ -92,8 +92,7 @@ impl LatencyEstimate {
 impl SettingPrecision {
     /// Estimates the precision of a setting's headline read and write latencies, and of the latencies that have a
     /// bound.
-    #[doc(hidden)]
-    pub fn new(
+    pub(crate) fn new(
         setting: usize,
         runs: &[RunMeasurements],
         pooled: &[PooledLatency],

@@ -1,5 +1,7 @@
 //! The record that a finished run adds to a sweep: its summary, its row of metrics and its distributions.
 
+use crate::harms::CheckHarmKindExt;
+use crate::harms::HarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};

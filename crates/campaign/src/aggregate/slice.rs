@@ -1,5 +1,6 @@
 //! Collects the stored values of one query from all runs of a sweep.
 
+use crate::harms::HarmExt;
 use std::borrow::Cow;
 
 use dynamo_sim_core::check::{Query, QueryFilter};

@@ -1,5 +1,6 @@
 //! Recognises expectations that forbid a harm altogether, such as `stale.reads = 0`.
 
+use crate::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::{Bound, BoundKind, Expectation, Property, Query, QueryFilter, SeedAggregation, Subject};
 
 use super::{CheckHarmKind, ruled_out_by};

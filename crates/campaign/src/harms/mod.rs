@@ -16,9 +16,12 @@ use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
 use dynamo_sim_core::measure::{FailureReason, MIN_SETTLE, Metric, MetricOp};
 pub use forbidden::ForbiddenHarm;
 pub use guarantees::{CLIENT_VISIBLE, Origin, PropertyGuarantee, Reason, guarantees, guarantees_by_group};
-pub use headline::HarmKind;
+pub use headline::HarmKindExt;
+pub use headline::{HarmKind, HeadlineHarm};
+pub use refutation::PropertyGuaranteeExt;
 pub use refutation::{is_refuted, refuting_metrics, withdraw, wrong_rule_message};
 use serde::{Deserialize, Serialize};
+pub use total::HarmExt;
 pub use total::{Harm, few_seeds_warning, missed_problem_note, unseen_upper_limit};
 
 use super::statistics::estimate::EventCount;
@@ -70,11 +73,10 @@ macro_rules! harms {
         pub enum CheckHarmKind { $( $(#[doc = $doc])+ $variant, )+ }
 
         impl CheckHarmKind {
-            #[doc(hidden)]
+            /// All kinds.
             pub const ALL: [CheckHarmKind; [$(stringify!($variant)),+].len()] = [$(Self::$variant),+];
 
-            #[doc(hidden)]
-            pub const fn declaration(self) -> &'static Declaration {
+            const fn row(self) -> &'static Declaration {
                 match self { $( Self::$variant => { static ROW: Declaration = Declaration $fields; &ROW } )+ }
             }
         }
@@ -177,20 +179,91 @@ harms! {
 }
 
 impl CheckHarmKind {
+    /// Returns the name of this kind in JSON.
+    pub const fn key(self) -> &'static str {
+        self.row().key
+    }
+
+    /// Returns the name of this kind in prose.
+    pub const fn words(self) -> &'static str {
+        self.row().label
+    }
+}
+
+/// The methods of [`CheckHarmKind`] that the root crate does not export.
+pub trait CheckHarmKindExt {
+    /// Returns this kind's row of the catalogue.
+    fn declaration(self) -> &'static Declaration;
+
+    /// Returns whether the harm is a [`HarmKind`], which results report with an interval even when it is zero.
+    fn is_headline(self) -> bool;
+
+    /// Returns the harms that results report only as a count, and only if they occur.
+    fn non_headline() -> impl Iterator<Item = CheckHarmKind>;
+
     /// The kinds of lost write that the final state does not show. If any occurred, reports must not say that no write
     /// was lost.
-    #[doc(hidden)]
-    pub const HIDDEN_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
+    const HIDDEN_LOSSES: [CheckHarmKind; 2];
 
     /// Returns the metric that counts those events of this harm which are also counted as lost writes.
-    #[doc(hidden)]
-    pub fn overlap_metric(self) -> Option<Metric> {
+    fn overlap_metric(self) -> Option<Metric>;
+
+    /// Returns the value of this harm's metric, minus the events that another harm already counts.
+    fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64>;
+
+    /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
+    fn format_count(self, total: u64) -> String;
+
+    /// Reports a count of this harm, without a full stop: `280 removed items reappeared`.
+    fn sentence(self, total: u64) -> String;
+
+    /// Like [`Self::sentence`], but for masked writes also gives the number of keys. Losing one value can count every
+    /// earlier write to its key, so the total alone would overstate the damage.
+    fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String;
+
+    /// Returns the kinds that a check reports even when their count is zero.
+    fn always_reported() -> impl Iterator<Item = CheckHarmKind>;
+
+    /// Returns the harm that a metric measures, as a count or a fraction.
+    fn from_metric(metric: &Metric) -> Option<CheckHarmKind>;
+
+    /// Returns the harm that a property rules out.
+    fn from_property(property: Property) -> Option<CheckHarmKind>;
+
+    /// Returns whether this harm is `general` itself or a special case of it.
+    fn is_subsumed_by(self, general: CheckHarmKind) -> bool;
+
+    /// Returns the expectation that forbids this harm, as JSON.
+    fn assertion(self) -> String;
+
+    /// Returns whether `settle` is long enough to distinguish the harm from replication in progress.
+    fn is_measurable_after(self, settle: Span) -> bool;
+
+    /// Counts the harm in a run, looking up metrics with `number`. Returns `None` if the run did not measure it. A harm
+    /// to stored data has 0 operations.
+    fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<EventCount>;
+}
+
+impl CheckHarmKindExt for CheckHarmKind {
+    fn declaration(self) -> &'static Declaration {
+        self.row()
+    }
+
+    fn is_headline(self) -> bool {
+        HarmKind::ALL.iter().any(|kind| kind.to_check_kind() == self)
+    }
+
+    fn non_headline() -> impl Iterator<Item = CheckHarmKind> {
+        CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
+    }
+
+    const HIDDEN_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
+
+    fn overlap_metric(self) -> Option<Metric> {
         (self == Self::ShadowedWrites).then_some(Metric::ShadowedLost)
     }
 
-    /// Returns the value of this harm's metric, minus the events that another harm already counts.
-    #[doc(hidden)]
-    pub fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64> {
+    fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64> {
         let mut events = number(&self.declaration().metric);
         if self == Self::ReturningDeletes {
             // Results before format 14 do not record which resurrections were lasting.
@@ -199,33 +272,16 @@ impl CheckHarmKind {
         Some(events? - self.overlap_metric().and_then(|metric| number(&metric)).unwrap_or(0.0))
     }
 
-    /// Returns the name of this kind in JSON.
-    pub const fn key(self) -> &'static str {
-        self.declaration().key
-    }
-
-    /// Returns the name of this kind in prose.
-    pub const fn words(self) -> &'static str {
-        self.declaration().label
-    }
-
-    /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
-    #[doc(hidden)]
-    pub fn format_count(self, total: u64) -> String {
+    fn format_count(self, total: u64) -> String {
         format!("{} {}", with_commas(total), self.declaration().noun[usize::from(total != 1)])
     }
 
-    /// Reports a count of this harm, without a full stop: `280 removed items reappeared`.
-    #[doc(hidden)]
-    pub fn sentence(self, total: u64) -> String {
+    fn sentence(self, total: u64) -> String {
         let (subject, predicate) = self.declaration().sentence;
         format!("{} {predicate}", pluralize(total, subject))
     }
 
-    /// Like [`Self::sentence`], but for masked writes also gives the number of keys. Losing one value can count every
-    /// earlier write to its key, so the total alone would overstate the damage.
-    #[doc(hidden)]
-    pub fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
+    fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
         let (subject, predicate) = self.declaration().sentence;
         match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
             Some(keys) => format!("{} ({}) {predicate}", pluralize(total, subject), pluralize(keys as u64, "key")),
@@ -233,48 +289,33 @@ impl CheckHarmKind {
         }
     }
 
-    /// Returns the kinds that a check reports even when their count is zero.
-    #[doc(hidden)]
-    pub fn always_reported() -> impl Iterator<Item = CheckHarmKind> {
+    fn always_reported() -> impl Iterator<Item = CheckHarmKind> {
         Self::ALL.into_iter().filter(|kind| !kind.declaration().is_special_case)
     }
 
-    /// Returns the harm that a metric measures, as a count or a fraction.
-    #[doc(hidden)]
-    pub fn from_metric(metric: &Metric) -> Option<CheckHarmKind> {
+    fn from_metric(metric: &Metric) -> Option<CheckHarmKind> {
         let measures = |harm: &Declaration| harm.metric == *metric || harm.related.as_ref() == Some(metric);
         Self::ALL.into_iter().find(|kind| measures(kind.declaration()))
     }
 
-    /// Returns the harm that a property rules out.
-    #[doc(hidden)]
-    pub fn from_property(property: Property) -> Option<CheckHarmKind> {
+    fn from_property(property: Property) -> Option<CheckHarmKind> {
         Self::ALL.into_iter().find(|kind| kind.declaration().ruled_out_by == Some(property))
     }
 
-    /// Returns whether this harm is `general` itself or a special case of it.
-    #[doc(hidden)]
-    pub fn is_subsumed_by(self, general: CheckHarmKind) -> bool {
+    fn is_subsumed_by(self, general: CheckHarmKind) -> bool {
         self == general || general == CheckHarmKind::LostWrites && CheckHarmKind::HIDDEN_LOSSES.contains(&self)
     }
 
-    /// Returns the expectation that forbids this harm, as JSON.
-    #[doc(hidden)]
-    pub fn assertion(self) -> String {
+    fn assertion(self) -> String {
         let metric = &self.declaration().metric;
         format!(r#"{{ "metric": "{metric}", "equals": {} }}"#, u8::from(metric.is_more_better()))
     }
 
-    /// Returns whether `settle` is long enough to distinguish the harm from replication in progress.
-    #[doc(hidden)]
-    pub fn is_measurable_after(self, settle: Span) -> bool {
+    fn is_measurable_after(self, settle: Span) -> bool {
         !self.declaration().needs_settle || settle >= MIN_SETTLE
     }
 
-    /// Counts the harm in a run, looking up metrics with `number`. Returns `None` if the run did not measure it. A harm
-    /// to stored data has 0 operations.
-    #[doc(hidden)]
-    pub fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<EventCount> {
+    fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<EventCount> {
         let Declaration { metric, denominator: among, .. } = self.declaration();
         let count = match *metric {
             Metric::Success(op) => {

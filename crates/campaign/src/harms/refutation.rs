@@ -1,6 +1,7 @@
 //! Withdraws a setting's guarantee of a property if any of its runs violated the property, even though the analysis of
 //! the configuration said that it must hold.
 
+use crate::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::{Metric, SessionGuarantee};
@@ -58,9 +59,13 @@ pub fn wrong_rule_message(property: Property) -> String {
     }
 }
 
-impl PropertyGuarantee {
-    #[doc(hidden)]
-    pub fn is_withdrawn(&self) -> bool {
+/// The methods of [`PropertyGuarantee`] that the root crate does not export.
+pub trait PropertyGuaranteeExt {
+    fn is_withdrawn(&self) -> bool;
+}
+
+impl PropertyGuaranteeExt for PropertyGuarantee {
+    fn is_withdrawn(&self) -> bool {
         self.reasons.iter().any(|reason| reason.origin == Origin::Runs)
     }
 }

@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use crate::harms::HarmKindExt;
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_commas};
 use dynamo_sim_core::measure::share::clopper_pearson;
 use dynamo_sim_data::encoding::{computed, null_as_infinity, round_for_storage};
@@ -60,9 +61,34 @@ impl Serialize for Harm {
 }
 
 impl Harm {
+    /// Returns whether so few runs had this harm that the interval may miss a rare bad run.
+    pub fn is_rough(&self) -> bool {
+        (1..MIN_RUNS_WITH_EVENTS).contains(&self.runs_with)
+    }
+
+    /// Describes the harm, as in `25,687 lost writes in 42 of 100 runs`. For a count of zero, gives an upper bound on
+    /// the fraction of affected runs.
+    pub fn text(&self) -> String {
+        self.qualified_text("")
+    }
+}
+
+/// The methods of [`Harm`] that the root crate does not export.
+pub trait HarmExt {
     /// Sums a harm over runs. `sample_factor` is the number of real operations per simulated one.
-    #[doc(hidden)]
-    pub fn from_runs(setting: usize, kind: HarmKind, runs: &[EventCount], sample_factor: u64) -> Option<Harm> {
+    fn from_runs(setting: usize, kind: HarmKind, runs: &[EventCount], sample_factor: u64) -> Option<Harm>;
+
+    /// Returns the fraction as a cell. A zero has no interval, since its upper limit is a fraction of runs, not
+    /// operations.
+    fn cell(&self, is_ruled_out: bool) -> Cell;
+
+    /// Like [`Self::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
+    /// gives `0 in 20 runs each; up to …`.
+    fn qualified_text(&self, qualifier: &str) -> String;
+}
+
+impl HarmExt for Harm {
+    fn from_runs(setting: usize, kind: HarmKind, runs: &[EventCount], sample_factor: u64) -> Option<Harm> {
         let EventCount { count: total, operations } = EventCount::sum(runs);
         if runs.is_empty() {
             return None;
@@ -77,10 +103,7 @@ impl Harm {
         Some(Harm { setting, kind, total, operations, runs_with, runs: runs.len(), fraction, low, high })
     }
 
-    /// Returns the fraction as a cell. A zero has no interval, since its upper limit is a fraction of runs, not
-    /// operations.
-    #[doc(hidden)]
-    pub fn cell(&self, is_ruled_out: bool) -> Cell {
+    fn cell(&self, is_ruled_out: bool) -> Cell {
         let interval = if self.total > 0 && self.runs > 1 { Some((self.low, self.high)) } else { None };
         let zero = if is_ruled_out { ZeroMeaning::Guaranteed } else { ZeroMeaning::NotObserved { runs: self.runs } };
         Cell {
@@ -89,21 +112,7 @@ impl Harm {
         }
     }
 
-    /// Returns whether so few runs had this harm that the interval may miss a rare bad run.
-    pub fn is_rough(&self) -> bool {
-        (1..MIN_RUNS_WITH_EVENTS).contains(&self.runs_with)
-    }
-
-    /// Describes the harm, as in `25,687 lost writes in 42 of 100 runs`. For a count of zero, gives an upper bound on
-    /// the fraction of affected runs.
-    pub fn text(&self) -> String {
-        self.qualified_text("")
-    }
-
-    /// Like [`Self::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
-    /// gives `0 in 20 runs each; up to …`.
-    #[doc(hidden)]
-    pub fn qualified_text(&self, qualifier: &str) -> String {
+    fn qualified_text(&self, qualifier: &str) -> String {
         let runs = pluralize(self.runs, "run");
         match self.total {
             // A single run gives no useful upper bound.

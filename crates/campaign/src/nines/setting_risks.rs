@@ -1,5 +1,6 @@
 //! The estimated risks of a setting, with their biases and caveats.
 
+use crate::runs::status::StatusExt;
 use dynamo_sim_core::check::ExpectationResult;
 use dynamo_sim_core::kernel::{Span, math};
 use dynamo_sim_core::measure::RiskKind;

@@ -3,6 +3,7 @@
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be different random draws rather than a
 //! fix.
 
+use crate::advice::answer::AnswerExt;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 

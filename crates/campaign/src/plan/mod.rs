@@ -1,11 +1,13 @@
 //! Plans the runs of a scenario ([`Campaign`]), and combines the finished runs into [`Results`].
 
+use crate::advice::answer::AnswerExt;
 pub(crate) mod backfill;
 mod evaluation;
 mod idle_axes;
 pub(crate) mod rounds;
 mod sample_counts;
 
+use crate::runs::status::StatusExt;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
 //! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest, and making the
 //! adjustments that `verdicts::adjusted_values` describes.
 
+use crate::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::Query;
 use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_core::measure::{Distribution, Metric, MetricValue, RankedLatencies, RunMetrics};

@@ -24,25 +24,6 @@ pub enum Status {
 }
 
 impl Status {
-    /// Returns the worst status among the expectations and the script steps.
-    #[doc(hidden)]
-    pub fn from_judgements<'a>(
-        judgements: impl IntoIterator<Item = &'a ExpectationResult>,
-        has_violated_step: bool,
-    ) -> Status {
-        let step_status = if has_violated_step { Status::Violated } else { Status::Passed };
-        judgements.into_iter().map(|judgement| Status::from_verdict(judgement.verdict)).fold(step_status, Status::max)
-    }
-
-    #[doc(hidden)]
-    pub const fn from_verdict(verdict: Verdict) -> Status {
-        match verdict {
-            Verdict::Held => Status::Passed,
-            Verdict::NotJudged => Status::Inconclusive,
-            Verdict::Broken => Status::Violated,
-        }
-    }
-
     /// Returns the process exit status: 0 if passed, 3 if inconclusive, 1 if violated, and 70 if failed.
     pub const fn exit_code(self) -> u8 {
         match self {
@@ -60,6 +41,46 @@ impl Status {
             Status::Inconclusive => "inconclusive",
             Status::Violated => "broken",
             Status::Failed => "failed",
+        }
+    }
+}
+
+/// The methods of [`Status`] that the root crate does not export.
+pub trait StatusExt {
+    /// Returns the worst status among the expectations and the script steps.
+    fn from_judgements<'a>(
+        judgements: impl IntoIterator<Item = &'a ExpectationResult>,
+        has_violated_step: bool,
+    ) -> Status;
+
+    fn from_verdict(verdict: Verdict) -> Status;
+
+    /// Returns the verdict that this status is shown as. A failure of the simulator counts as a violation.
+    fn verdict(self) -> Verdict;
+}
+
+impl StatusExt for Status {
+    fn from_judgements<'a>(
+        judgements: impl IntoIterator<Item = &'a ExpectationResult>,
+        has_violated_step: bool,
+    ) -> Status {
+        let step_status = if has_violated_step { Status::Violated } else { Status::Passed };
+        judgements.into_iter().map(|judgement| Status::from_verdict(judgement.verdict)).fold(step_status, Status::max)
+    }
+
+    fn from_verdict(verdict: Verdict) -> Status {
+        match verdict {
+            Verdict::Held => Status::Passed,
+            Verdict::NotJudged => Status::Inconclusive,
+            Verdict::Broken => Status::Violated,
+        }
+    }
+
+    fn verdict(self) -> Verdict {
+        match self {
+            Status::Passed => Verdict::Held,
+            Status::Inconclusive => Verdict::NotJudged,
+            Status::Violated | Status::Failed => Verdict::Broken,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The summaries of all runs of a campaign, against which expectations are evaluated.
 
+use crate::runs::status::StatusExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

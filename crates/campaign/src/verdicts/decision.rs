@@ -1,5 +1,6 @@
 //! The decision on an expectation, which distinguishes a pass from an expectation that was never tested.
 
+use crate::runs::status::StatusExt;
 use dynamo_sim_core::check::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -28,4 +28,5 @@ pub use expectation::{
 pub use opportunities::Opportunities;
 pub use probe::{MAX_PROBED_NODES, NodeMask, NodeState, Probe, ProbeReport, hash_ordered, hash_unordered};
 pub use properties::{NO_RUNNING_OWNERS, Property, PropertyGroup, PropertyResult, Rings, judge};
+pub use query::QueryExt;
 pub use query::{QueryError, REGION_PREFIX};

@@ -50,7 +50,6 @@ impl std::error::Error for QueryError {}
 
 impl QueryFilter {
     /// Returns advice on how to get more samples. Only some windows grow with `duration`.
-    #[doc(hidden)]
     pub fn advice_for_more_samples(&self) -> String {
         match self.window.as_deref() {
             None | Some("all" | "after") => "raise `duration`".into(),
@@ -96,11 +95,18 @@ impl QueryFilter {
     }
 }
 
-impl Query {
+/// The methods of [`Query`] that the root crate does not export.
+pub trait QueryExt {
     /// Parses a query without checking that the metric supports its filters. The metric may carry the unit suffix of
     /// its column name.
-    #[doc(hidden)]
-    pub fn as_written(text: &str) -> Result<Query, QueryError> {
+    fn as_written(text: &str) -> Result<Query, QueryError>;
+
+    /// Checks that the metric supports the filters, and returns the query in canonical form.
+    fn checked(self) -> Result<Query, QueryError>;
+}
+
+impl QueryExt for Query {
+    fn as_written(text: &str) -> Result<Query, QueryError> {
         let (path, mut narrow) = QueryFilter::split(text)?;
         let metric = Metric::from_column(path).ok_or_else(|| QueryError::UnknownMetric(path.into()))?;
         if metric.narrowing() == FilterDimension::Step && narrow.region().is_none() {
@@ -109,9 +115,7 @@ impl Query {
         Ok(Query { metric, narrow })
     }
 
-    /// Checks that the metric supports the filters, and returns the query in canonical form.
-    #[doc(hidden)]
-    pub fn checked(mut self) -> Result<Query, QueryError> {
+    fn checked(mut self) -> Result<Query, QueryError> {
         self.narrow.window.take_if(|window| window == "all");
         let Query { metric, narrow } = &self;
         let parts = [

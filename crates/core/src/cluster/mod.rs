@@ -43,6 +43,7 @@ pub use config::{
     MessageOverrides, RollingTurn, RunConfig, ScriptedKind, ScriptedOp, Step, StepExpect, StepTrigger, StreamingConfig,
     Window, WindowSpan, WipeScope,
 };
+pub use critical_path::ComponentExt;
 pub use critical_path::{Component, CriticalPaths, Segment, time_by_component};
 pub use ending::drain::MAX_DRAIN_TIME as DRAIN_LIMIT;
 pub use inspector::{Inspector, NodeInspector};

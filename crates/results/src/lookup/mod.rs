@@ -11,6 +11,7 @@ mod step_labels;
 mod tables;
 pub(crate) mod tidy_tables;
 
+pub use series::SeriesPointExt;
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;

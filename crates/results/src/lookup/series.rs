@@ -35,16 +35,21 @@ pub struct SeriesPoint {
     with_failures_last: Option<f64>,
 }
 
-impl SeriesPoint {
+/// The methods of [`SeriesPoint`] that the root crate does not export.
+pub trait SeriesPointExt {
     /// Returns the number of operations behind this latency, including failures.
-    #[doc(hidden)]
-    pub fn operation_count(&self, metric: &Metric) -> u64 {
+    fn operation_count(&self, metric: &Metric) -> u64;
+
+    /// Reduces one bucket across the runs of a setting.
+    fn reduce_bucket(runs: &[SeriesPoint], metric: &Metric, rule: ReduceOptions) -> Cell;
+}
+
+impl SeriesPointExt for SeriesPoint {
+    fn operation_count(&self, metric: &Metric) -> u64 {
         self.samples + if metric.distribution().is_some_and(Distribution::includes_failures) { 0 } else { self.failed }
     }
 
-    /// Reduces one bucket across the runs of a setting.
-    #[doc(hidden)]
-    pub fn reduce_bucket(runs: &[SeriesPoint], metric: &Metric, rule: ReduceOptions) -> Cell {
+    fn reduce_bucket(runs: &[SeriesPoint], metric: &Metric, rule: ReduceOptions) -> Cell {
         reduce(
             metric,
             &runs.iter().map(|run| run_contribution(metric, run)).collect::<Vec<_>>(),

@@ -1,6 +1,7 @@
 //! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
 use dynamo_sim_campaign::aggregate::{Distributions, Row};
+use dynamo_sim_campaign::harms::HarmExt;
 use dynamo_sim_campaign::harms::{Harm, HarmKind};
 use dynamo_sim_campaign::statistics::{EventCount, LatencyPool, Percentile, PooledQuantile, TAIL_95};
 use dynamo_sim_core::check::{Query, QueryFilter};

@@ -1,5 +1,8 @@
 //! Builds the cells of a sweep's summary. The meaning of a zero is determined per setting, from its guarantees.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind, ruled_out_by, zero_guarantees};
 use dynamo_sim_campaign::statistics::{Cell, ZeroMeaning};
 use dynamo_sim_core::check::Property;

@@ -11,6 +11,8 @@ pub(crate) mod replicas;
 pub(crate) mod run_summary;
 pub(crate) mod script;
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -519,7 +521,6 @@ pub struct Levels {
 
 impl Levels {
     /// The separator between the levels in `r` or `w`, if client groups use different ones.
-    #[doc(hidden)]
     pub const SEPARATOR: &str = dynamo_sim_campaign::LEVEL_SEPARATOR;
 }
 

@@ -1,5 +1,6 @@
 //! Builds the `summary.json` of a single run, keeping its metrics flat where possible.
 
+use dynamo_sim_campaign::StatusExt;
 use dynamo_sim_campaign::aggregate::Record;
 use dynamo_sim_campaign::harms::guarantees;
 use dynamo_sim_campaign::runs::{

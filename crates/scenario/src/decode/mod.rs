@@ -568,11 +568,11 @@ pub(crate) fn is_plain(node: &Node, forms: &[&str]) -> bool {
 macro_rules! words {
     (
         $(#[doc = $doc:literal])+
-        pub enum $name:ident { $( $(#[doc = $word_doc:literal])+ $variant:ident = $word:literal, )+ }
+        $visibility:vis enum $name:ident { $( $(#[doc = $word_doc:literal])+ $variant:ident = $word:literal, )+ }
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub enum $name { $( $(#[doc = $word_doc])+ $variant, )+ }
+        $visibility enum $name { $( $(#[doc = $word_doc])+ $variant, )+ }
 
         words! { $name { $($variant = $word),+ } }
     };

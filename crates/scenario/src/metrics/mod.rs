@@ -5,6 +5,7 @@
 pub mod requirement;
 pub(crate) mod synonyms;
 
+use dynamo_sim_core::check::QueryExt;
 use dynamo_sim_core::check::{Query, QueryError};
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;

@@ -1,5 +1,6 @@
 //! Resolves the options `y`, `x`, `by` and `window` of a custom figure, for both `show` and `plot`.
 
+use dynamo_sim_core::check::QueryExt;
 use std::ops::Range;
 
 use dynamo_sim_core::check::{Query, QueryError, QueryFilter, REGION_PREFIX};

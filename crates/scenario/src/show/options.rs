@@ -73,7 +73,6 @@ pub struct FigureOptions {
 
 impl FigureOptions {
     /// Returns the options that plot the tail of an operation's latency, with failures ranked last.
-    #[doc(hidden)]
     pub fn latency_tail(class: OpClass) -> FigureOptions {
         FigureOptions { y: vec![format!("{}.latency", class.as_str())], tail: true, ..FigureOptions::default() }
     }

@@ -35,7 +35,7 @@ mod written {
 
 words! {
     /// How two replicas find the keys on which they differ.
-    pub enum Reconciliation {
+    pub(crate) enum Reconciliation {
         /// They descend their Merkle trees.
         Merkle = "merkle",
     }

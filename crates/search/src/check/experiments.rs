@@ -4,6 +4,7 @@
 //! Any change shifts a run's timing, and a rare harm may vanish for that reason alone. A control run therefore repeats
 //! the faults with different randomness for clients and delays, and a candidate counts only if the harm recurs there.
 
+use crate::check::harms::CheckHarmExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,5 +1,6 @@
 //! Counts each harm in one run, and attributes it to the causes that the run recorded.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::iter::Sum;
 use std::ops::Add;
 

@@ -3,6 +3,7 @@
 //! A weak configuration guarantees little, so few properties are asserted and all of them pass. Harms are therefore
 //! counted from the metrics.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
@@ -62,11 +63,17 @@ impl CheckHarm {
     pub fn occurs_without_faults(&self) -> Option<bool> {
         if self.fault_free.runs > 0 { Some(self.fault_free.amount.events > 0) } else { None }
     }
+}
 
+/// The methods of [`CheckHarm`] that the root crate does not export.
+pub trait CheckHarmExt {
     /// Returns a key for finding the setting in which a kind of harm is worst: the number of affected runs, then the
     /// number of occurrences.
-    #[doc(hidden)]
-    pub fn severity(&self) -> (u64, u64) {
+    fn severity(&self) -> (u64, u64);
+}
+
+impl CheckHarmExt for CheckHarm {
+    fn severity(&self) -> (u64, u64) {
         (self.runs_with, self.total)
     }
 }

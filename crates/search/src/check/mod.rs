@@ -18,6 +18,7 @@ mod setting_verdicts;
 mod survey;
 mod totals;
 
+pub use harms::CheckHarmExt;
 use std::sync::Arc;
 
 pub use advice::{AffectedRuns, Effect, Judge, Problem};

@@ -1,5 +1,6 @@
 //! Evaluates the runs of one seed of a check, and summarises each of them.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,5 +1,6 @@
 //! Collects what a check of a user's scenario reports besides its verdict: harms, tried faults and relevant properties.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;

@@ -1,5 +1,6 @@
 //! Finds a change of the configuration that removes one violation.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;

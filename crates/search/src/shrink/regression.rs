@@ -1,5 +1,6 @@
 //! Turns a counterexample into a regression test, which fails until the cluster is fixed.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::kernel::Span;

@@ -1,8 +1,10 @@
 //! The headline above the table of cases, which describes the worst case and its harms.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
 use dynamo_sim_data::text::escape_control_chars;
+use dynamo_sim_results::CaseRowExt;
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{CaseRow, CaseTable, StaleReads};
 

@@ -1,5 +1,9 @@
 //! The default, one-screen output of `check`: the verdict, harms seen by clients, and what was not tried.
 
+use dynamo_sim_campaign::StatusExt;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_core::check::Verdict;
+use dynamo_sim_search::check::CheckHarmExt;
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::Status;
@@ -101,29 +105,32 @@ impl Report<'_> {
         let untested =
             self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)).map(|ruling| ruling.text.as_str());
         let untested = BTreeSet::from_iter(untested);
-        match self.outcome.verdict {
-            Status::Passed if !untested.is_empty() => {
+        match self.outcome.verdict.verdict() {
+            Verdict::Held if !untested.is_empty() => {
                 format!("No violation in {runs}, but not tested: {}.", truncated_list(untested, MAX_SHOWN_VIOLATIONS))
             }
-            Status::Passed => match self.user_expectation_count {
+            Verdict::Held => match self.user_expectation_count {
                 _ if self.is_built_in => format!("Passed: the simulator's self-checks found no problems in {runs}."),
                 0 => format!("Passed: the guarantees of this configuration held in {runs}."),
                 1 => self.single_pass_sentence(&runs),
                 2 => format!("Passed: both expectations were met in {runs}."),
                 count => format!("Passed: all {count} expectations were met in {runs}."),
             },
-            Status::Inconclusive => {
+            Verdict::NotJudged => {
                 let unjudged = self.seeds.inconclusive.values().map(|(runs, _)| *runs).max();
                 let prefix = unjudged
                     .filter(|count| *count < self.seeds.runs)
                     .map(|count| format!("{} of ", with_commas(count)));
                 format!("Inconclusive: an expectation could not be evaluated in {}{runs}.", prefix.unwrap_or_default())
             }
-            Status::Failed if self.seeds.violations().iter().any(|(name, _)| *name == SIMULATOR_BUG) => {
-                "Failed: a run ended with an internal error.".into()
+            Verdict::Broken if self.outcome.verdict == Status::Failed => {
+                if self.seeds.violations().iter().any(|(name, _)| *name == SIMULATOR_BUG) {
+                    "Failed: a run ended with an internal error.".into()
+                } else {
+                    "Failed: a run ended with a policy error.".into()
+                }
             }
-            Status::Failed => "Failed: a run ended with a policy error.".into(),
-            Status::Violated => match self.seeds.violations().first() {
+            Verdict::Broken => match self.seeds.violations().first() {
                 Some((name, failures)) => match self.harm_for_violation(name) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => {
                         format!("Failed: {}.", describe_frequency(harm))
@@ -138,7 +145,6 @@ impl Report<'_> {
                     truncated_list(self.outcome.coverage_broken().iter().map(|point| point.name()), 1)
                 ),
             },
-            _ => unreachable!("every variant is listed"),
         }
     }
 

@@ -1,5 +1,6 @@
 //! The CI reports of `compare`.
 
+use dynamo_sim_compare::ChangeVerdictExt;
 use dynamo_sim_compare::{Change, ChangeVerdict, ComparisonReport};
 use dynamo_sim_core::measure::humanize::pluralize;
 

@@ -1,6 +1,7 @@
 //! The CI reports of `check`. Each test case is a property, an expectation or a script step. Its failure text lists the
 //! seeds that violated it, each with a replay command.
 
+use dynamo_sim_campaign::StatusExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::Status;
@@ -56,15 +57,14 @@ pub fn suite(report: &Report<'_>) -> Suite {
 }
 
 fn setting_case(verdict: &SettingVerdict) -> TestCase {
-    let text = match (verdict.status, verdict.failing_runs) {
-        (Some(Status::Passed), _) => String::new(),
+    let text = match (verdict.status.map(Status::verdict), verdict.failing_runs) {
+        (Some(Verdict::Held), _) => String::new(),
         (None, _) => "an expectation was not tested in this setting, or none applies to it".into(),
-        (Some(Status::Inconclusive), _) => "an expectation is inconclusive in this setting".into(),
-        (Some(Status::Violated | Status::Failed), 0) => "an expectation over all seeds is violated".into(),
-        (Some(Status::Violated | Status::Failed), failing) => {
+        (Some(Verdict::NotJudged), _) => "an expectation is inconclusive in this setting".into(),
+        (Some(Verdict::Broken), 0) => "an expectation over all seeds is violated".into(),
+        (Some(Verdict::Broken), failing) => {
             format!("{failing} of {} failed", pluralize(verdict.runs, "run"))
         }
-        _ => unreachable!("every variant is listed"),
     };
     TestCase { name: format!("setting: {}", verdict.name), subject: None, status: verdict.status, text }
 }

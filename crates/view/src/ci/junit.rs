@@ -4,6 +4,8 @@
 //! therefore an error, because CI systems show skipped cases as green. Reporters require the `time` attribute, which is
 //! always 0 so that identical runs produce identical reports.
 
+use dynamo_sim_campaign::StatusExt;
+use dynamo_sim_core::check::Verdict;
 use std::io;
 
 use dynamo_sim_campaign::Status;
@@ -66,12 +68,11 @@ impl TestCase {
     }
 
     fn element_name(&self) -> Option<&'static str> {
-        match self.status {
+        match self.status.map(Status::verdict) {
             None => Some("skipped"),
-            Some(Status::Passed) => None,
-            Some(Status::Inconclusive) => Some("error"),
-            Some(Status::Violated | Status::Failed) => Some("failure"),
-            _ => unreachable!("every variant is listed"),
+            Some(Verdict::Held) => None,
+            Some(Verdict::NotJudged) => Some("error"),
+            Some(Verdict::Broken) => Some("failure"),
         }
     }
 

@@ -1,6 +1,8 @@
 //! Writes Markdown in the dialect of GitHub and GitLab. All text is escaped, so it never becomes markup.
 
 use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::StatusExt;
+use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_data::text::escape_control_chars;
 use dynamo_sim_results::program;
@@ -110,11 +112,10 @@ impl Markdown {
 }
 
 pub(super) fn status_emoji(status: Status) -> &'static str {
-    match status {
-        Status::Passed => "✅",
-        Status::Inconclusive => "⚠️",
-        Status::Violated | Status::Failed => "❌",
-        _ => unreachable!("every variant is listed"),
+    match status.verdict() {
+        Verdict::Held => "✅",
+        Verdict::NotJudged => "⚠️",
+        Verdict::Broken => "❌",
     }
 }
 

@@ -1,7 +1,10 @@
 //! The CI reports of `run`, `sweep`, `choose` and `drill`. Each test case is a step, or an expectation in one setting.
 
 use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::advice::AnswerExt;
 use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
 use dynamo_sim_plot::table::Table;
 use dynamo_sim_results::summary::{ExpectationKind, ExpectationSubject, SingleRunSummary, Summary, SweepSummary};

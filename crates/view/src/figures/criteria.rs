@@ -1,5 +1,6 @@
 //! Builds the columns of a scorecard from those of the sweep's tables, and from its bounds.
 
+use dynamo_sim_campaign::advice::BoundExt;
 use dynamo_sim_campaign::advice::{Bound, BoundFit, Fit, SettingFit};
 use dynamo_sim_campaign::harms::HarmKind;
 use dynamo_sim_campaign::statistics::{Cell, MissingReason, ZeroMeaning};

@@ -1,6 +1,7 @@
 //! Formats the rates of lost writes, stale reads and failures, and explains their zeros.
 
 use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::statistics::{Cell, ZeroMeaning};
 use dynamo_sim_core::measure::humanize::{precise_percent, round_significant};
 use dynamo_sim_plot::scorecard::Cell as Bar;

@@ -1,6 +1,7 @@
 //! Plots one R×W grid per N, with harms in the cells and latencies in the margins.
 
 use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::statistics::{Cell, ZeroMeaning};
 use dynamo_sim_core::check::median;
 use dynamo_sim_core::measure::humanize::round_significant;

@@ -1,5 +1,7 @@
 //! Wraps a sweep's settings with the labels, styles and cells that figures need.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 

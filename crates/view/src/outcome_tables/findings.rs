@@ -1,5 +1,8 @@
 //! The sentences below a table of client outcomes: harms that have no column, and harms that were not observed.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
+use dynamo_sim_campaign::harms::HeadlineHarm;
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
 use dynamo_sim_core::measure::{FailureReason, LossCause, Metric, MetricOp};
@@ -64,11 +67,10 @@ pub(super) fn for_run(run: &SingleRunSummary, has_table: bool) -> Findings {
         return Findings { harms, unseen: None };
     }
 
-    let is_measured = |kind: HarmKind| match kind {
-        HarmKind::LostWrites => run.metric(&Metric::LostWrites).is_some(),
-        HarmKind::StaleReads => run.metric(&Metric::StaleFraction).is_some(),
-        HarmKind::FailedOperations => operations > 0.0,
-        _ => unreachable!("every variant is listed"),
+    let is_measured = |kind: HarmKind| match kind.headline() {
+        HeadlineHarm::LostWrites => run.metric(&Metric::LostWrites).is_some(),
+        HeadlineHarm::StaleReads => run.metric(&Metric::StaleFraction).is_some(),
+        HeadlineHarm::FailedOperations => operations > 0.0,
     };
     let mut evidence = HarmEvidence::new(&run.outcomes, is_measured, |kind| run.harm_count(kind).is_some());
     // The run's metrics exclude operations that began in the warm-up, but the failure count of a fault includes them.
@@ -255,12 +257,11 @@ impl<'a> HarmEvidence<'a> {
         if self.occurred.contains(&kind.to_check_kind()) {
             return true;
         }
-        match kind {
-            HarmKind::LostWrites => CheckHarmKind::HIDDEN_LOSSES.iter().any(|loss| self.occurred.contains(loss)),
+        match kind.headline() {
+            HeadlineHarm::LostWrites => CheckHarmKind::HIDDEN_LOSSES.iter().any(|loss| self.occurred.contains(loss)),
             // The window of a fault in the warm-up includes operations that the totals exclude.
-            HarmKind::StaleReads => self.table.iter().any(|outcome| outcome.stale > 0),
-            HarmKind::FailedOperations => self.table.iter().any(|outcome| outcome.failed > 0),
-            _ => unreachable!("every variant is listed"),
+            HeadlineHarm::StaleReads => self.table.iter().any(|outcome| outcome.stale > 0),
+            HeadlineHarm::FailedOperations => self.table.iter().any(|outcome| outcome.failed > 0),
         }
     }
 

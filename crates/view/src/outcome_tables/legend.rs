@@ -1,5 +1,6 @@
 //! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
 use dynamo_sim_campaign::statistics::MissingReason;
 use dynamo_sim_core::measure::Stat;

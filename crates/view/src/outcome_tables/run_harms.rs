@@ -1,5 +1,7 @@
 //! Formats the harms that are counted only per run, such as lost writes, as columns or as sentences that list settings.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator, Harm};
 use dynamo_sim_campaign::statistics::{Cell, Statistic};
 use dynamo_sim_core::check::{Query, QueryFilter};

@@ -1,6 +1,7 @@
 //! The tables of the latency breakdown. A single setting gets a column for each band of operations, such as the slowest
 //! 1 %. Several settings get a row each.
 
+use dynamo_sim_core::cluster::ComponentExt;
 use std::cmp::Reverse;
 
 use dynamo_sim_core::cluster::Component as LatencyComponent;

@@ -1,5 +1,7 @@
 //! Renders a comparison: the verdict, the changed rows, and the commands that replay the worst runs.
 
+use super::verdict_symbol;
+use dynamo_sim_campaign::StatusExt;
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
@@ -18,12 +20,7 @@ const VERDICT_WIDTH_MIN: usize = 20;
 /// Renders a comparison `width` columns wide.
 pub fn render_comparison(changes: &ComparisonReport, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
-    let (color, symbol) = match changes.status() {
-        Status::Violated | Status::Failed => (RED, "✗"),
-        Status::Inconclusive => (YELLOW, "?"),
-        Status::Passed => (GREEN, "✓"),
-        _ => unreachable!("every variant is listed"),
-    };
+    let (color, symbol) = verdict_symbol(changes.status().verdict());
     write_paragraph(
         &mut out,
         &format!("{color}{symbol}{RESET} "),

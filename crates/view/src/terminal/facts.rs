@@ -1,6 +1,7 @@
 //! Builds the one-line facts below a run's operations table.
 
 use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::{capitalize, compact_number, duration_ms, percent, pluralize, with_commas};
 use dynamo_sim_core::measure::{FailureReason, LevelName, LevelSide, LossCause, Metric, MetricOp, Stat, SyncState};

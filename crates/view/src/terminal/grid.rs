@@ -2,6 +2,8 @@
 //!
 //! A sweep with a fault has separate grids for before, during and after it.
 
+use dynamo_sim_campaign::harms::HarmKindExt;
+use dynamo_sim_campaign::harms::HeadlineHarm;
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::harms::HarmKind;
@@ -405,15 +407,14 @@ impl<'a> Grids<'a> {
 
     fn harm(&self, number: usize, Block { kind, window }: Block) -> Option<GridHarm> {
         let setting = &self.sweep.settings[number];
-        let measure = match kind {
-            HarmKind::StaleReads => Measure::Stale,
-            HarmKind::FailedOperations => Measure::FailedOperations,
-            HarmKind::LostWrites => {
+        let measure = match kind.headline() {
+            HeadlineHarm::StaleReads => Measure::Stale,
+            HeadlineHarm::FailedOperations => Measure::FailedOperations,
+            HeadlineHarm::LostWrites => {
                 let lost = self.sweep.harms.iter().find(|harm| harm.setting == number && harm.kind == kind)?;
                 let some_runs = AffectedRuns::new(lost.runs_with, setting.runs);
                 return Some(GridHarm { rate: setting.harm_cell(lost), some_runs });
             }
-            _ => unreachable!("every variant is listed"),
         };
         let outcome = self.outcome(number, window)?;
         Some(GridHarm {

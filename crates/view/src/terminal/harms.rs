@@ -1,5 +1,8 @@
 //! Renders a sweep's harms for the detailed output: the settings that had each harm, and an upper bound for the others.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::HarmExt;
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind};
 use dynamo_sim_core::measure::humanize::{
     confidence_interval, pluralize, precise_percent, truncated_list, with_commas,

@@ -1,6 +1,7 @@
 //! Writes the header of a run's or sweep's output: the verdict and the setup.
 
 use dynamo_sim_campaign::Status;
+use dynamo_sim_campaign::StatusExt;
 use dynamo_sim_campaign::verdicts::{Decision, Omission};
 use dynamo_sim_core::check::Verdict;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
@@ -136,13 +137,10 @@ fn status_headline(status: Status, verdicts: &[Verdict], untested: usize) -> Hea
             let total = pluralize(verdicts.len(), "expectation");
             return Some((Verdict::NotJudged, format!("{untested} of {total} not tested{rest}")));
         }
-        Status::Passed => Verdict::Held,
-        Status::Inconclusive => Verdict::NotJudged,
-        Status::Violated => Verdict::Broken,
         Status::Failed => {
             return Some((Verdict::Broken, "a run ended with an internal error or a policy error".into()));
         }
-        _ => unreachable!("every variant is listed"),
+        status => status.verdict(),
     };
     let text = match verdicts.iter().filter(|verdict| **verdict == worst).count() {
         0 => status.to_string(),

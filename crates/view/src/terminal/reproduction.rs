@@ -1,5 +1,6 @@
 //! Renders the verdict after replaying all runs of stored results.
 
+use dynamo_sim_campaign::StatusExt;
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
@@ -66,12 +67,7 @@ impl Replays {
         let counts = self.counts();
         let is_suite = counts.iter().sum::<usize>() > 1;
         if is_suite {
-            let (color, symbol) = verdict_symbol(match self.status() {
-                Status::Passed => Verdict::Held,
-                Status::Inconclusive => Verdict::NotJudged,
-                Status::Violated | Status::Failed => Verdict::Broken,
-                _ => unreachable!("every variant is listed"),
-            });
+            let (color, symbol) = verdict_symbol(self.status().verdict());
             let parts = counts.into_iter().zip(["not reproduced", "unfinished", "not replayed", "reproduced"]);
             let parts = parts.filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}"));
             let text =

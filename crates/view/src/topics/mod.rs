@@ -68,7 +68,7 @@ pub(super) fn lines(summary: &SingleRunSummary, contents: DetailLevel) -> Vec<(S
             Topic::Hints => hints::clauses(&run),
             Topic::Merkle => merkle::clauses(&run),
             Topic::Gossip => gossip::clauses(&run),
-            _ => unreachable!("{topic:?} has no line"),
+            Topic::Staleness => continue,
         };
         if !clauses.is_empty() {
             lines.push((topic.name().into(), join_clauses(&clauses, room)));

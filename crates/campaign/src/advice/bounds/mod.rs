@@ -79,11 +79,15 @@ pub const COMPARISONS: [(BoundKind, &str); 5] = [
     (BoundKind::Equals, "="),
 ];
 
-impl Bound {
+/// The methods of [`Bound`] that the root crate does not export.
+pub trait BoundExt {
     /// Returns the comparison symbol, such as `<`. `is_mirrored` reverses it, for example to show a success rate `>
     /// 99%` as a failure rate `< 1%`.
-    #[doc(hidden)]
-    pub fn symbol(&self, is_mirrored: bool) -> Option<&'static str> {
+    fn symbol(&self, is_mirrored: bool) -> Option<&'static str>;
+}
+
+impl BoundExt for Bound {
+    fn symbol(&self, is_mirrored: bool) -> Option<&'static str> {
         comparison_symbol(match (is_mirrored, self.comparison?) {
             (true, BoundKind::Below) => BoundKind::Above,
             (true, BoundKind::Above) => BoundKind::Below,

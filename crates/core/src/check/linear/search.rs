@@ -19,10 +19,7 @@ use crate::kernel::mutant::{self, Mutant};
 /// The maximum number of related operations reported with the witness.
 const MAX_INVOLVED: usize = 8;
 
-/// The maximum number of final configurations from which a search continues.
-const MAX_FINAL_CONFIGURATIONS: usize = 256;
-
-/// A start or end point of a search: the placed open operations and the object's state.
+/// A starting point of a search: the placed open operations and the object's state.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Configuration<S> {
     /// Sorted history indices of the open operations that have been placed.
@@ -37,8 +34,7 @@ pub fn check<M: Model>(model: &M, history: &[Operation<M::Input>], budget: u64) 
     Search::new(model, history, budget).verdict(&[start])
 }
 
-#[doc(hidden)]
-pub struct Search<'a, M: Model> {
+struct Search<'a, M: Model> {
     model: &'a M,
     history: &'a [Operation<M::Input>],
     budget: u64,
@@ -104,7 +100,7 @@ enum StopReason {
 
 impl<'a, M: Model> Search<'a, M> {
     /// Creates a search that visits at most `budget` configurations.
-    pub fn new(model: &'a M, history: &'a [Operation<M::Input>], budget: u64) -> Search<'a, M> {
+    fn new(model: &'a M, history: &'a [Operation<M::Input>], budget: u64) -> Search<'a, M> {
         let mut closed: Vec<usize> = (0..history.len()).filter(|&i| history[i].returned.is_some()).collect();
         let mut open: Vec<usize> = (0..history.len()).filter(|&i| history[i].returned.is_none()).collect();
         if mutant::is(Mutant::TIMED_OUT_WRITE_IS_FAILED) {
@@ -136,9 +132,9 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Returns whether the history is linearizable from any of `starts`.
-    pub fn verdict(mut self, starts: &[Configuration<M::State>]) -> HistoryVerdict {
+    fn verdict(mut self, starts: &[Configuration<M::State>]) -> HistoryVerdict {
         for start in starts {
-            match self.run(start, &mut |_| true) {
+            match self.run(start) {
                 StopReason::Placed => return HistoryVerdict::Legal,
                 StopReason::BudgetExceeded => return HistoryVerdict::Undecided { states: self.states },
                 StopReason::Exhausted => {}
@@ -148,39 +144,7 @@ impl<'a, M: Model> Search<'a, M> {
         HistoryVerdict::Illegal { witness, involved: involved.into_vec() }
     }
 
-    /// Returns all configurations in which every completed operation is placed, except subsumed ones.
-    ///
-    /// The list is empty if there is no linearization. Returns `None` if the budget is exceeded or there are too many
-    /// configurations.
-    pub fn final_configurations(mut self, starts: &[Configuration<M::State>]) -> Option<Vec<Configuration<M::State>>> {
-        let mut ends = Vec::new();
-        for start in starts {
-            let stop = self.run(start, &mut |end| {
-                ends.push(end);
-                ends.len() > MAX_FINAL_CONFIGURATIONS
-            });
-            if !matches!(stop, StopReason::Exhausted) {
-                return None;
-            }
-        }
-        ends.sort();
-        let is_subsumed_by = |left: &Configuration<M::State>, right: &Configuration<M::State>| {
-            left != right
-                && left.state == right.state
-                && right.placed.iter().all(|history_index| left.placed.binary_search(history_index).is_ok())
-        };
-        let keep: Vec<bool> = ends.iter().map(|end| !ends.iter().any(|other| is_subsumed_by(end, other))).collect();
-        let mut keep = keep.into_iter();
-        ends.retain(|_| keep.next().expect("one flag per configuration"));
-        ends.dedup();
-        Some(ends)
-    }
-
-    fn run(
-        &mut self,
-        start: &Configuration<M::State>,
-        on_complete: &mut dyn FnMut(Configuration<M::State>) -> bool,
-    ) -> StopReason {
+    fn run(&mut self, start: &Configuration<M::State>) -> StopReason {
         self.current.placed.fill(0);
         self.current.low = 0;
         self.current.high = 0;
@@ -197,12 +161,10 @@ impl<'a, M: Model> Search<'a, M> {
             return StopReason::Exhausted;
         }
         loop {
-            let mut candidates = Candidates::new();
-            if self.current.low < self.closed.len() {
-                candidates = self.next_candidates();
-            } else if on_complete(self.configuration()) {
+            if self.current.low >= self.closed.len() {
                 return StopReason::Placed;
             }
+            let mut candidates = self.next_candidates();
             // Try the next candidate, backtracking to the most recent frame that has one.
             loop {
                 let Some(candidate) = candidates.pop() else {
@@ -351,13 +313,6 @@ impl<'a, M: Model> Search<'a, M> {
         current.state = frame.state;
         current.last_writer = frame.last_writer;
         frame.alternatives
-    }
-
-    fn configuration(&self) -> Configuration<M::State> {
-        let placed = self.open.iter().enumerate().filter(|(op_index, _)| is_bit_set(&self.current.open, *op_index));
-        let mut placed: Vec<usize> = placed.map(|(_, &history_index)| history_index).collect();
-        placed.sort_unstable();
-        Configuration { placed, state: self.current.state.clone() }
     }
 }
 

@@ -100,10 +100,16 @@ impl Component {
             Component::SecondRound => "second read round",
         }
     }
+}
 
+/// The methods of [`Component`] that the root crate does not export.
+pub trait ComponentExt {
     /// Returns the preposition linking this component to its node, such as `at` in "disk queue at n2".
-    #[doc(hidden)]
-    pub const fn preposition(self) -> &'static str {
+    fn preposition(self) -> &'static str;
+}
+
+impl ComponentExt for Component {
+    fn preposition(self) -> &'static str {
         match self {
             Component::ClientWait | Component::ClientRetry => "via",
             Component::ClientNetwork

@@ -10,5 +10,5 @@ mod component;
 mod paths;
 mod pauses;
 
-pub use component::{Component, Segment, time_by_component};
+pub use component::{Component, ComponentExt, Segment, time_by_component};
 pub use paths::CriticalPaths;

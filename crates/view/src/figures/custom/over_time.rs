@@ -5,6 +5,7 @@ use dynamo_sim_campaign::statistics::{Cell, MIN_REPORTED_FAILURE_RATE, MissingRe
 use dynamo_sim_core::measure::humanize::duration_ms;
 use dynamo_sim_core::measure::{GaugeStat, Kind, Metric, OpClass};
 use dynamo_sim_plot::figure::{Axis, NumberFormat, Point, Scale, SeriesStyle, Shade};
+use dynamo_sim_results::lookup::SeriesPointExt;
 use dynamo_sim_results::lookup::{
     LookupError, MetricReader, ResultFiles, SeriesByQuery, SeriesPoint, sparse_buckets_note,
 };

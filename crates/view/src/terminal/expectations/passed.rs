@@ -1,8 +1,10 @@
 //! Decides which passed expectations get no line of their own and are only counted in the headline. Also explains why
 //! an asserted property can fail, if the configuration does not guarantee it.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, PropertyGuarantee};
 use dynamo_sim_core::check::Query;
+use dynamo_sim_core::check::QueryExt;
 use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_results::summary::{ExpectationKind, ExpectationSubject, ExpectationText};

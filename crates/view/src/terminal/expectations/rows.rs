@@ -1,5 +1,6 @@
 //! Formats expectations as rows: what was measured and where, the value, and the target.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind};
 use dynamo_sim_campaign::verdicts::Decision;
 use dynamo_sim_core::check::Verdict;

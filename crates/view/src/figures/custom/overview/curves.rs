@@ -1,5 +1,6 @@
 //! Selects the columns of a sweep's tables that the overview draws.
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::harms::CheckHarmKind;

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::imports::{Paths, inner_crates};
 use crate::common::{read, source_files};
 
 /// A module's path, starting with its crate unless that is the root crate.
@@ -24,64 +25,12 @@ const KNOWN_CYCLES: &[(&str, &str, usize, &str)] = &[
     ("core/node", "context", 12, "the state machines of a node share one context, and one enum has all their messages"),
     ("results", "reader", 6, "the reader upgrades old results with the code that writes today's"),
     ("scenario", "spec", 5, "methods of a scenario resolve its names, levels and store"),
-    ("view", "compare", 5, "a comparison has methods that print it, and the printers take a comparison"),
     ("view/figures", "settings", 5, "the settings of a sweep choose their own labels and styles"),
 ];
 
-/// The inner crates.
-const CRATES: [&str; 10] =
-    ["campaign", "core", "data", "import", "plot", "results", "scenario", "search", "trace", "view"];
-
-/// Expands a `use` tree into paths: `a::{b, c::d}` yields `a::b` and `a::c::d`.
-fn expand_use_tree(tree: &str) -> Vec<Module> {
-    let (mut open, mut path, mut paths) = (vec![Module::new()], Module::new(), Vec::new());
-    for token in tree.replace("::", " ").replace('{', " { ").replace('}', " } ").replace(',', " , ").split_whitespace()
-    {
-        match token {
-            "{" => open.push(path.clone()),
-            "," | "}" => {
-                paths.extend((path.len() > open.last().unwrap().len()).then(|| path.clone()));
-                open.truncate(open.len() - usize::from(token == "}"));
-                path.clone_from(open.last().unwrap());
-            }
-            segment => path.push(segment.into()),
-        }
-    }
-    paths.extend((!path.is_empty()).then_some(path));
-    paths
-}
-
-/// Returns the paths in a file's imports and expressions, excluding its tests.
-fn referenced_paths(text: &str) -> Vec<Module> {
-    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-    let (mut paths, mut rest) = (Vec::new(), String::new());
-    let mut lines = code.lines().map(|line| line.split("//").next().unwrap().trim());
-    while let Some(line) = lines.next() {
-        match line.split_once("use ").filter(|(before, _)| ["", "pub ", "pub(crate) ", "pub(super) "].contains(before))
-        {
-            Some((_, tree)) => {
-                let mut tree = tree.to_string();
-                while !tree.contains(';') {
-                    tree += lines.next().unwrap();
-                }
-                paths.extend(expand_use_tree(tree.split(';').next().unwrap()));
-            }
-            None => rest += &format!(" {}", line.replace("pub(in crate", "")),
-        }
-    }
-    let words = rest.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c));
-    paths.extend(
-        words.filter(|word| word.starts_with("crate::") || word.starts_with("super::")).flat_map(expand_use_tree),
-    );
-    paths
-}
-
-fn is_crate_root(module: &Module) -> bool {
-    matches!(&module[..], [name] if CRATES.contains(&name.as_str()))
-}
-
 /// Returns the imports of the modules whose path starts with `prefix`.
 fn import_graph(prefix: &[String]) -> Imports {
+    let crates = inner_crates();
     let mut texts = BTreeMap::new();
     for (path, file) in source_files() {
         let mut module = Module::from_iter(path.trim_end_matches(".rs").split('/').map(String::from));
@@ -94,7 +43,7 @@ fn import_graph(prefix: &[String]) -> Imports {
         let ups = path.iter().take_while(|segment| *segment == "super").count();
         let mut target = match path[0].as_str() {
             "crate" => Module::from_iter(
-                importer.first().filter(|name| CRATES.contains(&name.as_str())).into_iter().chain(&path[1..]).cloned(),
+                importer.first().filter(|name| crates.contains(name)).into_iter().chain(&path[1..]).cloned(),
             ),
             _ => [&importer[..importer.len() - ups], &path[ups..]].concat(),
         };
@@ -103,16 +52,13 @@ fn import_graph(prefix: &[String]) -> Imports {
         }
         target
     };
-    // Other crates are imported by aliases in a crate's root, so a path into one resolves to that root.
     let resolve_imports = |(importer, text): (&Module, &String)| {
-        (
-            importer.clone(),
-            referenced_paths(text)
-                .into_iter()
-                .map(|path| resolve(importer, path))
-                .filter(|target| target != importer && !is_crate_root(target))
-                .collect(),
-        )
+        // A module that lists the exports of its children does not depend on them.
+        let Paths { mut used, exported } = Paths::of(text);
+        used.extend(exported.into_iter().filter(|path| ["crate", "super"].contains(&path[0].as_str())));
+        let targets = used.into_iter().map(|path| resolve(importer, path));
+        let is_crate_root = |module: &Module| matches!(&module[..], [name] if crates.contains(name));
+        (importer.clone(), targets.filter(|target| target != importer && !is_crate_root(target)).collect())
     };
     texts.iter().filter(|(module, _)| module.starts_with(prefix)).map(resolve_imports).collect()
 }
@@ -177,11 +123,4 @@ fn campaign_is_layered_and_has_no_large_cycles() {
         }
     }
     assert_eq!(large_cycles(imports), BTreeSet::new());
-}
-
-#[test]
-fn scanner_finds_nested_imports_and_expression_paths() {
-    let text = "//! crate::a\nuse crate::b::{c, d::{e, f}};\nfn g() { super::h::i(); }";
-    let paths: Vec<_> = referenced_paths(text).iter().map(|path| path.join(" ")).collect();
-    assert_eq!(paths, ["crate b c", "crate b d e", "crate b d f", "super h i"]);
 }

@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::imports::{Paths, definition, inner_crates, module_file};
 use crate::common::{read, root, rust_files_below, source_files};
 
 /// The layers of the core from the top down. Modules in the same layer may import each other, except as listed in [`FORBIDDEN`].
@@ -31,14 +32,16 @@ const FORBIDDEN: &[(&str, &str)] = &[
 /// The parts of `node` that the auditor may import, because it reads node inputs and outputs. It calls no protocol
 /// code.
 const AUDITOR_IMPORTS: &[&str] = &[
-    "message::",
-    "outputs::",
+    "message",
+    "outputs",
     "geography::Geography",
-    "anti_entropy::{ExchangeMessage, ReconciliationMessage}",
+    "anti_entropy::ExchangeMessage",
+    "anti_entropy::ReconciliationMessage",
     "members::detector::Rumour",
     "members::gossip::GossipMessage",
     "storage::admission::POLL_INTERVAL",
-    "transfer::{LeftoverMessage, TransferMessage}",
+    "transfer::LeftoverMessage",
+    "transfer::TransferMessage",
 ];
 
 fn layer(module: &str) -> usize {
@@ -48,82 +51,30 @@ fn layer(module: &str) -> usize {
         .unwrap_or_else(|| panic!("{module} has no layer; give it one here"))
 }
 
-/// Returns the modules under `root` that a line refers to: `kernel` for `crate::kernel::time`, and both modules for
-/// `crate::{node, ring}`.
-fn referenced_modules(root: &str, line: &str) -> Vec<String> {
-    let code = line.split("//").next().unwrap_or("");
-    let mut names = Vec::new();
-    for rest in code.split(root).skip(1) {
-        let list = match rest.strip_prefix('{') {
-            Some(braced) => {
-                let mut depth = 1;
-                let end = braced.find(|c: char| {
-                    depth += i32::from(c == '{') - i32::from(c == '}');
-                    depth == 0
-                });
-                split_top_level(&braced[..end.unwrap_or(braced.len())])
-            }
-            None => vec![rest],
-        };
-        for item in list {
-            let name: String = item.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-            names.push(name);
-        }
-    }
-    names
-}
-
-/// Splits at the commas outside nested braces.
-fn split_top_level(list: &str) -> Vec<&str> {
-    let (mut items, mut depth, mut start) = (Vec::new(), 0, 0);
-    for (at, c) in list.char_indices() {
-        match c {
-            '{' => depth += 1,
-            '}' => depth -= 1,
-            ',' if depth == 0 => {
-                items.push(&list[start..at]);
-                start = at + 1;
-            }
-            _ => {}
-        }
-    }
-    items.push(&list[start..]);
-    items
+/// Returns whether `path` is one of `prefixes`, or lies below one.
+fn is_below_any(path: &[String], prefixes: &[&str]) -> bool {
+    let path = path.join("::") + "::";
+    prefixes.iter().any(|prefix| path.starts_with(&format!("{prefix}::")))
 }
 
 #[test]
 fn core_modules_import_from_their_own_layer_and_below() {
     let root = root().join("crates/core/src");
-    let files = rust_files_below(&root);
     let mut violations = Vec::new();
     let mut import_count = 0;
-    for file in files {
+    for file in rust_files_below(&root) {
         let inner = file.strip_prefix(&root).unwrap();
         let module = inner.components().next().unwrap().as_os_str().to_str().unwrap().trim_end_matches(".rs");
         if module == "lib" {
             continue;
         }
-        let own_layer = layer(module);
-        let text = fs::read_to_string(&file).unwrap();
-        // Unit tests may build their fixtures from scenario text.
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        for (number, line) in code.lines().enumerate() {
-            for name in referenced_modules("crate::", line) {
-                // Skip macros and items of the crate root, which are not modules.
-                let Some(other_layer) = LAYERS.iter().position(|layer| layer.contains(&name.as_str())) else {
-                    continue;
-                };
-                import_count += 1;
-                let is_audited = inner.starts_with("check/audit")
-                    && AUDITOR_IMPORTS.iter().any(|part| line.contains(&format!("crate::node::{part}")));
-                if other_layer < own_layer || FORBIDDEN.contains(&(module, name.as_str())) && !is_audited {
-                    violations.push(format!(
-                        "{}:{}: `{module}` imports `{name}`: {}",
-                        inner.display(),
-                        number + 1,
-                        line.trim()
-                    ));
-                }
+        for path in Paths::of(&read(&file)).all() {
+            let ["crate", name, ..] = Vec::from_iter(path.iter().map(String::as_str))[..] else { continue };
+            import_count += 1;
+            let is_audited =
+                inner.starts_with("check/audit") && name == "node" && is_below_any(&path[2..], AUDITOR_IMPORTS);
+            if layer(name) < layer(module) || FORBIDDEN.contains(&(module, name)) && !is_audited {
+                violations.push(format!("{}: `{module}` imports {}", inner.display(), path.join("::")));
             }
         }
     }
@@ -131,29 +82,39 @@ fn core_modules_import_from_their_own_layer_and_below() {
     assert!(violations.is_empty(), "imports against the layers:\n{}", violations.join("\n"));
 }
 
+/// Returns the path of an inner crate's item, starting with the crate's folder, if `path` names that crate.
+fn in_inner_crate(path: &[String]) -> Option<Vec<String>> {
+    let name = path[0].strip_prefix("dynamo_sim_")?;
+    Some([&[name.to_string()], &path[1..]].concat())
+}
+
+/// Such an import would make `crate::kernel` work outside the core, and hide where a name comes from.
+#[test]
+fn no_crate_root_imports_a_module_of_another_crate() {
+    let mut files = Vec::from_iter(inner_crates().iter().map(|name| root().join(format!("crates/{name}/src/lib.rs"))));
+    files.push(root().join("src/lib.rs"));
+    let mut modules = Vec::new();
+    for file in files {
+        let paths = Paths::of(&read(file)).all();
+        modules.extend(paths.iter().filter_map(|path| in_inner_crate(path)).filter(|path| module_file(path).is_some()));
+    }
+    // The root crate publishes these three.
+    assert_eq!(modules, [["core", "ring"], ["core", "store"], ["core", "version"]]);
+}
+
 /// Modules of `std` that are unavailable on targets without threads, clocks and processes, like wasm32-unknown-unknown.
-const SYSTEM_MODULES: &[&str] = &["thread", "time", "process", "env"];
+const SYSTEM_MODULES: &[&str] = &["std::thread", "std::time", "std::process", "std::env"];
 const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()", "stderr()"];
 
 #[test]
-fn command_line_uses_only_public_api() {
+fn command_line_uses_only_the_crate_root() {
     let mut used = Vec::new();
     for file in rust_files_below("src/cli") {
-        // An import may span lines.
-        let code: String = non_test_code(&file).lines().map(|line| line.split("//").next().unwrap()).collect();
-        assert!(!code.contains("super::super") && !code.contains("dynamo_sim_"), "{}", file.display());
-        used.extend(referenced_modules("crate::", &code));
+        used.extend(Paths::of(&read(file)).all());
     }
-    assert!(used.iter().any(|name| name == "Scenario"), "{used:?}");
-    used.retain(|name| {
-        name == "api" || root().join("crates").join(name).is_dir() || LAYERS.concat().contains(&name.as_str())
-    });
-    used.retain(|name| !name.is_empty());
+    assert!(used.iter().any(|path| *path == ["crate", "Scenario"]), "{used:?}");
+    used.retain(|path| in_inner_crate(path).is_some() || is_below_any(path, &["crate::api", "super::super"]));
     assert!(used.is_empty(), "the command line reaches below the crate's root: {used:?}");
-}
-
-fn non_test_code(file: &Path) -> String {
-    read(file).split("#[cfg(test)]\nmod tests {").next().unwrap().into()
 }
 
 /// Returns the source files whose module paths start with none of `prefixes`.
@@ -170,14 +131,14 @@ fn only_cli_and_host_use_system_facilities() {
     assert!(files.len() > 100, "the test reads the library: {} files found", files.len());
     let mut violations = Vec::new();
     for file in files {
-        let text = fs::read_to_string(&file).unwrap();
+        let text = read(&file);
+        for path in Paths::of(&text).all().iter().filter(|path| is_below_any(path, SYSTEM_MODULES)) {
+            violations.push(format!("{}: {}", file.display(), path.join("::")));
+        }
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        for (number, line) in code.lines().enumerate() {
-            let line = line.split("//").next().unwrap_or("");
-            let uses_system =
-                referenced_modules("std::", line).iter().any(|name| SYSTEM_MODULES.contains(&name.as_str()));
-            if uses_system || STREAMS.iter().any(|stream| line.contains(stream)) {
-                violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
+        for line in code.lines().map(|line| line.split("//").next().unwrap()) {
+            if STREAMS.iter().any(|stream| line.contains(stream)) {
+                violations.push(format!("{}: {}", file.display(), line.trim()));
             }
         }
     }
@@ -213,7 +174,7 @@ const RAW_FIELD_READERS: &[(&str, &[&str])] = &[
             "scenario/memory_estimate/load.rs",
             "search/shrink",
             "search/fit",
-            "view/compare/setting.rs",
+            "compare/setting.rs",
         ],
     ),
 ];
@@ -241,62 +202,61 @@ fn only_readers_recognise_old_encodings() {
 }
 
 /// What the views of runs and sweeps may import: stored values, metric definitions, formatting and plotting. Scenarios,
-/// configurations and runs are excluded.
+/// configurations and runs are excluded. Each item is named by the module that defines it.
 const ALLOWED_VIEW_IMPORTS: &[&str] = &[
     "campaign::Status",
-    "campaign::advice::answer::",
+    "campaign::advice::answer",
     "campaign::advice::axes::CANDIDATES_AXIS",
-    "campaign::statistics::estimate::MIN_SEEDS",
     "campaign::advice::evidence::BEFORE",
     "campaign::advice::frontier::Frontier",
-    "campaign::advice::precision::",
-    "campaign::harms::",
-    "campaign::runs::notices::kind::",
+    "campaign::advice::precision",
+    "campaign::harms",
+    "campaign::runs::notices::kind",
+    "campaign::statistics::estimate::MIN_SEEDS",
     "campaign::statistics::level",
     "campaign::verdicts::checklist::Omission",
-    "campaign::verdicts::checklist::{Omission, OmissionKind}",
+    "campaign::verdicts::checklist::OmissionKind",
     "campaign::verdicts::decision::Decision",
-    "check::expectation::QueryFilter",
-    "check::expectation::Query",
-    "check::Verdict",
-    "check::evaluate::median",
-    "check::expectation::shown",
-    "check::expectation::{Query, QueryFilter}",
-    "results::lookup::",
-    "results::rates::",
-    "scenario::show::",
-    "encoding::Named",
-    "kernel::",
-    "measure::Metric;",
-    "measure::metrics::",
-    "measure::number::",
-    "measure::share::percent",
-    "measure::humanize::",
-    "plot::",
-    "results::cases::",
-    "results::settings_table::",
-    "results::region_timelines::",
-    "results::error::",
+    "core::check::Verdict",
+    "core::check::evaluate::median",
+    "core::check::expectation::Query",
+    "core::check::expectation::QueryFilter",
+    "core::check::expectation::shown",
+    "core::check::query::REGION",
+    "core::kernel",
+    "core::measure::Metric",
+    "core::measure::humanize",
+    "core::measure::metrics",
+    "core::measure::number",
+    "core::measure::share::percent",
+    "data::encoding::Named",
+    "plot",
+    "results::cases",
     "results::command::replay",
-    "check::query::REGION",
-    "scenario::expectations::NOT_GUARANTEED",
-    "results::outcomes::",
-    "results::overview::",
-    "results::setup::Setup",
-    "results::phases::",
+    "results::error",
+    "results::lookup",
+    "results::outcomes",
+    "results::overview",
+    "results::phases",
     "results::provenance::program",
-    "results::reader::",
-    "results::summary::",
+    "results::rates",
+    "results::reader",
+    "results::region_timelines",
+    "results::settings_table",
+    "results::setup::Setup",
+    "results::summary",
     "results::tables::POOLED",
     "scenario::errors::nearest",
+    "scenario::expectations::NOT_GUARANTEED",
     "scenario::input_error::InputError",
-    "scenario::values::quantity::AxisUnit",
-    "scenario::values::quantity::find_label",
-    "scenario::values::quantity::same_label",
+    "scenario::show",
     "scenario::sweep::find_axis",
     "scenario::sweep::original_axis_name",
     "scenario::syntax::hashing::without_addresses",
     "scenario::text::escape_control_chars",
+    "scenario::values::quantity::AxisUnit",
+    "scenario::values::quantity::find_label",
+    "scenario::values::quantity::same_label",
 ];
 
 #[test]
@@ -311,24 +271,18 @@ fn run_and_sweep_views_use_only_stored_results() {
     // `nines` produces no runs.
     files.retain(|file| !file.to_string_lossy().contains("nines"));
     assert!(files.len() > 20, "the test reads the views: {} files found", files.len());
+    let mut import_count = 0;
     let mut violations = Vec::new();
     for file in files {
-        let text = fs::read_to_string(&file).unwrap();
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        for (number, line) in code.lines().enumerate() {
-            let code = line.split("//").next().unwrap_or("").replace("dynamo_sim_core::", "crate::");
-            let is_forbidden = |path: &str| {
-                let module: String = path.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-                let is_in_other_crate = root.join("../..").join(&module).is_dir() && !module.is_empty()
-                    || LAYERS.concat().contains(&module.as_str());
-                is_in_other_crate && !ALLOWED_VIEW_IMPORTS.iter().any(|allowed| path.starts_with(allowed))
-                    || path.contains("run_summary::")
-            };
-            if code.split("crate::").skip(1).any(is_forbidden) {
-                violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
+        for path in Paths::of(&read(&file)).all().iter().filter_map(|path| in_inner_crate(path)) {
+            let path = definition(&path);
+            import_count += 1;
+            if !is_below_any(&path, ALLOWED_VIEW_IMPORTS) || is_below_any(&path, &["results::summary::run_summary"]) {
+                violations.push(format!("{}: {}", file.display(), path.join("::")));
             }
         }
     }
+    assert!(import_count > 100, "the test reads imports: {import_count} found");
     assert!(violations.is_empty(), "store it in `results::summary`, and show that:\n{}", violations.join("\n"));
 }
 
@@ -352,7 +306,6 @@ const RAW_ROW_ACCESSORS: &[&str] = &[
 #[test]
 fn views_and_rankings_read_cells_and_distributions() {
     let mut files = rust_files_below("crates/view/src");
-    files.retain(|file| !file.starts_with(root().join("crates/view/src/compare")));
     files.extend(["ranking.rs", "answer.rs"].map(|file| root().join("crates/campaign/src/advice").join(file)));
     let find_uses = |file: &Path, patterns: &[&str]| {
         // A chain of calls may span lines.
@@ -375,20 +328,6 @@ fn views_and_rankings_read_cells_and_distributions() {
         let columns = ["pooled.", "latency_ok", "DATA.tables", ".average"];
         assert_eq!(find_uses(&Path::new("crates/view/src/page").join(script), &columns), [""; 0]);
     }
-}
-
-#[test]
-fn import_scanner_recognizes_every_use_form() {
-    assert_eq!(referenced_modules("crate::", "use crate::kernel::time::SimTime;"), ["kernel"]);
-    assert_eq!(
-        referenced_modules("crate::", "use crate::{network, node::{Node, Stats}, ring};"),
-        ["network", "node", "ring"]
-    );
-    assert_eq!(
-        referenced_modules("crate::", "    let x = crate::version::order(a, crate::store::Table::new());"),
-        ["version", "store"]
-    );
-    assert!(referenced_modules("crate::", "// crate::cli is not imported here").is_empty());
 }
 
 #[test]

@@ -72,7 +72,7 @@ impl AxisMapping {
                 Kind::Log { min, max }
             }
         };
-        let integers_only = axis.form == NumberFormat::Plain && finite().all(|value| value.fract() == 0.0);
+        let integers_only = axis.form != NumberFormat::Percent && finite().all(|value| value.fract() == 0.0);
         AxisMapping { kind, begin, end, zero, form: axis.form, integers_only }
     }
 
@@ -338,7 +338,7 @@ pub(crate) fn format_tick(value: f64, form: NumberFormat, step: f64) -> String {
         return scientific(value, step);
     }
     let (value, step, sign) = match form {
-        NumberFormat::Plain => (value, step, ""),
+        NumberFormat::Plain | NumberFormat::Milliseconds => (value, step, ""),
         NumberFormat::Percent => (value * 100.0, step * 100.0, "%"),
     };
     let step = step.abs();

@@ -61,6 +61,8 @@ pub enum Scale {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NumberFormat {
     Plain,
+    /// A duration in milliseconds. An axis of long durations is drawn in seconds.
+    Milliseconds,
     /// A fraction as a percentage.
     Percent,
 }

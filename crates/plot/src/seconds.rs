@@ -2,7 +2,7 @@
 //! in milliseconds.
 
 use crate::facets::{Facet, Facets, PanelRow};
-use crate::figure::{Axis, Point, Scale};
+use crate::figure::{Axis, NumberFormat, Point, Scale};
 
 /// The duration from which an axis is drawn in seconds.
 const LONG_MS: f64 = 10_000.0;
@@ -36,10 +36,17 @@ fn points(rows: &mut [PanelRow], is_selected: impl Fn(&Facet) -> bool) -> impl I
 fn convert(axis: &mut Axis, coordinates: Vec<Coordinate<'_>>) -> bool {
     let mut values = coordinates.iter().map(|(value, _)| **value).filter(|value| value.is_finite() && *value > 0.0);
     let is_long = values.clone().any(|ms| ms >= LONG_MS) && axis.most.is_none_or(|ms| ms >= LONG_MS);
-    if !axis.label.contains("(ms)") || !is_long || axis.scale == Scale::Log && values.any(|ms| ms < SHORT_MS) {
+    let has_short = axis.scale == Scale::Log && values.any(|ms| ms < SHORT_MS);
+    if axis.form != NumberFormat::Milliseconds || !is_long || has_short {
         return false;
     }
+    // A label that the user has replaced may name the unit in other words, which would become wrong.
+    if !axis.label.contains("(ms)") {
+        return false;
+    }
+
     axis.label = axis.label.replace("(ms)", "(s)");
+    axis.form = NumberFormat::Plain;
     for limit in [&mut axis.least, &mut axis.most].into_iter().flatten() {
         *limit /= 1e3;
     }

@@ -50,6 +50,8 @@ pub(super) struct DecodeError {
     /// The path segments. `problem.path` cannot replace them: it may be shortened, and a segment may contain a dot.
     pub segments: Vec<String>,
     pub problem: Problem,
+    /// The known variant that an unknown one resembles.
+    pub suggested_variant: Option<String>,
 }
 
 /// Accumulates the errors and notices of one scenario, and tracks the path that is being decoded.
@@ -170,7 +172,17 @@ impl Errors {
             kind,
             segments,
             problem: new.clone(),
+            suggested_variant: None,
         }));
+    }
+
+    /// Records an error for an unknown variant of a choice, which may resemble a known one.
+    pub(super) fn unknown_variant(&mut self, origin: &Origin, message: String, suggested: Option<&str>) {
+        let index = self.details.decode_errors.len();
+        self.decode_error(DecodeErrorKind::Shape, origin, message);
+        if let Some(error) = self.details.decode_errors.get_mut(index) {
+            error.suggested_variant = suggested.map(String::from);
+        }
     }
 
     /// Returns all errors with their kinds. An error that was recorded without a kind, as by `error_at`, gets
@@ -182,6 +194,7 @@ impl Errors {
                 kind: DecodeErrorKind::Value,
                 segments: vec![problem.path.clone()],
                 problem: problem.clone(),
+                suggested_variant: None,
             })
         };
         self.problems.iter().map(classify).collect()

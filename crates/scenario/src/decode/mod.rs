@@ -247,9 +247,12 @@ pub(crate) fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -
     if forms.contains(&name.as_str()) {
         return Some((name, fields));
     }
-    let hint = suggestion(name, forms.iter().copied());
-    let message = unsupported_feature_message(name).unwrap_or_else(|| format!("unknown variant {name:?}{hint}"));
-    cx.decode_error(DecodeErrorKind::Shape, origin, message);
+    if let Some(message) = unsupported_feature_message(name) {
+        cx.unknown_variant(origin, message, None);
+    } else {
+        let message = format!("unknown variant {name:?}{}", suggestion(name, forms.iter().copied()));
+        cx.unknown_variant(origin, message, nearest(name, forms.iter().copied()));
+    }
     None
 }
 

@@ -119,13 +119,21 @@ pub(super) fn parse_metric(column: &str) -> Option<Metric> {
     Metric::from_column(column).or_else(|| Metric::from_path(column))
 }
 
-/// Returns a metric's number format: a percentage for fractions, otherwise a plain number.
 fn metric_format(column: &str) -> NumberFormat {
-    let is_fraction = match parse_metric(column) {
-        Some(metric) => metric.unit() == Unit::Fraction,
-        None => column.ends_with(".fraction"),
-    };
-    if is_fraction { NumberFormat::Percent } else { NumberFormat::Plain }
+    match parse_metric(column) {
+        Some(metric) => number_format(metric.unit()),
+        None if column.ends_with(".fraction") => NumberFormat::Percent,
+        None if column.ends_with("_ms") => NumberFormat::Milliseconds,
+        None => NumberFormat::Plain,
+    }
+}
+
+pub(super) fn number_format(unit: Unit) -> NumberFormat {
+    match unit {
+        Unit::Fraction => NumberFormat::Percent,
+        Unit::Ms => NumberFormat::Milliseconds,
+        Unit::Count | Unit::Bytes | Unit::PerSecond | Unit::PerOp | Unit::Ratio | Unit::Risk => NumberFormat::Plain,
+    }
 }
 
 /// Returns a column's label, including its unit.

@@ -121,7 +121,7 @@ fn panel(healthy: &PhaseRow, faults: &[PhaseRow], side: Parameter, notes: &mut V
     // The best settings crowd at the bottom, so their labels get room below them.
     let latencies = all_series.iter().flat_map(|series| &series.points).map(|point| point.y);
     let y_min = latencies.reduce(f64::min).map(|fastest| fastest / 2.0);
-    let y = Axis { least: y_min, ..axis(latency + " (ms)", Scale::Log, NumberFormat::Plain) };
+    let y = Axis { least: y_min, ..axis(latency + " (ms)", Scale::Log, NumberFormat::Milliseconds) };
     Some(Panel { title: String::new(), y, series: all_series })
 }
 

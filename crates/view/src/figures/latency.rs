@@ -23,7 +23,7 @@ pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
         name: "latency".into(),
         title: "Latency distribution".into(),
         about: run_subtitle(run, "Successful operations only; each line ends where fewer than ten samples remain."),
-        x: axis("Latency (ms)", Scale::Log, NumberFormat::Plain),
+        x: axis("Latency (ms)", Scale::Log, NumberFormat::Milliseconds),
         panels: vec![Panel { title: String::new(), y, series: lines }],
         shades: Vec::new(),
         notes: Vec::new(),

@@ -1,8 +1,9 @@
 //! Builds the labels and axes for the metrics in custom figures.
 
+use super::common::number_format;
 use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::{Metric, MetricOp, Unit};
-use dynamo_sim_plot::figure::{Axis, NumberFormat, Scale};
+use dynamo_sim_plot::figure::{Axis, Scale};
 use dynamo_sim_scenario::show::{DataSource, POOLED_PREFIX, PlottedQuantity};
 
 use super::common::{append_unit, axis, metric_name, pluralize_op, uppercase_first};
@@ -67,8 +68,7 @@ impl QuantityLabels for PlottedQuantity {
     }
 
     fn axis(&self) -> Axis {
-        let form = if self.unit() == Unit::Fraction { NumberFormat::Percent } else { NumberFormat::Plain };
-        axis(self.with_scope(append_unit(self.name_and_unit())), Scale::Linear, form)
+        axis(self.with_scope(append_unit(self.name_and_unit())), Scale::Linear, number_format(self.unit()))
     }
 }
 

@@ -163,7 +163,7 @@ fn statistics_note(settings: &Settings, are_pooled: bool) -> String {
 fn panel(label: String, series: Vec<Series>) -> Panel {
     let scale = choose_scale(series.iter().flat_map(|series| &series.points).map(|point| point.y));
     let least = if scale == Scale::Linear { Some(0.0) } else { None };
-    Panel { title: String::new(), y: Axis { least, ..axis(label, scale, NumberFormat::Plain) }, series }
+    Panel { title: String::new(), y: Axis { least, ..axis(label, scale, NumberFormat::Milliseconds) }, series }
 }
 
 /// Builds the throughput panel, with a note if it could be misread.

@@ -35,7 +35,7 @@ fn panel_specs(run: &RunFiles) -> Vec<PanelSpec> {
     let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, NumberFormat::Plain) };
     vec![
         (count("Operations per second"), &[("ops.rate_per_s", "all operations")]),
-        (axis(p99, Scale::Log, NumberFormat::Plain), p99_columns),
+        (axis(p99, Scale::Log, NumberFormat::Milliseconds), p99_columns),
         (percent("Success rate", None, Some(1.0)), &[("get.success", "get"), ("put.success", "put")]),
         (percent("Stale reads", Some(0.0), None), &[("stale.fraction", "")]),
         (count("Pending hints"), &[("hints.pending", "")]),

@@ -227,7 +227,7 @@ fn assemble_figure(
             label += ", or failure rate";
         }
         let scale = if latencies.contains(&0.0) { Scale::Linear } else { Scale::Log };
-        x_axes.push(axis(label, scale, NumberFormat::Plain));
+        x_axes.push(axis(label, scale, NumberFormat::Milliseconds));
     }
 
     let mut notes = Vec::new();

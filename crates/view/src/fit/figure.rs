@@ -62,7 +62,7 @@ pub fn figure(name: &str, fitted: &FitResult) -> Figure {
             "{name}, {model}. Dots are measured and lines are simulated; thin dashes extend beyond the last \
              measured quantile."
         ),
-        x: axis("Latency (ms)", Scale::Log, NumberFormat::Plain),
+        x: axis("Latency (ms)", Scale::Log, NumberFormat::Milliseconds),
         panels,
         shades: Vec::new(),
         notes,

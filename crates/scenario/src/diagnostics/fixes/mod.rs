@@ -89,7 +89,7 @@ pub(crate) fn report_with_fixes(tree: &Node, schema: &Json, cx: &mut Errors) -> 
         Origin::File { start, .. } => start,
         _ => u32::MAX,
     });
-    for (message, DecodeError { kind, segments, problem }) in merge_repetitions(explained) {
+    for (message, DecodeError { kind, segments, problem, .. }) in merge_repetitions(explained) {
         // Every point of an axis sets the same path, so report an unknown field there only once.
         let is_repeated =
             matches!(problem.origin, Origin::Point { .. }) && cx.unknown_fields().any(|path| path == problem.path);
@@ -437,8 +437,7 @@ impl Fixer<'_> {
     /// the example is of that variant, and is omitted if the variant's name is a valid value by itself.
     fn shape_example(&self, error: &DecodeError, cursor: &SchemaCursor<'_>, name: &str) -> Option<String> {
         let written = node_at(&self.tree, &error.segments)?;
-        let suggested = error.problem.message.strip_suffix("`?").and_then(|start| start.rsplit('`').next());
-        let (example, fields) = match suggested {
+        let (example, fields) = match error.suggested_variant.as_deref() {
             Some(variant) => {
                 let bare_name = Node::new(Value::Text(variant.into()), written.origin.clone());
                 if self.try_fix(error, Fix::replace(&error.segments, bare_name)).is_some() {

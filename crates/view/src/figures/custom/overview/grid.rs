@@ -132,7 +132,7 @@ fn fit_axis(axis: &mut Axis, points: &[&Point]) {
         }
     }
 
-    if axis.label.contains("(ms)") {
+    if axis.form == NumberFormat::Milliseconds {
         axis.scale = choose_scale(points.iter().map(|point| point.y).filter(|y| y.is_finite()));
     }
     if axis.scale == Scale::Linear {

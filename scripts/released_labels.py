@@ -11,7 +11,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 TABLE = ":(glob)**/measure/metrics/*"
 # The releases whose table of metrics has labels.
-RELEASES = ["191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096", "8be3a20"]
+RELEASES = ["191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096", "8be3a20", "fd6296c"]
 
 
 def labels(*revision: str) -> set[tuple[str, str]]:

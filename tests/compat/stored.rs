@@ -197,7 +197,7 @@ fn released_sweep_keeps_its_figures() {
 
 #[test]
 fn released_suite_compares_identical_to_itself() {
-    for release in ["e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096", "8be3a20"] {
+    for release in ["e9d9a48", "a74fb5d", "7936451", "2f8d470", "0565096", "8be3a20", "fd6296c"] {
         Folder::from_release(release).assert_exit("compare suite suite", 0, &["first", "second", "Identical"]);
     }
 }
@@ -207,7 +207,7 @@ fn released_suite_compares_identical_to_itself() {
 fn old_choose_and_drill_results_are_reported() {
     for release in [
         "46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451", "2f8d470",
-        "0565096", "8be3a20",
+        "0565096", "8be3a20", "fd6296c",
     ] {
         let folder = Folder::from_release(release);
         folder.assert_exit("report choose --text", 0, &["R=1"]);

@@ -242,6 +242,7 @@ fn compares_every_release_and_reports_missing_histograms() {
         ("2f8d470", true),
         ("0565096", true),
         ("8be3a20", true),
+        ("fd6296c", true),
     ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();

@@ -54,6 +54,7 @@ fn output_keeps_all_keys_and_rows_of_old_formats() {
         "2f8d470/nines",
         "0565096/nines",
         "8be3a20/nines",
+        "fd6296c/nines",
         "nines-4",
     ] {
         let earlier = output_names(&released.join(sample));

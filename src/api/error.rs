@@ -6,6 +6,7 @@ use dynamo_sim_core::protocol::plugin;
 use dynamo_sim_data::InputError;
 use dynamo_sim_results::StoredError;
 use dynamo_sim_results::files::OutputError;
+use dynamo_sim_scenario::show::LengthError;
 use dynamo_sim_scenario::{Errors, Origin};
 
 /// The error type of the public API.
@@ -221,6 +222,12 @@ impl From<StoredError> for Error {
 impl From<OutputError> for Error {
     fn from(error: OutputError) -> Error {
         Error::Output(error)
+    }
+}
+
+impl From<LengthError> for Error {
+    fn from(error: LengthError) -> Error {
+        Error::input(error)
     }
 }
 

@@ -80,6 +80,7 @@ pub use dynamo_sim_results::lookup::SeriesPoint;
 pub use dynamo_sim_results::summary::{ComponentTime, LatencyBand, LatencyBreakdown};
 pub use dynamo_sim_results::{CaseAssumptions, CaseRow, CaseTable, Coverage, StaleReads};
 pub use dynamo_sim_scenario::Parameters;
+pub use dynamo_sim_scenario::show::LengthError;
 pub use dynamo_sim_scenario::values::Seeds;
 pub use dynamo_sim_search::check::CheckHarm;
 pub use dynamo_sim_search::fit::{

@@ -1,5 +1,7 @@
 //! Parses and validates the printed size of a figure, for both `plot` and `show`.
 
+use std::fmt;
+
 use dynamo_sim_data::InputError;
 use dynamo_sim_plot::Sheet;
 
@@ -28,6 +30,24 @@ const WIDTH_RANGE: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
 /// The default text size of a figure with an explicit width, in pixels (7 pt).
 const PRINT_FONT_SIZE: f64 = 7.0 * 96.0 / 72.0;
 
+/// The error of [`Layout::length`]. Its message says what a length must look like.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LengthError(InputError);
+
+impl fmt::Display for LengthError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl std::error::Error for LengthError {}
+
+impl From<LengthError> for String {
+    fn from(error: LengthError) -> String {
+        error.to_string()
+    }
+}
+
 impl Layout {
     /// Parses a length such as `84mm`, and returns it in pixels.
     ///
@@ -35,8 +55,8 @@ impl Layout {
     ///
     /// Fails if the text is not a number with `mm`, `cm`, `in`, `pt` or `px`, or if the length is not between 1 and
     /// 10,000 pixels. `?` converts the error to `Error::Input`.
-    pub fn length(text: &str) -> Result<f64, InputError> {
-        parse_length(text)
+    pub fn length(text: &str) -> Result<f64, LengthError> {
+        parse_length(text).map_err(LengthError)
     }
 
     /// Returns this layout with its unset fields taken from `other`.

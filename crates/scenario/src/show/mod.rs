@@ -18,7 +18,7 @@ use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::with_commas;
 use dynamo_sim_data::{InputError, text};
 pub use entry::{ShowEntry, collect_successes};
-pub use layout::Layout;
+pub use layout::{Layout, LengthError};
 pub use options::{AxisOverride, FigureKind, FigureOptions, StyleOverride, no_window_error, parse_percentile};
 use options::{FORMATS, TABLE_FORMATS};
 pub use tail::format_name;

@@ -16,7 +16,7 @@ use super::provenance::{
 };
 
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
-pub(super) const FORMAT: u64 = 17;
+pub(super) const FORMAT: u64 = 18;
 
 /// The revision of the messages that this program stores. Increment it when messages are reworded but the version
 /// stays the same. Within one revision, `compare` matches notices by their text, and `replay` checks the numbers in

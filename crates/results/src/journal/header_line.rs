@@ -49,6 +49,8 @@ pub(super) enum Format {
     Eighteen = 18,
     /// Adds the opportunities that a run had to violate the properties of mechanisms.
     Nineteen = 19,
+    /// Adds the exact ages of reads, and the user's metrics.
+    Twenty = 20,
 }
 
 /// The names of the values in a journal's lines, in storage order.
@@ -71,7 +73,7 @@ impl Schema {
     /// Returns the schema that this build writes. It names the answers, facts and findings if `checks` is given.
     pub(super) fn current(checks: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Nineteen,
+            format: Format::Twenty,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: stored_window_metrics().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
@@ -195,7 +197,7 @@ impl HeaderLine {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=19 => {
+            format @ 6..=20 => {
                 let schema = parse_named_schema(
                     json,
                     [
@@ -213,6 +215,7 @@ impl HeaderLine {
                         Format::Seventeen,
                         Format::Eighteen,
                         Format::Nineteen,
+                        Format::Twenty,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NotAJournal)?

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 _TEXTS = frozenset({"digest", "status", "op", "outcome", "window", "metric", "unit", "axis", "independent", "faults", "client"})
 # CSV files have it before every label that a spreadsheet would take for a formula, or that begins with it.
 GUARD = "'"
-_COUNTS = frozenset({"setting", "versus", "seed", "seeds", "broken", "samples", "reads"})
+_COUNTS = frozenset({"setting", "versus", "seed", "seeds", "broken", "samples", "reads", "follows_gap"})
 
 
 def column_types(columns: Sequence[str], texts: Sequence[str], integers: Sequence[str] = ()) -> dict[str, type]:

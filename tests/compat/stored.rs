@@ -330,6 +330,10 @@ fn assert_shards_merge(releases: &[&str]) {
         assert_eq!(merged["build"], original["build"].as_str().unwrap_or(release));
         // Allow a difference of 0.1 %, the width of a histogram bucket, because release be0eea6 reported its upper end.
         for (file, column) in [("latency", "latency_ms"), ("staleness", "fresh"), ("windows", "get.latency.p50_ms")] {
+            // Earlier formats pooled reads of other ages in each row.
+            if file == "staleness" && original["format"].as_u64() < Some(18) {
+                continue;
+            }
             let [actual, expected] = ["merged", "sweep"].map(|directory| {
                 let rows = folder.table(&format!("{directory}/{file}.csv"));
                 rows.iter().filter_map(|row| row[column].parse().ok()).collect::<Vec<f64>>()

@@ -71,7 +71,7 @@ fn longer_duration_decides_bound_with_growing_queue() {
 fn late_reads_need_longer_duration_not_write_then_read() {
     let fresh = r#"r=1 w=1 expect=["fresh_at(100ms)>0.99"]"#;
     run(fresh).assert_prints("raise `duration`").assert_does_not_print("write_then_read");
-    run(&format!("{fresh} duration=30s")).assert_success();
+    run(&format!("{fresh} duration=300s")).assert_success();
     assert_eq!(run(&format!(r#"{fresh} clients.app.mix={{"write_then_read":1}}"#)).status, 3);
 }
 

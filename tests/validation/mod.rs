@@ -2,6 +2,7 @@
 
 mod claims;
 mod error_rates;
+mod freshness_curves;
 mod intervals;
 mod ledger;
 mod metrics;

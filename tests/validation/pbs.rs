@@ -34,7 +34,7 @@ impl PooledRuns {
     }
 
     fn fresh_at(&self, ms: f64) -> f64 {
-        let [fresh, pairs] = self.freshness.around(Span((ms * 1e6).round() as u64));
+        let [fresh, pairs] = self.freshness.counts_at(Span((ms * 1e6).round() as u64));
         fresh as f64 / pairs as f64
     }
 

@@ -8,6 +8,9 @@ use dynamo_sim_core::measure::{Metric, MetricValue};
 
 const DIGITS: &[u8; 64] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_";
 
+/// Separates lists whose lengths are not stored. It is not a digit.
+pub(crate) const SECTION_END: char = '.';
+
 /// The number of a float's bits that follow its tag. The top four bits are stored with the tag.
 const FLOAT_LOW_BITS: u32 = 60;
 
@@ -62,6 +65,10 @@ impl Packer {
             number /= 32;
         }
         self.digit(number);
+    }
+
+    pub(crate) fn end_section(&mut self) {
+        self.0.push(SECTION_END);
     }
 
     fn tagged(&mut self, kind: Kind, number: u64) {

@@ -10,7 +10,7 @@ use dynamo_sim_core::measure::{
     BucketValue, Freshness, Histogram, LARGEST, Metric, MetricValue, OpClass, Samples, SparseHistogram, Threshold,
 };
 
-use crate::packed::{Packer, Unpacker};
+use crate::packed::{Packer, SECTION_END, Unpacker};
 
 /// The number of outcomes of an operation: success and failure.
 pub const OUTCOMES: usize = 2;
@@ -146,18 +146,19 @@ pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), SparseHisto
     Some(histograms)
 }
 
-/// Packs the read counts of each cell, which default to one fresh read, and then the pair count of each threshold.
-/// Writes nothing if there were no reads.
+/// Packs the read counts of each cell, which default to one fresh read, and then the pair count of each threshold. Exact
+/// ages follow after a full stop, since journal format 20. Writes nothing if there were no reads.
 pub fn pack_freshness(packer: &mut Packer, freshness: &Freshness) {
-    let cells: Vec<(usize, [u64; 2])> = freshness.cells().collect();
+    let cells: Vec<_> = freshness.cells().collect();
     let thresholds: Vec<(Threshold, u64)> = freshness.thresholds().collect();
     if cells.is_empty() && thresholds.is_empty() {
         return;
     }
     packer.write_u64(cells.len() as u64);
     let mut last = 0;
-    for (cell, [fresh, reads]) in cells {
-        let stale = reads - fresh;
+    for (cell, counts) in cells {
+        let reads = counts.reads;
+        let stale = reads - counts.fresh;
         packer.write_u64(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
         for (count, _) in [(reads, 1), (stale, 0)].into_iter().filter(|(count, default)| count > default) {
             packer.write_u64(count);
@@ -171,9 +172,27 @@ pub fn pack_freshness(packer: &mut Packer, freshness: &Freshness) {
             Threshold::Never => [0, pairs].map(|number| packer.write_u64(number)),
         };
     }
+
+    packer.end_section();
+    for age in freshness.oldest_stale().into_iter().chain(freshness.cells().filter_map(|(_, cell)| cell.fixed_age)) {
+        packer.write_u64(age);
+    }
 }
 
 pub fn unpack_freshness(text: &str) -> Option<Freshness> {
+    let Some((counts, ages)) = text.split_once(SECTION_END) else { return unpack_read_counts(text) };
+    let mut freshness = unpack_read_counts(counts)?;
+    let mut unpacker = Unpacker::new(ages);
+    if freshness.oldest_stale().is_some() {
+        freshness.set_oldest_stale(unpacker.read_u64()?)?;
+    }
+    while !unpacker.is_at_end() {
+        freshness.set_fixed_age(unpacker.read_u64()?)?;
+    }
+    Some(freshness)
+}
+
+fn unpack_read_counts(text: &str) -> Option<Freshness> {
     let mut unpacker = Unpacker::new(text);
     let mut freshness = Freshness::default();
     let mut last = 0;

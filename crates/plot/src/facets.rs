@@ -20,10 +20,10 @@ mod page;
 mod panel;
 mod placed;
 
+use std::collections::BTreeSet;
+
 pub(crate) use intervals::key;
 pub(crate) use layout::{paint, prepare};
-
-use std::collections::BTreeSet;
 
 use crate::canvas::Color;
 use crate::figure::{Axis, Point, Scale};
@@ -117,7 +117,7 @@ pub enum LineKind {
     ConnectedMarkers,
     /// Markers with error bars and no connecting line.
     Markers,
-    /// A line with a band for its intervals.
+    /// A line with a band for its intervals. A point without a value interrupts it.
     Band,
     /// Crosses, which the legend explains.
     Crosses,

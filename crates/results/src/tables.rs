@@ -30,14 +30,14 @@ pub const APPROXIMATE_SUFFIX: &str = ".approximate";
 /// The names of the outcomes for which latencies are stored separately.
 pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
 
-/// The times after an acknowledgement at which freshness is reported: 0, 1, 2, 5 … 10 000 ms.
+/// The round times after an acknowledgement at which freshness is reported: 0, 1, 2, 5 … 10 000 ms.
 const AFTER_MS: [u64; 14] = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000];
 
 /// The steps within each power of ten at which freshness is reported for write-read pairs: 1, 1.2, 1.5, 2 … 7 ms, then
 /// 10, 12, 15 ms, and so on. This is finer than `AFTER_MS`, because such pairs can be evaluated at any time.
 const DECADE_STEPS: [u64; 8] = [10, 12, 15, 20, 30, 40, 50, 70];
 
-/// Returns the times after an acknowledgement that `staleness.csv` reports.
+/// Returns the round times after an acknowledgement that `staleness.csv` reports, besides those that show its shape.
 fn staleness_times(freshness: &Freshness) -> Vec<Span> {
     if freshness.pairs() == 0 {
         return AFTER_MS.map(Span::from_ms).to_vec();
@@ -140,7 +140,8 @@ pub fn hlog(config: &RunConfig, measured: &RunMetrics) -> Vec<u8> {
 }
 
 /// The columns of `staleness.csv`.
-pub(super) const STALENESS_COLUMNS: [&str; 7] = ["after_ms", "fresh", "low", "high", "level", "independent", "reads"];
+pub(super) const STALENESS_COLUMNS: [&str; 8] =
+    ["after_ms", "fresh", "low", "high", "level", "independent", "reads", "follows_gap"];
 
 /// Builds `staleness.csv` for a run.
 pub fn staleness(measured: &RunMetrics) -> Vec<u8> {
@@ -154,17 +155,13 @@ pub fn staleness(measured: &RunMetrics) -> Vec<u8> {
 /// are omitted. A sweep with one seed has no interval.
 pub(super) fn freshness_rows(freshness: &Freshness) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
-    for after in staleness_times(freshness) {
-        let [fresh, reads] = freshness.around(after);
-        if reads < 10 {
-            continue;
-        }
-        let band = freshness.band(after);
-        let band = band.map_or_else(Default::default, |(low, high, independent)| {
-            [decimal(low), decimal(high), decimal(LEVEL), independent.word().into()]
-        });
-        let point = [decimal(after.as_ms()), decimal(fresh as f64 / reads as f64)];
-        rows.push([&point[..], &band, &[reads.to_string()]].concat());
+    for point in freshness.curve(&staleness_times(freshness)) {
+        let mut row = vec![decimal(point.age.as_ms()), decimal(point.fresh as f64 / point.reads as f64)];
+        row.extend(point.band.map_or_else(Default::default, |band| {
+            [decimal(band.low), decimal(band.high), decimal(LEVEL), band.unit.word().into()]
+        }));
+        row.extend([point.reads.to_string(), u8::from(point.follows_gap).to_string()]);
+        rows.push(row);
     }
     rows
 }

@@ -487,7 +487,7 @@ fn aggregates_match_individual_runs() {
         "the only copy of some keys is away: {off:?}"
     );
     let fresh = dir.table("out/staleness.csv");
-    assert!(fresh.iter().any(|row| row["setting"] == "2" && row["after_ms"] == "50.0"), "{fresh:?}");
+    assert!(fresh.iter().any(|row| row["setting"] == "2" && row["independent"] == "seeds"), "{fresh:?}");
 }
 
 #[test]
@@ -530,7 +530,7 @@ fn summary_lists_pareto_frontier_settings() {
     assert!(setting.as_object_mut().and_then(|keys| keys.remove("keys_in_repair")).is_some());
     let notices = setting.as_object_mut().and_then(|keys| keys.remove("notices")).expect("R + W is not above N");
     assert!(notices[0].as_str().is_some_and(|notice| notice.contains("partial quorum (R + W = 1 + 2")), "{notices}");
-    assert_eq!(setting, json(br#"{ "setting": 2, "values": { "n": "3", "w": "2", "r": "1" }, "n": 3, "r": 1, "w": 2, "quorum": "strict", "nodes": 5, "name": "N=3 R=1 W=2", "runs": 12, "has_stable_queues": true }"#));
+    assert_eq!(setting, json(br#"{ "setting": 2, "values": { "n": "3", "w": "2", "r": "1" }, "n": 3, "r": 1, "w": 2, "quorum": "strict", "nodes": 5, "timeout_ms": 2000.0, "name": "N=3 R=1 W=2", "runs": 12, "has_stable_queues": true }"#));
     assert_eq!(summary["axes"][1], json(br#"{ "name": "w", "values": ["1", "2"], "path": "cluster.replication.w" }"#));
     let skipped = json(br#"{ "values": { "n": "1", "w": "2", "r": "1" }, "because": "cluster.replication.w: must be at most cluster.replication.n (1), got 2" }"#);
     assert_eq!(summary["skipped"], serde_json::Value::Array(vec![skipped]));

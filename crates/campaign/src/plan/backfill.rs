@@ -171,7 +171,7 @@ impl<'a> Backfill<'a> {
                 Ok(if are_closed { FactValue::Backlog(Backlog::ClosedLoop) } else { FactValue::NotStored })
             }
             Fact::Reads(Query { metric: Metric::FreshAt(after), narrow }) if *narrow == QueryFilter::default() => {
-                let [_, reads] = record.distributions.freshness.around(after.0);
+                let [_, reads] = record.distributions.freshness.counts_at(after.0);
                 Ok(FactValue::Reads(reads))
             }
             Fact::Reads(query) | Fact::IsImprecise(query) => Err(MissingData::samples(query)),

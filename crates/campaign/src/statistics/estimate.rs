@@ -88,7 +88,7 @@ pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
 /// Returns the effective sample size of these runs, in independent operations. The operations of one run are
 /// correlated, so the size is derived from the variance between runs. Returns `None` for fewer than two runs.
 ///
-/// Source: Korn and Graubard 1998, as in [`dynamo_sim_core::measure::share::of_clusters`], but for any confidence level.
+/// Source: Korn and Graubard 1998.
 pub(crate) fn effective_sample_size(runs: &[EventCount], tail: f64) -> Option<f64> {
     let parts: Vec<[u64; 2]> =
         runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();

@@ -2,10 +2,10 @@
 //! rankings all use this rule.
 
 use dynamo_sim_core::kernel::Span;
-use dynamo_sim_core::measure::{Distribution, Kind, Metric, MetricValue, RankedLatencies, Samples, Unit};
+use dynamo_sim_core::measure::{Distribution, Freshness, Kind, Metric, MetricValue, RankedLatencies, Samples, Unit};
 
 use super::cell::{Cell, MissingReason, Statistic, UnfinishedDuration, falls_among_failures};
-use super::estimate::{EventCount, TAIL_95, clopper_pearson, effective_sample_size, mean, pooled_fraction};
+use super::estimate::{EventCount, TAIL_95, mean, pooled_fraction};
 use super::medians::median_interval;
 use super::quantile::PooledQuantile;
 
@@ -243,14 +243,14 @@ fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptio
     // overlapping quorums rule out stale reads, and that one client group's reads would hide another's.
     let all_runs_equal = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
     if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &pooled_samples) {
-        let has_reads = |run: &RunContribution| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.around(after.0)[1] > 0);
+        let has_reads = |run: &RunContribution| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.counts_at(after.0)[1] > 0);
         if parts.iter().any(|run| run.is_absent() && has_reads(run)) {
             return Some(Cell::missing(MissingReason::NoData, Statistic::Pooled));
         }
-        let [fresh, reads] = Some(freshness.around(after.0)).filter(|[_, reads]| *reads > 0)?;
+        let [fresh, reads] = Some(freshness.counts_at(after.0)).filter(|[_, reads]| *reads > 0)?;
         let value = fresh as f64 / reads as f64;
-        let band = freshness.band(after.0).map(|(low, high, _)| (low, high));
-        let band = rule.tail.map_or(band, |tail| fresh_fraction_interval(&runs, after.0, value, tail));
+        let band = freshness.band(after.0).map(|band| (band.low, band.high));
+        let band = rule.tail.map_or(band, |tail| fresh_fraction_interval(freshness, &runs, after.0, tail));
         return Some(if reads < metric.samples_needed() && !all_runs_equal(1.0) {
             Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled)
         } else {
@@ -299,13 +299,13 @@ fn visibility_cell(pooled: MetricValue, runs: &[&RunContribution]) -> Cell {
 }
 
 /// Returns the interval of a pooled fraction of fresh reads, treating runs as independent clusters.
-fn fresh_fraction_interval(runs: &[(u64, &Samples)], after: Span, fraction: f64, tail: f64) -> Option<(f64, f64)> {
+fn fresh_fraction_interval(pooled: &Freshness, runs: &[(u64, &Samples)], after: Span, tail: f64) -> Option<(f64, f64)> {
     let reads = runs.iter().filter_map(|(_, run)| match run {
-        Samples::Freshness(freshness) => Some(freshness.around(after)),
+        Samples::Freshness(freshness) => Some(pooled.run_counts_at(freshness, after)),
         _ => None,
     });
     let fresh: Vec<_> = reads.map(|[count, operations]| EventCount { count, operations }).collect();
-    Some(clopper_pearson(fraction, effective_sample_size(&fresh, tail)?, tail))
+    pooled_fraction(&fresh, tail).interval
 }
 
 /// Returns a lower bound for a pooled quantile that has no value because too many durations had not ended when their

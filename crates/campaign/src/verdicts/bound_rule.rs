@@ -15,9 +15,7 @@ use dynamo_sim_core::check::{
     Subject, Verdict,
 };
 use dynamo_sim_core::measure::humanize::{distinct_from_limit, pluralize, precise_percent, with_commas};
-use dynamo_sim_core::measure::{
-    FilterDimension, Metric, MetricOp, MetricValue, OpClass, TARGET_READS_PER_ESTIMATE, Unit,
-};
+use dynamo_sim_core::measure::{FilterDimension, Metric, MetricOp, MetricValue, OpClass, Unit};
 use dynamo_sim_scenario::{Loaded, NameTable};
 
 use super::adjusted_values::{self, AdjustedRuns};
@@ -26,6 +24,9 @@ use super::{exemptions, in_flight, sampling_caveats, unsettled, untested};
 use crate::runs::facts::{Fact, RunFacts, RunRef, RunsWithFacts};
 use crate::runs::result::Checks;
 use crate::statistics::latencies::Percentile;
+
+/// The most reads that a limit on `fresh_at` needs, however close to 100 % it is.
+const MAX_READS_NEEDED: u64 = 1_000;
 
 /// Returns the query of an expectation that is a plain bound on latency, success or freshness. An expectation with a
 /// range, `close_to` or `versus` is evaluated against the stored metric instead.
@@ -292,8 +293,8 @@ impl ClientRuns<'_> {
         };
         let index = self.expectation.settings.binary_search(&setting).ok()?;
         let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, index)).reduce(f64::max)?;
-        let needed = ((1.0 / (1.0 - limit).max(0.0)).round() as u64)
-            .clamp(self.query.metric.samples_needed(), TARGET_READS_PER_ESTIMATE);
+        let needed =
+            ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.query.metric.samples_needed(), MAX_READS_NEEDED);
         let reads = RunRef { runs: self.runs, setting, seed }.reads(self.query)?;
         let is_within =
             self.metric_value(setting, seed, &self.query.metric).number().is_none_or(|fresh| fresh >= limit);

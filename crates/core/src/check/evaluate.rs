@@ -12,12 +12,9 @@ use super::expectation::{
 };
 use super::properties::{Property, PropertyResult};
 use crate::kernel::math::sqrt;
-use crate::measure::Metric;
-use crate::measure::MetricValue;
 use crate::measure::humanize::{occurrences, with_commas};
-use crate::measure::metrics::HISTORY_TRUNCATED_REASON;
-use crate::measure::metrics::Unit;
-use crate::measure::share;
+use crate::measure::metrics::{HISTORY_TRUNCATED_REASON, Unit};
+use crate::measure::{Metric, MetricValue, share};
 use crate::staleness::MISSED_SHOWN;
 
 /// The verdict on an expectation.
@@ -464,6 +461,11 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
                 .into())
         }
         MetricValue::NotJudged => Err("not measured: the run did not record the data for this metric".into()),
+        MetricValue::NothingToMeasure if matches!(query.metric, Metric::FreshAt(_)) => {
+            Err("no data: no read began this long after a write; add clients with `write_then_read` in `mix` and this \
+                 delay as `read_after`"
+                .into())
+        }
         MetricValue::NothingToMeasure => Err("no data; add the operations or events that the metric measures".into()),
     }
 }

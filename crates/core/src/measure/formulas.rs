@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 
 use super::checker_metrics::{CheckerMetrics, Converged, JudgedTally, Recovery};
+use super::freshness_curve::bin_of;
 use super::gauges::ReplicaGauges;
 use super::load::NodeLoads;
 use super::metric_config::MetricConfig;
@@ -205,12 +206,11 @@ impl<'a> MetricContext<'a> {
             Metric::StaleVersions(_) => self.lower_bound_if_truncated(metric, statistic(&tally.missed, metric, 1.0)),
             Metric::StaleAge(_) => self.lower_bound_if_truncated(metric, statistic(&tally.stale_age, metric, 1e-6)),
             Metric::FreshAt(after) => {
-                let [fresh, reads] = tally.freshness.around(after.0);
+                let [fresh, reads] = tally.freshness.counts_at(after.0);
                 let has_too_few_reads =
                     (1..metric.samples_needed()).contains(&reads) && !config.is_guaranteed_fresh(&tally.freshness);
-                // The estimate also uses slightly earlier reads, so allow a margin.
                 let hides_stale_group =
-                    || self.earliest_stale_cutoff(0.99).is_some_and(|ns| after.0.0 as f64 > (1.2 * ns).max(ns + 5e4));
+                    || self.earliest_stale_cutoff(0.99).is_some_and(|ns| after.0.0 > *bin_of(ns).end());
                 if has_too_few_reads {
                     TOO_FEW_SAMPLES
                 } else if reads > 0 && hides_stale_group() {
@@ -563,9 +563,9 @@ impl<'a> MetricContext<'a> {
         let probability = metric.quantile().expect("visibility is a quantile");
         if freshness.reads() >= metric.samples_needed()
             && let Some(lower_bound) = self.earliest_stale_cutoff(probability)
-            && freshness.visibility(probability) > Some(lower_bound)
+            && freshness.visibility(probability) > Some(lower_bound as f64)
         {
-            return MetricValue::AtLeast(lower_bound / 1e6).into();
+            return MetricValue::AtLeast(lower_bound as f64 / 1e6).into();
         }
         freshness.time_until_visible(probability, metric.samples_needed()).into()
     }
@@ -573,7 +573,7 @@ impl<'a> MetricContext<'a> {
     /// Returns the earliest delay beyond which a group has no reads, although the fresh fraction of its latest reads is
     /// still below `probability`. Later reads come only from other groups, and would hide this. Applies to all-client
     /// scopes only.
-    fn earliest_stale_cutoff(&self, probability: f64) -> Option<f64> {
+    fn earliest_stale_cutoff(&self, probability: f64) -> Option<u64> {
         let run = self.run?;
         if self.scope.client.is_some() || self.bucket.is_some() {
             return None;
@@ -583,7 +583,7 @@ impl<'a> MetricContext<'a> {
             if run.recorder.group_count > 1 && combined.pairs() == 0 { 0..run.recorder.group_count } else { 0..0 };
         let groups = groups.map(|group| run.tally(self.scope.window, Some(GroupId(group as u16))));
         let significant = groups.filter(|group| group.stale as f64 > (1.0 - probability) * combined.reads() as f64);
-        significant.filter_map(|group| group.freshness.stale_until(probability)).reduce(f64::min)
+        significant.filter_map(|group| group.freshness.stale_until(probability)).min()
     }
 
     /// Downgrades a staleness statistic to a lower bound if it depends on reads that missed more writes than are

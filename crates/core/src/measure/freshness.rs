@@ -1,19 +1,18 @@
-//! t-visibility: the probability that a read returns the newest acknowledged write, by the time since its
-//! acknowledgement (Bailis et al., "Probabilistically Bounded Staleness", §2.2).
+//! Counts fresh reads by their *age*, the time since the key's newest acknowledgement (Bailis et al., "Probabilistically
+//! Bounded Staleness", §2.2). `freshness_curve` and `visibility` derive all estimates from these counts.
+
+use std::ops::RangeInclusive;
 
 use super::histogram::Histogram;
 use super::share;
 use crate::kernel::rng::derive;
 use crate::kernel::time::{SimTime, Span};
 
-/// The histogram whose cells bin read delays: exact below 64 ns, then 32 cells per octave.
-type DelayHistogram = Histogram<6>;
+/// The histogram whose cells bin the ages of reads: exact below 64 ns, then 32 cells per octave.
+pub(super) type AgeHistogram = Histogram<6>;
 
 /// The number of independent batches used to estimate variance.
-const BATCHES: usize = 16;
-
-/// An estimate of the fresh fraction widens its time range until it has this many reads.
-pub const TARGET_READS_PER_ESTIMATE: u64 = 1_000;
+pub(super) const BATCHES: usize = 16;
 
 /// The unit that a confidence band treats as independent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,13 +45,39 @@ pub enum Threshold {
     Never,
 }
 
-/// The probability of a fresh read by time since the newest acknowledgement, in cells about 3 % wide.
+/// The reads in one cell of ages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct AgeCell {
+    /// The fresh reads among `reads`.
+    pub fresh: u64,
+    /// The number of reads.
+    pub reads: u64,
+    /// The age in nanoseconds, if there are several reads and all have the same, as with a constant `read_after`.
+    pub fixed_age: Option<u64>,
+}
+
+impl AgeCell {
+    #[inline]
+    fn add(&mut self, other: AgeCell) {
+        if self.reads == 0 {
+            self.fixed_age = other.fixed_age;
+        } else if self.fixed_age != other.fixed_age {
+            self.fixed_age = None;
+        }
+        self.fresh += other.fresh;
+        self.reads += other.reads;
+    }
+}
+
+/// The fresh and total reads by age, in cells about 3 % wide.
 ///
 /// If all reads belong to write-read pairs, only the pairs' thresholds are used, which have three significant digits.
 #[derive(Clone, Debug, Default)]
 pub struct Freshness {
-    /// `[fresh, total]` reads per cell.
-    cells: Vec<[u64; 2]>,
+    /// A cell with one read also has its `fixed_age`, which [`Freshness::cells`] hides.
+    cells: Vec<AgeCell>,
+    /// The age of the oldest stale read in nanoseconds.
+    oldest_stale: Option<u64>,
     /// `[fresh, total]` reads per coarse cell, split into independent batches whose variance determines the confidence
     /// interval. All reads of one write are correlated, so they share a batch. When runs are merged, each run stays in
     /// one batch.
@@ -75,10 +100,21 @@ impl Freshness {
     /// Records a read that began `after` the key's newest acknowledgement, at `acked_at`.
     #[inline]
     pub fn record(&mut self, after: Span, acked_at: SimTime, fresh: bool) {
-        let cell = DelayHistogram::cell(after.0);
+        let cell = AgeHistogram::cell(after.0);
         // Hash the time so that periodic workloads do not bias the batches.
         self.add_to_batch(cell, (derive(acked_at.0, 1) >> 60) as usize, [u64::from(fresh), 1]);
-        self.add_cell(cell, [u64::from(fresh), 1]);
+        self.cell_mut(cell).add(AgeCell { fresh: fresh.into(), reads: 1, fixed_age: Some(after.0) });
+        if !fresh {
+            self.oldest_stale = self.oldest_stale.max(Some(after.0));
+        }
+    }
+
+    #[inline]
+    fn cell_mut(&mut self, cell: usize) -> &mut AgeCell {
+        if cell >= self.cells.len() {
+            grow(&mut self.cells, cell + 1, AgeCell::default());
+        }
+        &mut self.cells[cell]
     }
 
     fn add_to_batch(&mut self, cell: usize, batch: usize, [fresh, reads]: [u64; 2]) {
@@ -128,7 +164,11 @@ impl Freshness {
 
     /// Merges reads from the same run.
     pub fn add(&mut self, other: &Freshness) {
-        self.add_counts(other);
+        self.add_pairs_and_ages(other);
+        self.cells.resize(self.cells.len().max(other.cells.len()), AgeCell::default());
+        for (total, addend) in self.cells.iter_mut().zip(&other.cells).filter(|(_, addend)| addend.reads > 0) {
+            total.add(*addend);
+        }
         self.batches.resize(self.batches.len().max(other.batches.len()), [[0; 2]; BATCHES]);
         let totals = self.batches.as_flattened_mut().as_flattened_mut();
         for (total, addend) in totals.iter_mut().zip(other.batches.as_flattened().as_flattened()) {
@@ -140,42 +180,57 @@ impl Freshness {
     pub fn add_run(&mut self, other: &Freshness, seed: u64) {
         self.by_seed = true;
         self.has_unpaired_reads |= other.pairs() == 0 && other.reads() > 0;
-        self.add_counts(other);
-        for (cell, reads) in other.cells() {
-            self.add_to_batch(cell, (seed % BATCHES as u64) as usize, reads);
+        self.add_pairs_and_ages(other);
+        for (index, cell) in other.cells() {
+            self.cell_mut(index).add(cell);
+            self.add_to_batch(index, (seed % BATCHES as u64) as usize, [cell.fresh, cell.reads]);
         }
     }
 
-    fn add_counts(&mut self, other: &Freshness) {
+    fn add_pairs_and_ages(&mut self, other: &Freshness) {
         self.thresholds.add(&other.thresholds);
         self.finite_pairs += other.finite_pairs;
         self.never_fresh_pairs += other.never_fresh_pairs;
         self.has_unpaired_reads |= other.has_unpaired_reads;
-        self.cells.resize(self.cells.len().max(other.cells.len()), [0; 2]);
-        for (total, addend) in self.cells.iter_mut().zip(&other.cells) {
-            total[0] += addend[0];
-            total[1] += addend[1];
+        self.oldest_stale = self.oldest_stale.max(other.oldest_stale);
+    }
+
+    /// Returns each non-empty cell with its index. [`Freshness::add_cell`] restores them.
+    pub fn cells(&self) -> impl Iterator<Item = (usize, AgeCell)> {
+        let filled = self.cells.iter().enumerate().filter(|(_, cell)| cell.reads > 0);
+        filled.map(|(index, cell)| (index, AgeCell { fixed_age: cell.fixed_age.filter(|_| cell.reads > 1), ..*cell }))
+    }
+
+    /// Adds `[fresh, total]` reads to a cell. Its stale reads count as being of its greatest age, until
+    /// [`Freshness::set_oldest_stale`] gives the exact one.
+    pub fn add_cell(&mut self, cell: usize, [fresh, reads]: [u64; 2]) {
+        self.cell_mut(cell).add(AgeCell { fresh, reads, fixed_age: None });
+        if fresh < reads {
+            let end = if cell < Freshness::last_cell() { AgeHistogram::least(cell + 1) - 1 } else { u64::MAX };
+            self.oldest_stale = self.oldest_stale.max(Some(end));
         }
     }
 
-    /// Returns the index and `[fresh, total]` reads of each non-empty cell. [`Freshness::add_cell`] restores them.
-    pub fn cells(&self) -> impl Iterator<Item = (usize, [u64; 2])> {
-        self.cells.iter().copied().enumerate().filter(|(_, cell)| cell[1] > 0)
+    /// Records that all reads in the cell of `age` have exactly this age. Returns `None` if the cell has no reads.
+    pub fn set_fixed_age(&mut self, age: u64) -> Option<()> {
+        self.cells.get_mut(AgeHistogram::cell(age)).filter(|cell| cell.reads > 0)?.fixed_age = Some(age);
+        Some(())
     }
 
-    /// Adds `[fresh, total]` reads to a cell.
-    #[inline]
-    pub fn add_cell(&mut self, cell: usize, reads: [u64; 2]) {
-        if cell >= self.cells.len() {
-            grow(&mut self.cells, cell + 1, [0; 2]);
-        }
-        self.cells[cell][0] += reads[0];
-        self.cells[cell][1] += reads[1];
+    /// Returns the age of the oldest stale read in nanoseconds.
+    pub fn oldest_stale(&self) -> Option<u64> {
+        self.oldest_stale
+    }
+
+    /// Sets the exact age of the oldest stale read. Returns `None` if that read is in another cell.
+    pub fn set_oldest_stale(&mut self, age: u64) -> Option<()> {
+        *self.oldest_stale.as_mut().filter(|oldest| AgeHistogram::cell(**oldest) == AgeHistogram::cell(age))? = age;
+        Some(())
     }
 
     /// Returns the highest possible cell index.
     pub fn last_cell() -> usize {
-        DelayHistogram::cell(u64::MAX)
+        AgeHistogram::cell(u64::MAX)
     }
 
     /// Returns the number of reads.
@@ -183,146 +238,54 @@ impl Freshness {
         if self.pairs() > 0 {
             return self.pairs();
         }
-        self.cells.iter().map(|cell| cell[1]).sum()
-    }
-
-    /// Returns a lower bound on the longest acknowledgement-to-read delay, in nanoseconds. Returns `None` for pairs,
-    /// which cover all delays.
-    pub(super) fn max_read_delay(&self) -> Option<f64> {
-        if self.pairs() > 0 {
-            return None;
-        }
-        self.cells().last().map(|(cell, _)| DelayHistogram::least(cell) as f64)
+        self.cells.iter().map(|cell| cell.reads).sum()
     }
 
     /// Returns whether every read was fresh, and would have been if sent earlier.
     pub(super) fn are_all_fresh(&self) -> bool {
         let has_threshold = self.never_fresh_pairs > 0 || self.thresholds.range().is_some_and(|(_, max)| max > 0);
-        !has_threshold && self.cells.iter().all(|[fresh, reads]| fresh == reads)
+        !has_threshold && self.oldest_stale.is_none()
     }
 
-    /// Returns `[fresh, total]` reads that began about `after` the acknowledgement.
-    ///
-    /// Uses the narrowest interval with 1,000 reads, extending at most 10 % to either side (50 us near zero).
-    pub fn around(&self, after: Span) -> [u64; 2] {
-        if self.pairs() > 0 {
-            let later = self.thresholds.count_from(after.0.saturating_add(1));
-            return [self.finite_pairs - later, self.pairs()];
-        }
-        self.neighbourhood(after).0
+    /// Returns the number of pairs whose read would be fresh at `age`.
+    pub(super) fn fresh_pairs_at(&self, age: Span) -> u64 {
+        self.finite_pairs - self.thresholds.count_from(age.0.saturating_add(1))
     }
 
-    /// Returns the confidence interval of [`Freshness::around`] at level [`share::LEVEL`] and its sampling unit, or
-    /// `None` if fewer than two batches have reads.
-    pub fn band(&self, after: Span) -> Option<(f64, f64, SamplingUnit)> {
-        if self.pairs() > 0 {
-            let [fresh, pairs] = self.around(after);
-            let (low, high) = share::clopper_pearson(fresh as f64, pairs as f64);
-            return Some((low, high, SamplingUnit::Pairs));
-        }
-        let (sum, cells) = self.neighbourhood(after);
-        let batches =
-            self.counts_by_batch(cells.start() >> Self::COARSE_SHIFT..(cells.end() >> Self::COARSE_SHIFT) + 1);
-        let count = batches.iter().filter(|batch| batch[1] > 0).count();
-        if count < 2 {
-            return None;
-        }
-        // If all reads were fresh, their correlation is unknown: use the largest design effect at other delays.
-        let max_effect = || {
-            let others =
-                (0..self.batches.len()).filter_map(|cell| share::design_effect(&self.counts_by_batch(cell..cell + 1)));
-            others.fold(1.0, f64::max)
-        };
-        let effect = share::design_effect(&batches).unwrap_or_else(max_effect);
-        let (low, high) = share::of_clusters(sum, effect, count);
-        Some((low, high, if self.by_seed { SamplingUnit::Seeds } else { SamplingUnit::Writes }))
+    /// Returns the `q`-quantile of the pairs' thresholds in nanoseconds, or `None` if too many are never fresh.
+    pub(super) fn threshold_quantile(&self, q: f64) -> Option<u64> {
+        let among_finite = q * self.pairs() as f64 / self.finite_pairs.max(1) as f64;
+        (among_finite <= 1.0 && self.finite_pairs > 0)
+            .then(|| self.thresholds.quantile(among_finite, self.finite_pairs))
     }
 
-    /// Sums each batch over a range of coarse cells.
-    fn counts_by_batch(&self, cells: std::ops::Range<usize>) -> [[u64; 2]; BATCHES] {
-        let mut sum = [[0; 2]; BATCHES];
-        for cell in self.batches.iter().take(cells.end).skip(cells.start) {
-            for (sum, batch) in sum.iter_mut().zip(cell) {
+    /// Returns the `[fresh, total]` reads in the cells that overlap `ages`.
+    pub(super) fn counts_in(&self, ages: &RangeInclusive<u64>) -> [u64; 2] {
+        let cells = self.cells.iter().take(AgeHistogram::cell(*ages.end()) + 1).skip(AgeHistogram::cell(*ages.start()));
+        cells.fold([0; 2], |[fresh, reads], cell| [fresh + cell.fresh, reads + cell.reads])
+    }
+
+    /// Returns each batch's `[fresh, total]` reads in the coarse cells that overlap `ages`.
+    pub(super) fn batches_in(&self, ages: &RangeInclusive<u64>) -> [[u64; 2]; BATCHES] {
+        let [first, last] = [ages.start(), ages.end()].map(|age| AgeHistogram::cell(*age) >> Self::COARSE_SHIFT);
+        let mut sums = [[0; 2]; BATCHES];
+        for cell in self.batches.iter().take(last + 1).skip(first) {
+            for (sum, batch) in sums.iter_mut().zip(cell) {
                 *sum = [sum[0] + u64::from(batch[0]), sum[1] + u64::from(batch[1])];
             }
         }
-        sum
+        sums
     }
 
-    /// Returns `[fresh, total]` reads near `after`, and the cells they come from.
-    fn neighbourhood(&self, after: Span) -> ([u64; 2], std::ops::RangeInclusive<usize>) {
-        let radius = (after.0 / 10).max(50_000);
-        let middle = DelayHistogram::cell(after.0);
-        let low = DelayHistogram::cell(after.0.saturating_sub(radius));
-        let high = DelayHistogram::cell(after.0.saturating_add(radius));
-        let counts_at = |cell: usize| self.cells.get(cell).copied().unwrap_or_default();
-        let mut sum = counts_at(middle);
-        // `fresh_at(0s)` uses only reads sent at the instant of the acknowledgement, if there are any.
-        if after == Span::ZERO && sum[1] >= 10 {
-            return (sum, middle..=middle);
-        }
-        let mut below = middle;
-        let mut above = middle;
-        while sum[1] < TARGET_READS_PER_ESTIMATE && (below > low || above < high) {
-            if below > low {
-                below -= 1;
-                sum = add_counts_pairwise(sum, counts_at(below));
-            }
-            if above < high {
-                above += 1;
-                sum = add_counts_pairwise(sum, counts_at(above));
-            }
-        }
-        (sum, below..=above)
+    /// Returns the largest design effect of any coarse cell, and at least 1.
+    pub(super) fn largest_design_effect(&self) -> f64 {
+        let cells = self.batches.iter().map(|cell| cell.map(|batch| batch.map(u64::from)));
+        cells.filter_map(|batches| share::design_effect(&batches)).fold(1.0, f64::max)
     }
 
-    /// Returns the smallest delay in nanoseconds, if any, from which reads are fresh with at least `probability`.
-    /// Assumes that the probability never decreases (pool-adjacent-violators).
-    pub fn visibility(&self, probability: f64) -> Option<f64> {
-        if self.pairs() > 0 {
-            let quantile = probability * self.pairs() as f64 / self.finite_pairs.max(1) as f64;
-            return (quantile <= 1.0 && self.finite_pairs > 0)
-                .then(|| self.thresholds.quantile(quantile, self.finite_pairs) as f64);
-        }
-        self.visibility_by_reads(probability)
-    }
-
-    /// Returns `[fresh, total]` reads in the cells between two delays, in nanoseconds.
-    pub(super) fn counts_between(&self, from: f64, to: f64) -> [u64; 2] {
-        let wanted = DelayHistogram::cell(from as u64)..=DelayHistogram::cell(to as u64);
-        let mut sum = [0; 2];
-        for (_, [fresh, reads]) in self.cells().filter(|(cell, _)| wanted.contains(cell)) {
-            sum[0] += fresh;
-            sum[1] += reads;
-        }
-        sum
-    }
-
-    /// Returns the longest read delay if even those reads are fresh with less than `probability`.
-    pub(super) fn stale_until(&self, probability: f64) -> Option<f64> {
-        let (last, _) = self.cells().last()?;
-        if self.visibility_by_reads(probability).is_some() {
-            return None;
-        }
-        Some(DelayHistogram::least(last) as f64)
-    }
-
-    fn visibility_by_reads(&self, probability: f64) -> Option<f64> {
-        let mut pools: Vec<(usize, u64, u64)> = Vec::new();
-        for (cell, [fresh, reads]) in self.cells() {
-            pools.push((cell, fresh, reads));
-            while let [.., (_, f1, n1), (_, f2, n2)] = pools[..]
-                && u128::from(f1) * u128::from(n2) >= u128::from(f2) * u128::from(n1)
-            {
-                pools.pop();
-                let last = pools.last_mut().expect("at least two pools existed");
-                last.1 = f1 + f2;
-                last.2 = n1 + n2;
-            }
-        }
-        let found = pools.iter().find(|(_, fresh, reads)| *fresh as f64 >= probability * *reads as f64);
-        // Use the cell's midpoint.
-        found.map(|(cell, ..)| DelayHistogram::least(*cell).midpoint(DelayHistogram::least(*cell + 1) - 1) as f64)
+    /// Returns what stays together in one batch.
+    pub(super) fn batch_unit(&self) -> SamplingUnit {
+        if self.by_seed { SamplingUnit::Seeds } else { SamplingUnit::Writes }
     }
 }
 
@@ -336,21 +299,18 @@ fn grow<T: Clone>(cells: &mut Vec<T>, length: usize, empty: T) {
     cells.resize(length, empty);
 }
 
-fn add_counts_pairwise(left: [u64; 2], right: [u64; 2]) -> [u64; 2] {
-    [left[0] + right[0], left[1] + right[1]]
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::measure::freshness_curve::Band;
 
     #[test]
     fn cells_cover_all_delays_without_gaps() {
-        let mut last = DelayHistogram::cell(0);
+        let mut last = AgeHistogram::cell(0);
         for ns in 0..100_000u64 {
-            let cell = DelayHistogram::cell(ns);
+            let cell = AgeHistogram::cell(ns);
             assert!(cell == last || cell == last + 1, "cell {cell} after {last} at {ns}");
-            assert!(DelayHistogram::least(cell) <= ns && ns < DelayHistogram::least(cell + 1));
+            assert!(AgeHistogram::least(cell) <= ns && ns < AgeHistogram::least(cell + 1));
             last = cell;
         }
     }
@@ -364,7 +324,7 @@ mod tests {
         for read in 0..400 {
             freshness.record(Span(100 * read + 1), SimTime(read), true);
         }
-        assert_eq!(freshness.around(Span::ZERO), [30, 40]);
+        assert_eq!(freshness.counts_at(Span::ZERO), [30, 40]);
     }
 
     #[test]
@@ -374,9 +334,9 @@ mod tests {
         freshness.record_threshold(Threshold::From(Span::ZERO), 60);
         freshness.record_threshold(Threshold::From(Span::from_ms(5)), 39);
         freshness.record_threshold(Threshold::Never, 1);
-        assert_eq!((freshness.reads(), freshness.around(Span::ZERO)), (100, [60, 100]));
-        assert_eq!(freshness.around(Span::from_ms(4)), [60, 100]);
-        assert_eq!(freshness.around(Span::from_ms(6)), [99, 100]);
+        assert_eq!((freshness.reads(), freshness.counts_at(Span::ZERO)), (100, [60, 100]));
+        assert_eq!(freshness.counts_at(Span::from_ms(4)), [60, 100]);
+        assert_eq!(freshness.counts_at(Span::from_ms(6)), [99, 100]);
         assert_eq!(freshness.visibility(0.6), Some(0.0));
         let delay = freshness.visibility(0.99).expect("99 of 100 become fresh");
         assert!((5e6..5.01e6).contains(&delay), "{delay}");
@@ -387,7 +347,7 @@ mod tests {
         }
         assert!(freshness.thresholds().eq(restored.thresholds()) && restored.pairs() == 100);
         restored.add(&freshness);
-        assert_eq!(restored.around(Span::from_ms(6)), [198, 200]);
+        assert_eq!(restored.counts_at(Span::from_ms(6)), [198, 200]);
     }
 
     #[test]
@@ -401,9 +361,8 @@ mod tests {
         }
         let delay = freshness.visibility(0.99).expect("reads become fresh") / 1e6;
         assert!((delay - 100.0).abs() < 5.0, "{delay}");
-        let [fresh, reads] = freshness.around(Span::from_ms(50));
+        let [fresh, reads] = freshness.counts_at(Span::from_ms(50));
         assert_eq!(fresh * 2, reads);
-        assert!(reads >= 1_000);
         assert_eq!(freshness.visibility(0.4), Some(0.0));
     }
 
@@ -417,8 +376,8 @@ mod tests {
                     freshness.record(Span::from_ms(50), SimTime(write * 1_000_000), write % 10 != 3);
                 }
             }
-            let (low, high, independent) = freshness.band(Span::from_ms(50)).expect("there are reads");
-            assert!(low < 0.9 && 0.9 < high && independent == SamplingUnit::Writes);
+            let Band { low, high, unit } = freshness.band(Span::from_ms(50)).expect("there are reads");
+            assert!(low < 0.9 && 0.9 < high && unit == SamplingUnit::Writes);
             high - low
         };
         let (uncorrelated, correlated) = (band(1), band(20));
@@ -436,7 +395,7 @@ mod tests {
             runs.add_run(&run, seed);
             assert_eq!(runs.band(Span::from_ms(50)).is_some(), seed > 1);
         }
-        let (low, high, independent) = runs.band(Span::from_ms(50)).expect("eight runs have a variance");
-        assert!(low < 0.905 && 0.905 < high && independent == SamplingUnit::Seeds, "{low} {high}");
+        let Band { low, high, unit } = runs.band(Span::from_ms(50)).expect("eight runs have a variance");
+        assert!(low < 0.905 && 0.905 < high && unit == SamplingUnit::Seeds, "{low} {high}");
     }
 }

@@ -12,6 +12,7 @@ mod durations;
 mod fault_failures;
 mod formulas;
 pub(crate) mod freshness;
+mod freshness_curve;
 pub(crate) mod freshness_trials;
 pub(crate) mod gauges;
 mod hint_drain;
@@ -45,7 +46,7 @@ pub(crate) mod window;
 
 pub use buckets::{RankedLatencies, SparseHistogram};
 pub use checker_metrics::{CheckerMetrics, Converged, MIN_SETTLE, REPAIR_SETTLE_TIME};
-pub use freshness::{Freshness, TARGET_READS_PER_ESTIMATE, Threshold};
+pub use freshness::{Freshness, Threshold};
 pub use histogram::{Histogram, LARGEST};
 pub use metrics::{
     After, AntiEntropyTotal, Direction, Distribution, FailureReason, FilterDimension, GaugeStat, HintCount, HintTotal,

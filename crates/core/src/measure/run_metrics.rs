@@ -11,8 +11,7 @@ use super::checker_metrics::CheckerMetrics;
 use super::formulas::{LatencyCache, MetricContext};
 use super::load::{LazyMemberLoads, MemberLoads, NodeLoads};
 use super::metric_config::MetricConfig;
-use super::metrics::Distribution;
-use super::metrics::{Feature, Metric, MetricOp, OpClass, OutputCondition, Scaling};
+use super::metrics::{Distribution, Feature, Metric, MetricOp, OpClass, OutputCondition, Scaling};
 use super::recorder::Recorder;
 use super::regions::RegionBucket;
 use super::samples::{Samples, WeightedValue};
@@ -377,7 +376,7 @@ impl RunMetrics {
         if self.config.is_guaranteed_fresh(freshness) {
             return None;
         }
-        Some(freshness.around(after.0)[1])
+        Some(freshness.counts_at(after.0)[1])
     }
 
     /// Returns a distribution's samples, or `None` if it is empty or was not measured.

@@ -1,19 +1,24 @@
 //! Confidence intervals for proportions. They are exact for independent samples. For clustered samples, such as reads
 //! of one write, the variance between independent batches determines the effective sample size.
 //!
-//! Source: Clopper and Pearson 1934; Korn and Graubard, "Confidence intervals for proportions with small expected
-//! number of positive counts", 1998.
+//! Sources: Clopper and Pearson 1934; for the effective sample size, Korn and Graubard, "Confidence intervals for
+//! proportions with small expected number of positive counts", 1998.
 
-use crate::kernel::math::{beta_p, beta_p_inverse, normal_quantile, sqrt};
+use crate::kernel::math::{beta_p, beta_p_inverse, sqrt};
 
 /// The minimum confidence level of intervals.
 pub const LEVEL: f64 = 0.95;
 
+/// The error probability at each end of an interval.
+pub(super) const TAIL: f64 = (1.0 - LEVEL) / 2.0;
+
+/// The value that a standard normal variable exceeds with probability [`TAIL`].
+const Z: f64 = 1.959_963_984_540_054;
+
 /// Returns the Clopper-Pearson interval for `successes` in independent `trials`. Both may be fractional.
 pub fn clopper_pearson(successes: f64, trials: f64) -> (f64, f64) {
-    let tail = (1.0 - LEVEL) / 2.0;
-    let low = if successes <= 0.0 { 0.0 } else { beta_p_inverse(successes, trials - successes + 1.0, tail) };
-    let high = if successes >= trials { 1.0 } else { beta_p_inverse(successes + 1.0, trials - successes, 1.0 - tail) };
+    let low = if successes <= 0.0 { 0.0 } else { beta_p_inverse(successes, trials - successes + 1.0, TAIL) };
+    let high = if successes >= trials { 1.0 } else { beta_p_inverse(successes + 1.0, trials - successes, 1.0 - TAIL) };
     (low, high)
 }
 
@@ -34,13 +39,19 @@ pub fn design_effect(batches: &[[u64; 2]]) -> Option<f64> {
     Some(variance / (trials as f64 * proportion * (1.0 - proportion)))
 }
 
-/// Returns the interval for clustered samples, given a design effect estimated from `batches` batches.
-pub fn of_clusters([successes, trials]: [u64; 2], effect: f64, batches: usize) -> (f64, f64) {
-    let tail = (1.0 - LEVEL) / 2.0;
-    let quantile_ratio = -normal_quantile(tail) / student_t_critical(tail, batches - 1);
+/// Returns the interval for clustered samples, given their design effect and Student's t for the batches behind it.
+///
+/// It is Wilson's interval with a continuity correction. That is about as cautious as [`clopper_pearson`], but has a
+/// closed form, and a curve needs hundreds of intervals.
+pub(super) fn of_clusters([successes, trials]: [u64; 2], effect: f64, student_t: f64) -> (f64, f64) {
     let trials = trials as f64;
-    let effective_trials = (trials / effect * quantile_ratio * quantile_ratio).min(trials);
-    clopper_pearson(successes as f64 / trials * effective_trials, effective_trials)
+    let size = (trials / effect * (Z / student_t) * (Z / student_t)).min(trials);
+    let lower_end = |proportion: f64| {
+        let count = (proportion * size - 0.5).max(0.0);
+        (count + Z * Z / 2.0 - Z * sqrt(count * (1.0 - count / size) + Z * Z / 4.0)).max(0.0) / (size + Z * Z)
+    };
+    let proportion = successes as f64 / trials;
+    (lower_end(proportion), 1.0 - lower_end(1.0 - proportion))
 }
 
 /// Formats a confidence level as `99.2 %`, rounding down near 100 %.
@@ -112,7 +123,7 @@ mod tests {
             }
             let sum = counts.iter().fold([0; 2], |sum, batch| [sum[0] + batch[0], sum[1] + batch[1]]);
             let effect = if use_design_effect { design_effect(&counts).unwrap_or(cluster_size as f64) } else { 1.0 };
-            let (low, high) = of_clusters(sum, effect, batches);
+            let (low, high) = of_clusters(sum, effect, student_t_critical(TAIL, batches - 1));
             (low..=high).contains(&proportion)
         };
         (0..trials).filter(covers).count() as f64 / f64::from(trials)

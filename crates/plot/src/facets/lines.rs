@@ -69,7 +69,7 @@ fn draw_markers_and_arrows(placed: &PlacedPanel, lines: &[Line], canvas: &mut dy
     marks.retain(|&(line, index)| placed.is_visible(&line.dots[index]) && has_marker(line, index));
     marks.sort_by_key(|&(line, index)| index == 0 || !stays_at_zero(&line.dots[index - 1..=index]));
     for (line, index) in marks {
-        draw_marker(placed, line, &line.dots[index], canvas);
+        draw_marker(placed, line, index, canvas);
     }
     for line in lines {
         for (_, arrow) in arrows(placed, line) {
@@ -148,7 +148,7 @@ fn stroke(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Seg
     for pair in line.dots.windows(2) {
         let is_joined = match line.kind {
             LineKind::ConnectedMarkers => !stays_at_zero(pair),
-            LineKind::Band => pair[1].zero_band.is_some(),
+            LineKind::Band => pair.iter().any(|dot| dot.zero_band.is_some()),
             _ => false,
         };
         if is_joined && pair.iter().all(|dot| dot.point.y.is_finite()) {
@@ -195,22 +195,38 @@ fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> 
 /// Draws a reference curve or a band through its non-zero dots. Returns the drawn polylines.
 fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<CanvasPoint>> {
     let plot_area = placed.plot_area();
-    let above_zero: Vec<_> = line.dots.iter().filter(|dot| dot.zero_band.is_none()).collect();
-    let parts = plot_area.clip_line(&above_zero.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None);
     if line.kind == LineKind::Reference {
+        let above_zero = line.dots.iter().filter(|dot| dot.zero_band.is_none());
+        let parts = plot_area.clip_line(&above_zero.map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None);
         for part in &parts {
             legend::draw_reference_line(part, line.style, canvas);
         }
-    } else {
-        for band in plot_area.interval_bands(above_zero.iter().map(|dot| &dot.point)) {
+        return parts;
+    }
+
+    let (color, width) = legend::line_style(line.color(), &placed.figure.legend);
+    let mut parts = Vec::new();
+    for run in line.dots.split(|dot| !is_on_curve(dot)) {
+        for band in plot_area.interval_bands(run.iter().map(|dot| &dot.point)) {
             canvas.area(&band, line.color().with_alpha(0.2));
         }
-        let (color, width) = legend::line_style(line.color(), &placed.figure.legend);
-        for part in &parts {
-            canvas.line(part, color, width, style(line).dashes());
+        for part in plot_area.clip_line(&run.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None) {
+            canvas.line(&part, color, width, style(line).dashes());
+            parts.push(part);
         }
     }
     parts
+}
+
+/// Returns whether a band's line can pass through a dot. A zero or a missing value interrupts it.
+fn is_on_curve(dot: &Dot) -> bool {
+    dot.zero_band.is_none() && dot.point.is_finite()
+}
+
+/// Returns whether a band's line connects the dot with this index to a neighbour.
+fn is_within_curve(line: &Line, index: usize) -> bool {
+    let is_on = |index: usize| line.dots.get(index).is_some_and(is_on_curve);
+    is_on(index) && (is_on(index.wrapping_sub(1)) || is_on(index + 1))
 }
 
 /// Connects two dots. Returns the drawn polylines.
@@ -244,7 +260,8 @@ fn connect_dots(placed: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dy
     parts
 }
 
-fn draw_marker(placed: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
+fn draw_marker(placed: &PlacedPanel, line: &Line, index: usize, canvas: &mut dyn Canvas) {
+    let dot = &line.dots[index];
     let at = placed.dot_position(dot);
     let color = line.color();
     let setting = if line.kind == LineKind::Band { None } else { dot.point.setting };
@@ -256,7 +273,8 @@ fn draw_marker(placed: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Ca
     // Large markers would touch where a stack puts them side by side.
     let is_small = placed.figure.is_stacked || placed.area.width < 190.0 || placed.area.height < 200.0;
     match line.kind {
-        LineKind::Band | LineKind::Reference if line.dots.len() > 1 && dot.zero_band.is_none() => {}
+        LineKind::Band if is_within_curve(line, index) => {}
+        LineKind::Reference if line.dots.len() > 1 && dot.zero_band.is_none() => {}
         LineKind::Limit => {}
         LineKind::Reference => legend::draw_cross(at, GRAY, canvas),
         LineKind::Crosses => legend::draw_cross(at, color, canvas),

@@ -38,7 +38,7 @@ pub struct AxisValue {
 /// Returns whether result tables have a built-in (non-axis) column with this name.
 pub fn is_column(name: &str) -> bool {
     let columns = "setting seed seeds digest status broken op outcome quantile latency_ms samples after_ms fresh low high \
-                   level independent reads window metric unit value";
+                   level independent reads follows_gap window metric unit value";
     columns.split(' ').any(|column| column == name) || Metric::all().iter().any(|metric| metric.column() == name)
 }
 

@@ -30,21 +30,23 @@ const EXTENSION_THRESHOLD: f64 = 0.1;
 const ROWS_MAX: usize = 8;
 /// How to get curves from a scenario that has none.
 pub(super) const SPARSE_DATA_HINT: &str = "a curve needs at least five points (times since a write) with ten or more stale \
-     reads each; to get a point at every time, use clients with the mix `write_then_read` and \"keys\": \"new\", and \
-     disable read repair, retries and disk latency";
+     reads each; to read at every time, give clients the mix `write_then_read` and a range of delays, such as \
+     \"read_after\": {\"uniform\": {\"min\": \"0s\", \"max\": \"1s\"}}, and raise their rate if few reads are stale";
 
+/// Returns the points of a curve. A point without a value interrupts the line where the curve is unknown.
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
-    let point = |row: Row<'_>| {
-        let interval =
-            if has_band(&row) { Option::zip(finite_value(&row, "low"), finite_value(&row, "high")) } else { None };
-        Some(Point {
-            x: finite_value(&row, "after_ms")?,
-            y: finite_value(&row, "fresh")?,
-            y_interval: interval,
-            ..Point::default()
-        })
-    };
-    rows.filter_map(point).collect()
+    let mut points: Vec<Point> = Vec::new();
+    for row in rows {
+        let (Some(x), Some(y)) = (finite_value(&row, "after_ms"), finite_value(&row, "fresh")) else { continue };
+        if let Some(previous) = points.last()
+            && row.text("follows_gap") == "1"
+        {
+            points.push(Point { x: previous.x.midpoint(x), y: f64::NAN, ..Point::default() });
+        }
+        let y_interval = if has_band(&row) { finite_value(&row, "low").zip(finite_value(&row, "high")) } else { None };
+        points.push(Point { x, y, y_interval, ..Point::default() });
+    }
+    points
 }
 
 /// Returns whether a row's interval can be shown. Intervals in result format 1 treat correlated reads as independent,
@@ -85,19 +87,22 @@ pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
 /// Stale read rates over time, keyed by setting number.
 type Curves = BTreeMap<usize, Vec<Dot>>;
 
-/// Returns each curve from the first to the last time with at least `min_stale_reads` stale reads.
+/// Returns each curve up to the last time with at least `min_stale_reads` stale reads.
 fn curves(settings: &Settings, min_stale_reads: f64) -> Curves {
     let mut curves = Curves::new();
     for setting in &settings.list {
         let rows = &setting.staleness;
-        let first = rows.iter().position(|row| stale_reads(row) >= Some(min_stale_reads));
-        let last = rows.iter().rposition(|row| stale_reads(row) >= Some(min_stale_reads));
-        if let (Some(first), Some(last)) = (first, last) {
-            let stale = points(rows[first..=last].iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0);
-            curves.insert(setting.number, stale.map(|fresh| dot(setting, &fresh)).collect());
+        if let Some(last) = rows.iter().rposition(|row| stale_reads(row) >= Some(min_stale_reads)) {
+            let points = points(rows[..=last].iter().copied());
+            curves.insert(setting.number, points.iter().map(|fresh| dot(setting, fresh)).collect());
         }
     }
     curves
+}
+
+/// Returns whether a setting has enough times with many stale reads for a curve.
+fn has_curve_points(setting: &Setting) -> bool {
+    setting.staleness.iter().filter(|row| stale_reads(row) >= Some(STALE_READS_MIN)).count() >= POINTS_MIN
 }
 
 fn stale_reads(row: &Row<'_>) -> Option<f64> {
@@ -117,7 +122,8 @@ fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
     for setting in &settings.list {
         let Some(dots) = curves.get_mut(&setting.number) else { continue };
         for fresh in points(setting.staleness.iter().copied()) {
-            if dots.last().is_some_and(|last| last.point.x < fresh.x && last.point.y > high) {
+            let last = dots.iter().rfind(|dot| !dot.point.y.is_nan());
+            if last.is_some_and(|last| last.point.x < fresh.x && last.point.y > high) {
                 dots.push(dot(setting, &fresh));
             }
         }
@@ -126,14 +132,11 @@ fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
 
 /// Plots stale reads on a logarithmic axis, so that very small rates are distinguishable.
 pub(super) fn sweep_figure(settings: &Settings) -> Option<Facets> {
-    let mut lines_by_setting = curves(settings, STALE_READS_MIN);
-    let is_sparse = lines_by_setting.values().all(|dots| dots.len() < POINTS_MIN);
-    if is_sparse {
-        if !settings.request.includes_sparse {
-            return None;
-        }
-        lines_by_setting = curves(settings, 1.0);
+    let is_sparse = !settings.list.iter().any(has_curve_points);
+    if is_sparse && !settings.request.includes_sparse {
+        return None;
     }
+    let mut lines_by_setting = curves(settings, if is_sparse { 1.0 } else { STALE_READS_MIN });
     extend_high_curves(settings, &mut lines_by_setting);
     let mut rows =
         rows(settings, &lines_by_setting, if is_sparse { LineKind::ConnectedMarkers } else { LineKind::Band });
@@ -145,6 +148,9 @@ pub(super) fn sweep_figure(settings: &Settings) -> Option<Facets> {
     } else {
         "Each line ends where fewer than ten reads are stale, or later if the stale-read rate is still high.".into()
     }];
+    if !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y.is_nan()) {
+        notes.push("A line has a gap where fewer than ten reads began at that time.".into());
+    }
     let omitted = lines(&omitted).filter_map(|line| settings.find(line.dots[0].point.setting? as usize));
     let omitted: Vec<String> = omitted.map(|setting| settings.label(setting)).collect();
     if !omitted.is_empty() {
@@ -179,14 +185,13 @@ pub(super) fn sweep_figure(settings: &Settings) -> Option<Facets> {
     })
 }
 
-/// Returns the time at which a line has fallen by [`DECAY_FACTOR`], or else ends.
+/// Returns the time from which a line stays [`DECAY_FACTOR`] below its highest point, or else at which it ends.
 fn decay_time(Line { dots, .. }: &Line) -> Option<f64> {
-    let threshold = dots[0].point.y / DECAY_FACTOR;
-    let Some([above, below]) =
-        dots.windows(2).map(|pair| [&pair[0].point, &pair[1].point]).find(|pair| pair[1].y <= threshold)
-    else {
-        return dots.last().map(|dot| dot.point.x);
-    };
+    let points: Vec<&Point> = dots.iter().map(|dot| &dot.point).filter(|point| !point.y.is_nan()).collect();
+    let threshold = points.iter().map(|point| point.y).fold(0.0, f64::max) / DECAY_FACTOR;
+    let last_above = points.iter().rposition(|point| point.y > threshold)?;
+    let above = points[last_above];
+    let Some(below) = points.get(last_above + 1) else { return Some(above.x) };
     if below.y == 0.0 {
         // The margin leaves room for the point's marker.
         return Some(below.x * 1.04);

@@ -187,7 +187,9 @@ class Chooser {
     this.before = null;
     this.pinned = null;
     this.charts = [];
-    this.times = [...new Set(sweep.staleness.map((row) => Number(row.after_ms)))].filter(Number.isFinite).sort((a, b) => a - b);
+    // Other times lie wherever one setting has stale reads, so the other settings lack them. A point between gaps is a fixed delay.
+    const isShared = (row) => /^(0|(0\.0*)?[125]0*(\.0)?)$/.test(row.after_ms) || (row.follows_gap === "1" && Number(row.reads) >= 100);
+    this.times = [...new Set(sweep.staleness.filter(isShared).map((row) => Number(row.after_ms)))].filter(Number.isFinite).sort((a, b) => a - b);
     const later = this.times.findIndex((time) => time >= 10);
     this.after = later < 0 ? this.times.length - 1 : later;
     this.controls = el("div", { class: "controls" });

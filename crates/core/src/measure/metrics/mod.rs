@@ -27,20 +27,19 @@ pub use distribution::{Distribution, Quantile};
 use family::FamilyRank;
 pub use family::MetricFamily;
 pub use op_class::OpClass;
-pub use path_parts::LossCause;
 pub use path_parts::{
-    After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
-    RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
+    After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, LossCause, MessageClass,
+    MetricOp, RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
+use path_parts::{PathPart, match_pattern, part_label};
 pub use sampling::{SamplingError, SamplingErrorGroup};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 pub use topic::Topic;
 pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-
+use super::freshness_curve::MIN_READS;
 use crate::protocol::coverage::CoveragePoint;
-use path_parts::{PathPart, match_pattern, part_label};
 
 /// The dimension by which a metric can be filtered, in addition to window and setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -328,7 +327,7 @@ impl Metric {
 
     /// Returns the minimum sample count: enough for ten beyond a quantile, ten reads for `fresh_at`, otherwise one.
     pub fn samples_needed(&self) -> u64 {
-        let min_samples = if matches!(self, Metric::FreshAt(_)) { 10 } else { 1 };
+        let min_samples = if matches!(self, Metric::FreshAt(_)) { MIN_READS } else { 1 };
         self.quantile().filter(|q| *q < 1.0).map_or(min_samples, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
     }
 }

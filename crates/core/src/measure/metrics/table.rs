@@ -68,7 +68,7 @@ metrics! {
     FreshAt(after: After) = "fresh_at({})" as "reads that see a write after {after}",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;
-    /// Time until a write is visible with probability q: the smallest T with `fresh_at(T)` at least q.
+    /// Time until a write is visible with probability q: the T from which `fresh_at(T)` stays at or above q.
     Visibility(quantile: VisibilityQuantile) = "visibility.{}" as "{quantile} time until visible",
         Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder,
         Consistency, OfStaleReads;

@@ -1,13 +1,11 @@
 //! Builds a sweep's result files from its aggregated runs.
 
-use dynamo_sim_campaign::advice::AnswerExt;
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use dynamo_sim_campaign::advice::{Answer, Contender, Role, Sampling};
+use dynamo_sim_campaign::advice::{Answer, AnswerExt, Contender, Role, Sampling};
 use dynamo_sim_campaign::aggregate::{Aggregate, headline};
-use dynamo_sim_campaign::harms::{CheckHarmKind, guarantees, refuting_metrics, ruled_out_by};
+use dynamo_sim_campaign::harms::{CheckHarmKind, CheckHarmKindExt, guarantees, refuting_metrics, ruled_out_by};
 use dynamo_sim_campaign::runs::RunSummary;
 use dynamo_sim_campaign::statistics::{level, median_interval, neighbours, paired};
 use dynamo_sim_campaign::verdicts::{OmissionKind, is_sampled};
@@ -182,11 +180,8 @@ impl Sweep<'_> {
         let has_curves = !has_sampled_cases && quorums_vary(&settings);
         let mut groups = loaded.settings.iter().flat_map(|setting| &setting.spec.clients);
         let has_throughput = groups.any(|group| matches!(group.arrival, Arrival::Closed(_)));
-        let options = outcomes::builder::TableOptions {
-            compares_phases: has_curves,
-            has_throughput,
-            allows_approximation: false,
-        };
+        let options =
+            outcomes::builder::TableOptions { compares_phases: has_curves, has_throughput, approximation: None };
         let table = outcomes::builder::build_sweep_table(aggregate, advice, options)?;
         let MetricColumns { mechanisms, varying } = settings_table::metric_columns(loaded, aggregate, ranked)?;
         let seeds_for_p999 = outcomes::QUORUM_OPS
@@ -272,6 +267,7 @@ impl Sweep<'_> {
                 write_spreads: contender.policy_write_spreads.clone(),
                 runs: summaries.for_setting(loaded_setting.number).len(),
                 has_stable_queues: advice.has_stable_queues[loaded_setting.number as usize],
+                timeout_ms: contender.timeout_ms,
                 script: script::setting_transcript(self.campaign, aggregate, loaded_setting.number as usize),
                 ..summarize_setting(loaded_setting, replication)
             })
@@ -528,6 +524,7 @@ fn summarize_setting(setting: &Setting, replication: &Replication) -> SettingSum
         name: String::new(),
         runs: 0,
         has_stable_queues: false,
+        timeout_ms: None,
         runs_with_other_harms: Named::default(),
         other_harms: Named::default(),
         keys_in_repair: None,

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use dynamo_sim_campaign::advice::{Advice, COMPARED_OPS, COMPARED_PERCENTILES, PooledLatency, find_pooled};
 use dynamo_sim_campaign::aggregate::Aggregate;
 use dynamo_sim_campaign::harms::{Harm, HarmKind};
-use dynamo_sim_campaign::statistics::{Cell, MedianInterval, Statistic, median_interval};
+use dynamo_sim_campaign::statistics::{Approximation, Cell, MedianInterval, Statistic, median_interval};
 use dynamo_sim_campaign::{RunSummaries, Status};
 use dynamo_sim_core::check::ExpectationResult;
 use dynamo_sim_core::cluster::RunConfig;
@@ -291,7 +291,7 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], advice: &Advice, sources: 
                     continue;
                 };
                 let (setting, _) = sources[index];
-                rows[index].extend(pooled_cells(latency, advice.has_stable_queues[setting]));
+                rows[index].extend(pooled_cells(latency, advice.approximation(setting)));
                 failed[index] = format_estimate(latency.failed.fraction());
             }
         }
@@ -307,11 +307,9 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], advice: &Advice, sources: 
 }
 
 /// Returns the cells of a pooled percentile: its value, its interval, and whether the upper end is approximate.
-fn pooled_cells(latency: &PooledLatency, has_stable_queues: bool) -> [String; 4] {
-    let mut cell = Cell::new((latency.value, latency.interval), Statistic::Pooled);
-    if has_stable_queues {
-        cell = cell.or_approximate_high(latency.approximate_high);
-    }
+fn pooled_cells(latency: &PooledLatency, approximation: Option<Approximation>) -> [String; 4] {
+    let cell = Cell::new((latency.value, latency.interval), Statistic::Pooled)
+        .or_approximate_high(latency.approximate_high, approximation);
     let [low, high, is_approximate] = match cell.interval {
         Some((low, high)) => [decimal(low), decimal(high), u8::from(cell.is_approximate).to_string()],
         None => Default::default(),

@@ -1,5 +1,6 @@
 //! Tests of metric queries: by window, client group and region, over time, and in a scenario's `show` section.
 
+mod approximate_ends;
 mod bounds;
 mod cells;
 mod censored_times;

@@ -89,6 +89,16 @@ fn axis_info(axis: &Axis) -> AxisInfo {
     }
 }
 
+/// Returns `None` if there are no client groups, or if one never gives up.
+fn longest_timeout_ms(spec: &Spec) -> Option<f64> {
+    let mut longest = None;
+    for group in &spec.clients {
+        let timeout_ms = group.timeout.0?.as_ms() * (f64::from(group.retries) + 1.0);
+        longest = Some(timeout_ms.max(longest.unwrap_or(0.0)));
+    }
+    longest
+}
+
 /// A setting, with the name, conditions and guarantees by which it is compared with other settings.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Contender {
@@ -103,6 +113,8 @@ pub struct Contender {
     pub guarantees: Vec<QuorumGuarantees>,
     /// The spread of acknowledged writes if a policy places the replicas, and otherwise empty.
     pub policy_write_spreads: Vec<WriteSpread>,
+    /// The longest time for which any client waits for one request, including its retries.
+    pub timeout_ms: Option<f64>,
     /// The setting's position on the numeric load axis, if there is one.
     pub load_point: Option<LoadPoint>,
     /// The test case that the setting represents, if any axis has cases.
@@ -168,6 +180,7 @@ impl Contender {
             }),
             guarantees,
             policy_write_spreads: Vec::new(),
+            timeout_ms: None,
             load_point: None,
             case,
         }
@@ -208,6 +221,7 @@ impl Contender {
                 guarantees.apply_write_spreads(&spreads, &group.name);
             }
             let mut contender = Contender::with_quorum(&roles, &labels, quorum, guarantees);
+            contender.timeout_ms = longest_timeout_ms(&setting.spec);
             if setting.spec.cluster.placement.replicas_policy.is_some() {
                 contender.policy_write_spreads = spreads;
             }

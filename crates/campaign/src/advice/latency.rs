@@ -9,7 +9,7 @@ use crate::aggregate::{Aggregate, Distributions};
 use crate::statistics::cell::Cell;
 use crate::statistics::estimate::{EventCount, TAIL_95};
 use crate::statistics::latencies::Percentile;
-use crate::statistics::quantile::PooledQuantile;
+use crate::statistics::quantile::{ApproximateEnd, PooledQuantile};
 
 /// A latency percentile over all runs of a setting, in milliseconds. Failed operations count as infinitely slow, so the
 /// value or an end of an interval is infinite if too many failed (over 1 % for P99).
@@ -26,7 +26,7 @@ pub struct PooledLatency {
     /// The wider interval at the confidence level that verdicts use.
     pub joint_interval: Option<(f64, f64)>,
     /// The upper end that files report if `interval` has none and the setting's queues are stable.
-    pub approximate_high: Option<f64>,
+    pub approximate_high: Option<ApproximateEnd>,
     /// The estimate as tables show it.
     pub cell: Cell,
 }

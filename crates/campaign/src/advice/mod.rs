@@ -21,11 +21,9 @@ pub(crate) mod sampling;
 mod saturation;
 pub(crate) mod sequential_test;
 
-pub use answer::AnswerExt;
-pub use answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+pub use answer::{Answer, AnswerExt, Bound, BoundFit, Fit, SettingFit};
 pub use axes::{AxisInfo, BEST_FIT_LABEL, CANDIDATES_AXIS, Contender, FIT_AXIS, QUORUM_PATHS, Role, is_fit_axis};
-pub use bounds::BoundExt;
-pub use bounds::{COMPARISONS, Reading, Requirement, requirements};
+pub use bounds::{BoundExt, COMPARISONS, Reading, Requirement, requirements};
 pub use cases::group_by_candidate;
 pub use evidence::{ALL, AdviceRequest, BEFORE, Evidence, RunMeasurements, find_pooled, total_harm};
 use evidence::{ComparedLatencies, total_harms};
@@ -39,6 +37,7 @@ pub use sampling::Sampling;
 pub use sequential_test::SequentialTest;
 
 use super::harms::total::Harm;
+use super::statistics::Approximation;
 
 /// The conclusions drawn from a sweep.
 #[derive(Clone, Debug)]
@@ -64,6 +63,11 @@ pub struct Advice {
 }
 
 impl Advice {
+    /// Returns how a setting's percentiles get approximate upper ends, or `None` if its queues may still be growing.
+    pub fn approximation(&self, setting: usize) -> Option<Approximation> {
+        self.has_stable_queues[setting].then(|| Approximation { timeout_ms: self.contenders[setting].timeout_ms })
+    }
+
     /// Returns the recommended settings, including all their cases.
     pub fn recommended_settings(&self) -> Vec<usize> {
         let Some(answer) = &self.answer else { return Vec::new() };

@@ -15,6 +15,7 @@ use crate::runs::unfinished;
 use crate::statistics::cell::{Cell, MissingReason, Statistic};
 use crate::statistics::estimate::{EventCount, TAIL_95};
 use crate::statistics::latencies::{Percentile, Population};
+use crate::statistics::quantile::Approximation;
 use crate::statistics::ratio::ratio;
 use crate::statistics::reduction::{ReduceOptions, RunContribution, reduce};
 
@@ -38,8 +39,8 @@ pub struct SettingSlice {
     pub runs: Vec<RunContribution>,
     /// The median from `windows.csv`, for results that lack per-run values.
     pub stored_median: Option<Cell>,
-    /// Whether the setting's queues are known not to grow, so that percentiles may get an approximate upper end.
-    pub has_stable_queues: bool,
+    /// Set if the setting's queues are known not to grow, so that percentiles may get an approximate upper end.
+    pub approximation: Option<Approximation>,
     sample_factor: u64,
     /// The number of events, summed over the runs, that the count omits because they fall into the window `settle`.
     settle_events: f64,
@@ -103,7 +104,7 @@ impl MetricSlice {
     /// Returns each setting's estimate. If some setting lacks the data for pooling, all use medians to stay comparable.
     pub fn cells(&self, rule: ReduceOptions) -> Vec<Cell> {
         let to_cell = |setting: &SettingSlice| {
-            let rule = ReduceOptions { allows_approximation: setting.has_stable_queues, ..rule };
+            let rule = ReduceOptions { approximation: setting.approximation, ..rule };
             setting.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &self.completed_runs(setting), rule))
         };
         let cells: Vec<_> = self.settings.iter().map(to_cell).collect();
@@ -137,7 +138,12 @@ impl MetricSlice {
     pub fn ratio(&self, settings: [usize; 2], medians: bool, use_complement: bool) -> Cell {
         let metric = &self.query.metric;
         let [first, second] = settings.map(|setting| self.completed_runs(&self.settings[setting]));
-        let allows_approximation = settings.iter().all(|setting| self.settings[*setting].has_stable_queues);
+        let approximation = match settings.map(|setting| self.settings[setting].approximation) {
+            [Some(first), Some(second)] => {
+                Some(Approximation { timeout_ms: first.timeout_ms.zip(second.timeout_ms).map(|(a, b)| a.max(b)) })
+            }
+            _ => None,
+        };
         ratio(metric, [&first[..], &second[..]], &|runs, has_interval| {
             let cell = reduce(
                 metric,
@@ -146,7 +152,7 @@ impl MetricSlice {
                     use_median: medians,
                     skip_intervals: !has_interval,
                     tail: Some(TAIL_95),
-                    allows_approximation,
+                    approximation,
                 },
             );
             if use_complement { cell.complement() } else { cell }

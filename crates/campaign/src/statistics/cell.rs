@@ -4,6 +4,8 @@
 use dynamo_sim_core::measure::humanize::duration_ms;
 use dynamo_sim_core::measure::{Distribution, Metric};
 
+use super::quantile::{ApproximateEnd, Approximation};
+
 /// The minimum failure rate that is mentioned next to a latency.
 pub const MIN_REPORTED_FAILURE_RATE: f64 = 0.01;
 
@@ -149,11 +151,11 @@ impl Cell {
         Some((self.value.ok()?, self.interval))
     }
 
-    /// Replaces an infinite upper end of the interval with an approximate one, if there is one.
-    pub fn or_approximate_high(self, high: Option<f64>) -> Cell {
-        match (self.interval, high) {
-            (Some((low, f64::INFINITY)), Some(high)) => {
-                Cell { interval: Some((low, high)), is_approximate: true, ..self }
+    /// Replaces an infinite upper end of the interval with an approximate one, if there is one and it is permitted.
+    pub fn or_approximate_high(self, high: Option<ApproximateEnd>, approximation: Option<Approximation>) -> Cell {
+        match (self.interval, high, approximation) {
+            (Some((low, f64::INFINITY)), Some(high), Some(approximation)) => {
+                Cell { interval: Some((low, approximation.limit(high))), is_approximate: true, ..self }
             }
             _ => self,
         }

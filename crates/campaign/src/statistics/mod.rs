@@ -16,5 +16,5 @@ pub use cell::{
 pub use estimate::{EventCount, MIN_SEEDS, TAIL_95, mean_and_error};
 pub use latencies::{LatencyPool, Percentile, Population};
 pub use medians::{MedianInterval, level, median_interval, neighbours, paired};
-pub use quantile::PooledQuantile;
+pub use quantile::{Approximation, PooledQuantile};
 pub use reduction::{ReduceOptions, RunContribution, reduce};

@@ -5,7 +5,7 @@
 
 use dynamo_sim_core::kernel::{exp, ln, pow, sqrt};
 use dynamo_sim_core::measure::share::student_t_critical;
-use dynamo_sim_core::measure::{Distribution, Metric, RankedLatencies};
+use dynamo_sim_core::measure::{Distribution, Metric, MetricOp, RankedLatencies};
 
 use super::cell::{Cell, MissingReason, Statistic};
 use super::estimate::{EventCount, TAIL_95, effective_sample_size, lower_limit, pooled_fraction, upper_limit};
@@ -16,6 +16,47 @@ const OUTLIER_FACTOR: u64 = 3;
 /// The factor by which an approximate upper end exceeds the half-width of sectioning. Runs that missed the rare long
 /// queues are both too fast and too similar, so the plain half-width covers only about 80 % at a load of 80 %.
 const SECTIONING_MARGIN: f64 = 2.0;
+
+/// The percentiles whose approximate upper ends also bound those of all lower percentiles.
+const STANDARD_QUANTILES: [f64; 5] = [0.5, 0.9, 0.99, 0.999, 0.9999];
+
+/// Permits approximate upper ends for the percentiles of a setting.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Approximation {
+    /// The longest time for which a client waits for one request, including its retries.
+    pub timeout_ms: Option<f64>,
+}
+
+/// An approximate upper end of a percentile's interval, in the metric's unit.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct ApproximateEnd {
+    extrapolated: f64,
+    slowest_success: f64,
+    /// For a latency, the number of consecutive requests in one operation.
+    requests: Option<f64>,
+}
+
+impl Approximation {
+    /// Returns the end, but no more than the timeout allows. If a success took longer, as after waiting in the client,
+    /// the timeout evidently is no limit.
+    pub fn limit(self, end: ApproximateEnd) -> f64 {
+        let high = end.extrapolated.max(end.slowest_success);
+        match (self.timeout_ms, end.requests) {
+            (Some(timeout), Some(requests)) if end.slowest_success <= timeout * requests => {
+                high.min(timeout * requests)
+            }
+            _ => high,
+        }
+    }
+}
+
+/// How far the runs' own values of a quantile lie from the pooled one.
+struct Spread {
+    q: f64,
+    estimate: u64,
+    /// The sum over the runs of ln²(the run's quantile / the estimate).
+    squared_log_ratios: f64,
+}
 
 /// One quantile of the pooled samples of all runs.
 pub struct PooledQuantile<'a> {
@@ -33,8 +74,8 @@ pub struct PooledQuantile<'a> {
     failures: Vec<EventCount>,
     /// The lowest and the highest quantile of any run. `u64::MAX` means that too many of the run's operations failed.
     range: (u64, u64),
-    /// The sum over the runs of ln²(the run's quantile / the estimate).
-    squared_log_ratios: f64,
+    /// The spread of this quantile, and of the higher standard ones that have enough samples.
+    spreads: Vec<Spread>,
     has_outlier_seeds: bool,
 }
 
@@ -45,6 +86,10 @@ impl<'a> PooledQuantile<'a> {
         let q = metric.quantile()?;
         let samples_needed = metric.samples_needed();
         let estimate = latencies.quantile(q);
+        let has_samples = |higher: f64| (1.0 - higher) * latencies.total_count() as f64 + 1e-6 >= 10.0;
+        let higher = STANDARD_QUANTILES.into_iter().filter(|higher| *higher > q && has_samples(*higher));
+        let spread = |q| Some(Spread { q, estimate: latencies.quantile(q)?, squared_log_ratios: 0.0 });
+        let spreads = std::iter::once(q).chain(higher).filter_map(spread).collect();
         let above = Vec::new();
         let near = Vec::new();
         Some(PooledQuantile {
@@ -57,7 +102,7 @@ impl<'a> PooledQuantile<'a> {
             near,
             failures: Vec::new(),
             range: (u64::MAX, 0),
-            squared_log_ratios: 0.0,
+            spreads,
             has_outlier_seeds: false,
         })
     }
@@ -71,11 +116,12 @@ impl<'a> PooledQuantile<'a> {
         self.failures.push(EventCount { count: run.failed, operations });
         let run_quantile = run.quantile(self.q).unwrap_or(u64::MAX);
         self.range = (self.range.0.min(run_quantile), self.range.1.max(run_quantile));
-        if let Some(estimate) = self.estimate
-            && estimate != run_quantile
-        {
-            let log_ratio = ln(run_quantile as f64 / estimate as f64);
-            self.squared_log_ratios += log_ratio * log_ratio;
+        for spread in &mut self.spreads {
+            let value = if spread.q == self.q { run_quantile } else { run.quantile(spread.q).unwrap_or(u64::MAX) };
+            if value != spread.estimate {
+                let log_ratio = ln(value as f64 / spread.estimate as f64);
+                spread.squared_log_ratios += log_ratio * log_ratio;
+            }
         }
         if let Some(threshold) = self
             .estimate
@@ -115,17 +161,29 @@ impl<'a> PooledQuantile<'a> {
     /// Returns an approximate upper end for a 95 % [`interval`](Self::interval) that has none. It extrapolates from the
     /// spread of the runs' own quantiles (sectioning), so verdicts must not rely on it.
     ///
-    /// It is at least the slowest success, which is where an interval that is barely bounded ends.
-    pub fn approximate_high(&self) -> Option<f64> {
+    /// It is at least the slowest success, which is where an interval that is barely bounded ends. It is at most the end
+    /// for a higher percentile, which matters if only some runs have slow operations at this one.
+    pub fn approximate_high(&self) -> Option<ApproximateEnd> {
         let runs = self.above.len();
         if runs < 2 || self.may_fall_among_failures() {
             return None;
         }
-        let standard_error = sqrt(self.squared_log_ratios / (runs * (runs - 1)) as f64);
-        let half_width = student_t_critical(TAIL_95, runs - 1) * standard_error;
-        let extrapolated = self.value(self.q) * exp(SECTIONING_MARGIN * half_width);
+        let student_t = student_t_critical(TAIL_95, runs - 1);
+        let extrapolate = |spread: &Spread| {
+            let standard_error = sqrt(spread.squared_log_ratios / (runs * (runs - 1)) as f64);
+            self.distribution.to_metric_unit(spread.estimate) * exp(SECTIONING_MARGIN * student_t * standard_error)
+        };
+        let extrapolated = self.spreads.iter().map(extrapolate).filter(|end| end.is_finite()).reduce(f64::min)?;
         let slowest_success = RankedLatencies { failed: 0, ..self.latencies }.quantile(1.0)?;
-        extrapolated.is_finite().then(|| extrapolated.max(self.distribution.to_metric_unit(slowest_success)))
+        let requests = self.distribution.op_class().map(|class| match class.single_op() {
+            Some(MetricOp::Update | MetricOp::Ops) => 2.0,
+            Some(MetricOp::Get | MetricOp::Put | MetricOp::Delete) | None => 1.0,
+        });
+        Some(ApproximateEnd {
+            extrapolated,
+            slowest_success: self.distribution.to_metric_unit(slowest_success),
+            requests,
+        })
     }
 
     /// Returns whether the quantile falls among the failures in some run, or at the upper end of the failure rate's 95 %
@@ -190,7 +248,7 @@ mod tests {
             quantile.add_run(RankedLatencies { ok: &histogram(&[*run]), failed });
         }
         let cautious = quantile.to_cell(TAIL_95);
-        [cautious, cautious.or_approximate_high(quantile.approximate_high())]
+        [cautious, cautious.or_approximate_high(quantile.approximate_high(), Some(Approximation { timeout_ms: None }))]
     }
 
     fn high_ns(cell: Cell) -> f64 {

@@ -7,7 +7,7 @@ use dynamo_sim_core::measure::{Distribution, Freshness, Kind, Metric, MetricValu
 use super::cell::{Cell, MissingReason, Statistic, UnfinishedDuration, falls_among_failures};
 use super::estimate::{EventCount, TAIL_95, mean, pooled_fraction};
 use super::medians::median_interval;
-use super::quantile::PooledQuantile;
+use super::quantile::{Approximation, PooledQuantile};
 
 /// One run's contribution to the value of a metric.
 #[derive(Clone, Debug)]
@@ -36,8 +36,8 @@ pub struct ReduceOptions {
     /// The error probability at each end of an interval. If it is set, as for a verdict, a mean also gets a confidence
     /// interval.
     pub tail: Option<f64>,
-    /// Whether the 95 % interval of a pooled percentile gets an approximate upper end if it would have none.
-    pub allows_approximation: bool,
+    /// If set, the 95 % interval of a pooled percentile gets an approximate upper end if it would have none.
+    pub approximation: Option<Approximation>,
 }
 
 impl RunContribution {
@@ -274,8 +274,8 @@ fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptio
         quantile.add_run(run);
     }
     let mut cell = quantile.to_cell(rule.tail.unwrap_or(TAIL_95));
-    if rule.allows_approximation {
-        cell = cell.or_approximate_high(quantile.approximate_high());
+    if rule.approximation.is_some() {
+        cell = cell.or_approximate_high(quantile.approximate_high(), rule.approximation);
     }
     let is_unfinished = cell.value == Err(MissingReason::NeverEnded) && distribution.op_class().is_none();
     let lower_bound = if is_unfinished { Some(quantile_lower_bound(parts, distribution, latencies, q)) } else { None };

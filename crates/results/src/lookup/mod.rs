@@ -18,7 +18,7 @@ use std::rc::Rc;
 
 use dynamo_sim_campaign::aggregate::{MetricSlice, SettingSlice};
 use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::statistics::{Cell, MissingReason, ReduceOptions, Statistic, TAIL_95};
+use dynamo_sim_campaign::statistics::{Approximation, Cell, MissingReason, ReduceOptions, Statistic, TAIL_95};
 use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::{Metric, Samples};
 use dynamo_sim_data::InputError;
@@ -283,7 +283,8 @@ impl<'a> MetricReader<'a> {
         if let ResultFiles::Sweep(sweep) = self.files {
             for slice in &mut slices {
                 for (setting, stored) in slice.settings.iter_mut().zip(&sweep.values.settings) {
-                    setting.has_stable_queues = stored.has_stable_queues;
+                    setting.approximation =
+                        stored.has_stable_queues.then_some(Approximation { timeout_ms: stored.timeout_ms });
                 }
             }
         }

@@ -32,7 +32,7 @@ impl MetricReader<'_> {
     /// Rebuilds the outcome table, for result formats that do not store all of it.
     pub(crate) fn rebuild_outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
         let compares_phases = matches!(self.files, ResultFiles::Sweep(sweep) if !sweep.values.phases.is_empty());
-        let options = builder::TableOptions { compares_phases, has_throughput: false, allows_approximation: false };
+        let options = builder::TableOptions { compares_phases, has_throughput: false, approximation: None };
         let table = builder::build_table(options, |visit| {
             self.for_each_run(&mut |setting, _, row, latencies| visit(setting, row, latencies))
         })?;

@@ -1,9 +1,8 @@
 //! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
 use dynamo_sim_campaign::aggregate::{Distributions, Row};
-use dynamo_sim_campaign::harms::HarmExt;
-use dynamo_sim_campaign::harms::{Harm, HarmKind};
-use dynamo_sim_campaign::statistics::{EventCount, LatencyPool, Percentile, PooledQuantile, TAIL_95};
+use dynamo_sim_campaign::harms::{Harm, HarmExt, HarmKind};
+use dynamo_sim_campaign::statistics::{Approximation, EventCount, LatencyPool, Percentile, PooledQuantile, TAIL_95};
 use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::{Metric, MetricOp, MetricValue, OpClass, RankedLatencies, Stat, plain};
 
@@ -65,7 +64,7 @@ pub(super) struct IntervalAccumulator<'a> {
     window: Window,
     class: OpClass,
     percentiles: [PooledQuantile<'a>; PERCENTILES.len()],
-    allows_approximation: bool,
+    approximation: Option<Approximation>,
 }
 
 impl RunData<'_> {
@@ -188,7 +187,7 @@ impl OutcomeAccumulator {
     }
 
     /// Creates empty interval accumulators for the second pass.
-    pub(super) fn interval_accumulators(&self, allows_approximation: bool) -> Vec<IntervalAccumulator<'_>> {
+    pub(super) fn interval_accumulators(&self, approximation: Option<Approximation>) -> Vec<IntervalAccumulator<'_>> {
         let mut intervals = Vec::new();
         for row in self.rows.iter().filter(|row| row.clients == ALL_CLIENTS) {
             for sum in row.classes.iter().filter(|sum| QUORUM_OPS.contains(&sum.class) && sum.is_pooled()) {
@@ -197,7 +196,7 @@ impl OutcomeAccumulator {
                     window: row.window,
                     class: sum.class,
                     percentiles,
-                    allows_approximation,
+                    approximation,
                 });
             }
         }
@@ -243,10 +242,9 @@ impl IntervalAccumulator<'_> {
     fn store_in(&self, outcome: &mut Outcome) {
         for operations in outcome.operations.iter_mut().filter(|operations| operations.op == self.class.as_str()) {
             for (percentile, stat) in self.percentiles.iter().zip(PERCENTILES) {
-                let mut cell = percentile.to_latency_cell(&self.class.latency_metric(stat), TAIL_95);
-                if self.allows_approximation {
-                    cell = cell.or_approximate_high(percentile.approximate_high());
-                }
+                let cell = percentile
+                    .to_latency_cell(&self.class.latency_metric(stat), TAIL_95)
+                    .or_approximate_high(percentile.approximate_high(), self.approximation);
                 operations.intervals_ms.push(round_bounds(cell.interval));
                 operations.is_approximate.push(cell.is_approximate);
             }

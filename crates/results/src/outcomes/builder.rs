@@ -6,7 +6,7 @@ use std::io;
 use dynamo_sim_campaign::advice::{Advice, PooledLatency};
 use dynamo_sim_campaign::aggregate::{Aggregate, Distributions, Row, stored_client_subsets};
 use dynamo_sim_campaign::runs::scope;
-use dynamo_sim_campaign::statistics::Percentile;
+use dynamo_sim_campaign::statistics::{Approximation, Percentile};
 use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::cluster::RunConfig;
 use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, RunMetrics};
@@ -25,7 +25,7 @@ pub(crate) struct TableOptions {
     /// Whether some clients are closed-loop, so that throughput is a result rather than an input.
     pub has_throughput: bool,
     /// Whether the interval of a percentile gets an approximate upper end if it would have none.
-    pub allows_approximation: bool,
+    pub approximation: Option<Approximation>,
 }
 
 /// A callback that receives a run's setting, metrics and latencies.
@@ -75,8 +75,8 @@ pub(crate) fn build_sweep_table(
         table = build_whole_run_table(aggregate)?;
     } else {
         // The histograms of all settings may not fit in memory at once.
-        for (setting, &has_stable_queues) in advice.has_stable_queues.iter().enumerate() {
-            options.allows_approximation = has_stable_queues;
+        for setting in 0..pooled.len() {
+            options.approximation = advice.approximation(setting);
             table.extend(build_table(options, |visit| {
                 for run in aggregate.setting_runs(setting as u32) {
                     visit(setting, &*aggregate.whole_row(run)?, &*aggregate.latencies(run)?);
@@ -97,7 +97,7 @@ pub(crate) fn build_sweep_table(
 /// # Errors
 /// Propagates errors from `visit_runs`.
 pub(crate) fn build_table<E>(
-    TableOptions { compares_phases, has_throughput, allows_approximation }: TableOptions,
+    TableOptions { compares_phases, has_throughput, approximation }: TableOptions,
     visit_runs: impl Fn(&mut RunVisitor<'_>) -> Result<(), E>,
 ) -> Result<Vec<Outcome>, E> {
     let mut settings: BTreeMap<usize, OutcomeAccumulator> = BTreeMap::new();
@@ -108,9 +108,7 @@ pub(crate) fn build_table<E>(
 
     let mut intervals = BTreeMap::new();
     if compares_phases {
-        intervals.extend(
-            settings.iter().map(|(setting, sums)| (*setting, sums.interval_accumulators(allows_approximation))),
-        );
+        intervals.extend(settings.iter().map(|(setting, sums)| (*setting, sums.interval_accumulators(approximation))));
         visit_runs(&mut |setting, row, latencies| {
             let setting_intervals = intervals.entry(setting).or_default();
             with_run_data(row, latencies, false, |run| {

@@ -11,14 +11,14 @@ pub(crate) mod replicas;
 pub(crate) mod run_summary;
 pub(crate) mod script;
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
-use dynamo_sim_campaign::harms::HarmKindExt;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::advice::{Answer, Frontier, Overlap, Precision};
-use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, LOST_IS_NOT_STALE, PropertyGuarantee, is_refuted, withdraw};
+use dynamo_sim_campaign::harms::{
+    CheckHarmKind, CheckHarmKindExt, Harm, HarmKindExt, LOST_IS_NOT_STALE, PropertyGuarantee, is_refuted, withdraw,
+};
 use dynamo_sim_campaign::runs::{FaultSpan, NoticeKinds, UnfinishedTime};
 use dynamo_sim_campaign::verdicts::{Decision, Omission};
 use dynamo_sim_core::check::{Property, REGION_PREFIX, Verdict};
@@ -465,6 +465,9 @@ pub struct SettingSummary {
     /// approximate upper end. Since format 17.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) has_stable_queues: bool,
+    /// The longest time for which a client waits for one request, which limits approximate upper ends. Since format 18.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) timeout_ms: Option<f64>,
     /// The totals of harms not listed in `harms`, by kind. Zeros are omitted. Since format 8.
     #[serde(default, skip_serializing_if = "Named::is_empty")]
     pub other_harms: Named<u64>,

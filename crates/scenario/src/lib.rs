@@ -422,8 +422,12 @@ impl<'a> Draft<'a> {
         let ExpandedSweep { mut settings, notices, mut skipped } =
             expand_sweep(&base, only_setting, self, &mut files, cx)?;
         match base.sweep.axes[..] {
-            [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
-            _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
+            [] => {
+                let derived = &settings[0].spec.cluster;
+                base.cluster.coordination.peer_timeout = derived.coordination.peer_timeout;
+                base.cluster.read_repair.clone_from(&derived.read_repair);
+            }
+            _ => base.check_and_derive_timeouts(&with_defaults, *source),
         }
         derived_defaults::peer_timeout::add_notice(&settings, cx);
         let dropped_points = file_axes.dropped_points(&base.sweep.axes);
@@ -509,6 +513,9 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
     defaults::spares::resolve(&mut spec);
     // No run needs the addresses, and scenarios that are generated from this one must not contain them.
     spec.addresses.0.clear();
+    if let values::containers::Mechanism::On(repair) = &mut spec.cluster.read_repair {
+        repair.derives_wait &= source.dialect().derives_repair_wait;
+    }
     if source.dialect().derives_write_coordinator {
         derived_defaults::write_coordinator::derive_default(&mut spec, &with_defaults);
     }
@@ -639,7 +646,7 @@ fn finalize_setting(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &m
     // Sessions can be checked only after reading the files, because a trace adds its own clients.
     rules::check_sessions(spec, tree, cx);
     if cx.is_empty() {
-        spec.derive_peer_timeout(files);
+        spec.derive_timeouts(files);
     }
     let (bytes, path, description) =
         memory_estimate::estimate_with_files(&build::sample::scale_down(spec, files), files);

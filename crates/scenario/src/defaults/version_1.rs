@@ -9,8 +9,12 @@ use super::stores::Store;
 use crate::syntax::json::{Node, Origin, Value};
 
 /// The defaults of version 1, by path.
-const DEFAULTS: [(&str, &str); 3] =
-    [("cluster.versioning", "vector_clock"), ("cluster.coordination.peer_timeout", "100ms"), ("untested", "passes")];
+const DEFAULTS: [(&str, &str); 4] = [
+    ("cluster.versioning", "vector_clock"),
+    ("cluster.coordination.peer_timeout", "100ms"),
+    ("cluster.read_repair.wait", "100ms"),
+    ("untested", "passes"),
+];
 
 pub(crate) fn is_version_1(tree: &Node) -> bool {
     matches!(tree.get("version"), Some(Node { value: Value::Number(text), .. }) if text == "1")
@@ -56,6 +60,10 @@ fn set_default(object: &mut Node, path: &str, value: &str) {
         object.set_if_absent(name, Node::empty_map(origin));
     }
     if let Some(inner) = object.get_mut(name) {
+        // A mechanism that is just switched on has all its defaults.
+        if inner.as_text() == Some("on") {
+            *inner = Node::empty_map(inner.origin.clone());
+        }
         set_default(inner, rest, value);
     }
 }

@@ -1,4 +1,5 @@
-//! Derives the default of `peer_timeout`, which is long enough for a healthy replica to respond in time.
+//! Derives the defaults of `peer_timeout` and of read repair's `wait`, which are long enough for a healthy replica to
+//! respond in time.
 
 use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
@@ -8,16 +9,17 @@ use crate::files::Files;
 use crate::source::Source;
 use crate::spec::{Coordination, OrNever, Spec};
 use crate::syntax::json::Node;
+use crate::values::containers::Mechanism;
 use crate::{Setting, build, rules};
 
 const PATH: &str = "cluster.coordination.peer_timeout";
 const ROUNDING_STEP: Span = Span::from_ms(50);
 
 impl Spec {
-    /// Sets a derived peer timeout to four times the P99 of the slowest delay between nodes. The scenario must be
-    /// valid, and its data files must have been read.
-    pub fn derive_peer_timeout(&mut self, files: &Files) {
-        if !self.cluster.coordination.derives_peer_timeout {
+    /// Sets the derived timeouts to four times the P99 of the slowest delay between nodes. The scenario must be valid,
+    /// and its data files must have been read.
+    pub fn derive_timeouts(&mut self, files: &Files) {
+        if !self.derives_timeouts() {
             return;
         }
         let Some(p99) = build::slowest_delay(self, files, 0.99) else {
@@ -26,16 +28,30 @@ impl Spec {
         // Take four times the P99 and round it up to `ROUNDING_STEP`. The P99 is first rounded to whole microseconds,
         // so that floating-point error cannot turn 4 × 25 ms into 150 ms.
         let timeout = ((p99.min(1e17) / 1e3).round() as u64 * 4_000).next_multiple_of(ROUNDING_STEP.0);
+        if let Mechanism::On(repair) = &mut self.cluster.read_repair
+            && repair.derives_wait
+        {
+            repair.wait = Span(timeout).max(Coordination::MIN_PEER_TIMEOUT);
+        }
+
         let coordination = &mut self.cluster.coordination;
+        if !coordination.derives_peer_timeout {
+            return;
+        }
         // Cap at half the request timeout, which leaves the other half for a stand-in to respond.
         let limits = coordination.timeout.0.into_iter().chain(coordination.write_timeout()).map(|span| span.0 / 2);
         coordination.peer_timeout =
             OrNever(Some(Span(limits.fold(timeout, u64::min)).max(Coordination::MIN_PEER_TIMEOUT)));
     }
 
-    /// Like [`Spec::derive_peer_timeout`], for a scenario that has only been decoded. Does nothing if it is invalid.
-    pub(crate) fn check_and_derive_peer_timeout(&mut self, tree: &Node, source: &dyn Source) {
-        if !self.cluster.coordination.derives_peer_timeout {
+    fn derives_timeouts(&self) -> bool {
+        self.cluster.coordination.derives_peer_timeout
+            || matches!(&self.cluster.read_repair, Mechanism::On(repair) if repair.derives_wait)
+    }
+
+    /// Like [`Spec::derive_timeouts`], for a scenario that has only been decoded. Does nothing if it is invalid.
+    pub(crate) fn check_and_derive_timeouts(&mut self, tree: &Node, source: &dyn Source) {
+        if !self.derives_timeouts() {
             return;
         }
         let mut errors = Errors::default();
@@ -46,7 +62,7 @@ impl Spec {
             files.read_round_trips(self, tree, source, &mut errors);
         }
         if errors.is_empty() {
-            self.derive_peer_timeout(&files);
+            self.derive_timeouts(&files);
         }
     }
 }

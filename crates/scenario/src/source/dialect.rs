@@ -15,6 +15,8 @@ pub struct Dialect {
     pub(crate) derives_write_coordinator: bool,
     /// Whether `on` keeps the existing settings of a mechanism. Otherwise it resets them.
     pub(crate) keeps_switched_settings: bool,
+    /// Whether the default of read repair's `wait` follows the network. Otherwise it is 100 ms.
+    pub(crate) derives_repair_wait: bool,
 }
 
 /// What a short form in an override or axis replaces.
@@ -34,15 +36,18 @@ impl Dialect {
         short_forms: ShortFormRule::ObjectInVersion1Axes,
         derives_write_coordinator: true,
         keeps_switched_settings: true,
+        derives_repair_wait: true,
     };
 
     /// Returns the dialect of the release with this major and minor version.
     pub fn from_release(version: &[u32]) -> Dialect {
-        let resetting = Dialect { keeps_switched_settings: false, ..Dialect::CURRENT };
+        let fixed_wait = Dialect { derives_repair_wait: false, ..Dialect::CURRENT };
+        let resetting = Dialect { keeps_switched_settings: false, ..fixed_wait };
         match version {
             [0, ..11] => Dialect { short_forms: ShortFormRule::Object, derives_write_coordinator: false, ..resetting },
             [0, 11] => Dialect { short_forms: ShortFormRule::Field, ..resetting },
             [0, 12 | 13] => resetting,
+            [0, 14..=17] => fixed_wait,
             _ => Dialect::CURRENT,
         }
     }

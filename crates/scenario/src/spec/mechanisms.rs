@@ -8,7 +8,7 @@ use dynamo_sim_core::protocol::{
     TombstoneTtlStart, Unavailable, WriteCoordinator,
 };
 pub use dynamo_sim_core::protocol::{
-    AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
+    AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, RecoveredNode, Transfer,
 };
 
 use super::super::decode::{Decode, Definitions, choice, decode_word, decode_word_or, object, words, words_schema};
@@ -278,13 +278,32 @@ choice! {
     }
 }
 
+/// The file representation of read repair's `wait`, which works like [`PeerTimeoutRepr`].
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct RepairWaitRepr(Span, bool);
+
+impl Decode for RepairWaitRepr {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        Span::decode(node, cx).map(|wait| RepairWaitRepr(wait, false))
+    }
+    fn absent() -> Option<Self> {
+        Some(RepairWaitRepr(Coordination::MIN_PEER_TIMEOUT, true))
+    }
+    fn encode(&self) -> serde_json::Value {
+        self.0.encode()
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        Span::schema(defs)
+    }
+}
+
 object! {
     /// The coordinator of a read updates replicas that returned stale data.
-    spells ReadRepair {
+    pub struct ReadRepair {
         /// Whether the client waits for the repair.
         mode: RepairMode = "async",
-        /// How long the coordinator waits for late responses.
-        wait: Span = "100ms",
+        /// How long the coordinator waits for late responses. Default: at least 100 ms, growing with the delays.
+        wait: Span as RepairWaitRepr and derives_wait: bool,
         /// The probability that a read triggers a repair.
         chance: f64 as Fraction = 1.0,
         /// Whether a stand-in whose response lacks a version receives it as a hint for the owner, or is skipped.

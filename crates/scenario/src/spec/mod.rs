@@ -66,7 +66,7 @@ object! {
     pub struct Spec {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
-        /// The format version. Version 1 has other defaults for `versioning`, `peer_timeout` and `untested`.
+        /// The format version. Version 1 has other defaults for `versioning`, `peer_timeout`, read repair's `wait` and `untested`.
         version: Version,
         /// A base file to inherit from. Objects are merged, and lists are replaced.
         extends: Option<String>,

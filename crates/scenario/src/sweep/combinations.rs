@@ -4,9 +4,8 @@ use super::{AxisValue, Combination};
 use crate::defaults::with_defaults;
 use crate::errors::Errors;
 use crate::spec::{Spec, Sweep};
-use crate::sweep;
 use crate::syntax::json;
-use crate::{Draft, decode_with_defaults, parse_override_value, rules};
+use crate::{Draft, decode_with_defaults, parse_override_value, rules, sweep};
 
 /// Returns a setting's label on each axis. Unlike its number, these do not depend on which other settings are valid.
 pub fn axis_labels(values: &[AxisValue]) -> Vec<String> {
@@ -34,7 +33,7 @@ impl<'a> Draft<'a> {
     /// decoding fails.
     pub fn decode_with_all_defaults(&self) -> Option<Spec> {
         let (mut spec, tree) = decode_with_defaults(&self.tree, self.source)?;
-        spec.check_and_derive_peer_timeout(&tree, self.source);
+        spec.check_and_derive_timeouts(&tree, self.source);
         Some(spec)
     }
 

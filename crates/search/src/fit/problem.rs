@@ -162,7 +162,7 @@ impl<'a> Problem<'a> {
         for ((delay, _), value) in self.free.iter().zip(delays) {
             delay.set(&mut spec, value.clone());
         }
-        spec.derive_peer_timeout(self.files);
+        spec.derive_timeouts(self.files);
         spec
     }
 

@@ -21,3 +21,11 @@ fn read_repair_reaches_a_distant_region_by_default() {
     let explicit = run("--set version=1 --set cluster.read_repair.wait=100ms");
     assert_eq!(run(version_1)["digest"], explicit["digest"]);
 }
+
+#[test]
+fn messages_after_the_duration_count_for_their_operations() {
+    let place = copy_fixtures(&["staleness"]);
+    place.run_ok("run probe.json --set sweep=null --set r=3 --set clients.probe.read_after=600ms -o out");
+    // Each operation has a request and a response for the client, and for each of two other replicas.
+    assert_eq!(place.json("out/summary.json")["metrics"]["messages.foreground"], 6.0);
+}

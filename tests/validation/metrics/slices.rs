@@ -78,7 +78,7 @@ fn is_consistent_with_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool
         // Each group's rate is taken over the time until its own last response, so the sum matches only approximately.
         Metric::Throughput(_) | Metric::Goodput(_) => (whole - parts.iter().sum::<f64>()).abs() <= 0.02 * whole,
         _ if metric.kind() == Kind::Count => whole == parts.iter().sum::<f64>(),
-        // These cannot be compared. Each estimate uses the 1,000 reads nearest to the given time after a write, so a
+        // These cannot be compared. Each estimate depends on where the stale reads after a write end, so a
         // group and the whole run use different reads.
         Metric::FreshAt(after) if after.0.0 > 0 => true,
         Metric::Visibility(_) => true,
@@ -114,7 +114,12 @@ fn find_inconsistencies(draw: u64) -> Vec<String> {
         if metric.has_windows() && !extends_beyond_measured_window(&metric) && !counts_late_writes {
             let same = value_in(&metric, Scope { window: window("same"), ..Scope::default() });
             let are_near = whole.number().zip(same.number()).is_some_and(|(a, b)| is_near(a, b));
-            check(same == whole || are_near, format!("{same:?} in a window with the same ends"));
+            // Without a warm-up, the whole run includes the messages that its operations send after `duration`.
+            let has_late_traffic = file["warmup"] == "0s"
+                && ["messages.foreground", "messages.all", "bytes.foreground", "bytes.all"]
+                    .contains(&&*metric.to_string())
+                && whole.number() > same.number();
+            check(same == whole || are_near || has_late_traffic, format!("{same:?} in a window with the same ends"));
         }
         if let (true, MetricValue::Number(whole)) = (metric.has_groups(), whole) {
             let parts =

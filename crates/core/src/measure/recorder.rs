@@ -22,13 +22,14 @@ use super::tally_event::TallyEvent;
 use super::tally_slots::{TallySlot, TallySlots};
 use super::timeline::Timeline;
 use super::window::{Traffic, WindowTotals, imbalanced_fraction, traffic_by_class};
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{FinishedOperation, Interest, Observation, Observer, Totals};
 use crate::cluster::outcome::RunOutcome;
 use crate::kernel::ids::{GroupId, NodeId, SessionId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
+use crate::network::TrafficClass;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
@@ -152,6 +153,7 @@ impl Recorder {
         for window in &mut self.windows {
             window.on_close(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
+        self.count_late_foreground_traffic(config);
         self.hint_refusals.adjust_dropped_counts(&mut self.windows, config.sample.into());
         let censored = self.detection.finish(end.ended_at);
         if let Some(gauges) = &mut self.gauges {
@@ -172,6 +174,20 @@ impl Recorder {
         let mut measured = RunMetrics::new(config, end, self, judged);
         measured.series = series.map_or_else(Vec::new, |series| series.finish(&measured, end));
         measured
+    }
+
+    /// Adds the requests and responses that follow `duration` to the window `all`, since their operations count there.
+    /// After a warm-up, those of earlier operations already make up for them.
+    fn count_late_foreground_traffic(&mut self, config: &RunConfig) {
+        let windows = self.windows.len();
+        let settle = config.windows.iter().position(|window| window.span == WindowSpan::Settle);
+        let has_later_operations = settle.is_some_and(|settle| {
+            self.tallies.iter().skip(settle).step_by(windows).any(|tally| tally.started_and_ok(KINDS)[0] > 0)
+        });
+        if config.warmup == SimTime::ZERO && !has_later_operations {
+            let foreground = TrafficClass::Foreground.index();
+            self.windows[0].traffic[foreground] = self.last_traffic[foreground];
+        }
     }
 
     #[inline(always)]

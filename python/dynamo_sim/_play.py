@@ -6,7 +6,7 @@ import json
 import os
 import tempfile
 import warnings
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -120,12 +120,15 @@ def run(
     `max_memory` is in bytes. `policies` is a Python file, or its text, with the classes that the scenario names as
     "policy:NAME"; see `dynamo_sim.policy`. Raises `ScenarioError` and `PolicyError`.
     """
-    planned = _plan(_what(scenario, overrides, _of(seed), max_memory, policies=policies))
+    what = _what(scenario, overrides, _of(seed), max_memory, policies=policies)
+    planned = _plan(what)
     if len(planned.jobs()) != 1:
         raise ValueError(f"expected a single run, got {len(planned.jobs())}; use `sweep`, or select one with `seed` and `overrides`")
     status, digests, pairs = _stoppable(lambda stop: reproducible(policies_in(planned), lambda: planned.single(stop, history)))
     files = dict(pairs)
-    return Run(files.pop(MANIFEST), status, digests, files)
+    result = Run(files.pop(MANIFEST), status, digests, files)
+    result._policies = what[4]
+    return result
 
 
 def sweep(
@@ -144,7 +147,7 @@ def sweep(
     by: str | None = None,
     precision: float | str | None = None,
     budget: int | None = None,
-    axes: Mapping[str, Iterable[Any]] | None = None,
+    axes: Mapping[str, Iterable[Any]] | Sequence[Mapping[str, Any]] | None = None,
     show: str | Iterable[str] = (),
 ) -> Sweep:
     """Runs all settings of a scenario with all seeds.
@@ -154,7 +157,7 @@ def sweep(
     installed. The results do not depend on how the runs are distributed.
 
     `axes` adds axes or replaces their values, like `{"r": [1, 2]}`, and `show` adds metrics or topics, as `--axis` and
-    `--show` do.
+    `--show` do. A list of axes, written as in a file, replaces those of the scenario.
 
     Runs are written into the directory `out` as they end, by default a temporary one. A sweep that was interrupted there
     resumes; `force` starts over and overwrites the directory. Raises `ScenarioError`, `OutputError` and
@@ -166,6 +169,8 @@ def sweep(
     With `policies`, as in `run`, `jobs` are processes. A policy that is not deterministic raises `PolicyError`, and one
     that fails ends only its run, with a warning.
     """
+    if axes is not None and not isinstance(axes, Mapping):
+        overrides, axes = {**(overrides or {}), "sweep.axes": axes}, None
     what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies, show=show)
     goal = (False, _names(require), by, None if precision is None else str(precision), budget, _axes(axes))
     return _swept(what, goal, jobs, client, progress, out, force)
@@ -255,7 +260,14 @@ def _names(names: str | Iterable[str]) -> list[str]:
 
 def _axes(axes: Mapping[str, Any] | None) -> list[tuple[str, str]]:
     """Each path with its values, as for `--axis`."""
-    return [(path, values if isinstance(values, str) else ",".join(map(to_text, values))) for path, values in (axes or {}).items()]
+    return [(path, values if isinstance(values, str) else _axis_values(values)) for path, values in (axes or {}).items()]
+
+
+def _axis_values(values: Iterable[Any]) -> str:
+    listed = json.loads(to_json(list(values)))
+    if any(value is None or isinstance(value, list) for value in listed):
+        return to_json(listed)
+    return ",".join(map(to_text, listed))
 
 
 def _swept(
@@ -295,6 +307,7 @@ def _swept(
         del ongoing
         runner.close()
     swept = Sweep(status, directory, place)
+    swept._policies = what[4]
     if what[4] and (failed := swept.summary.get("failed")):
         first = "setting {setting}, seed {seed}: {because}".format(**failed[0])
         warnings.warn(f"{len(failed)} of the runs failed and have no metrics; first failure: {first}", stacklevel=3)

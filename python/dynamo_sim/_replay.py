@@ -42,7 +42,8 @@ def replay(
 ) -> Replay:
     """Repeats a run from its results or their directory, with its seed, overrides and data files.
 
-    In a sweep, `setting` is a number or values by axis, like `{"r": 1}`, and `seed` is by default the first. Raises
+    In a sweep, `setting` is a number or values by axis, like `{"r": 1}`, and `seed` is by default the first. `policies`
+    are by default those that made the results, unless these were opened from a directory. Raises
     `OutputError` if the results cannot be read, and `ScenarioError` if the run, a data file or a policy is missing.
     """
     return Replay(*_repeat(_native.replay, results, seed, setting, policies, max_memory))
@@ -61,7 +62,7 @@ def operations(
     The run is simulated again. The arguments and errors are those of `replay`; a digest that differs from the stored
     one raises `ScenarioError`.
     """
-    texts = ["key", "name", "coordinator", "read", "written", "group", "region", "phase", "replicas"]
+    texts = ["key", "name", "coordinator", "read", "written", "group", "region", "phase", "replicas", "write_id", "read_ids"]
     integers = ["size_bytes", "missed", "measured", "attempts", "stand_in", "stale", "siblings"]
     return LargeTable(_repeat(_native.operations, results, seed, setting, policies, max_memory), texts, integers)
 
@@ -76,7 +77,8 @@ def _repeat(
 ) -> Any:
     values = [(axis, to_text(value)) for axis, value in setting.items()] if isinstance(setting, Mapping) else []
     choice = (seed, None if isinstance(setting, Mapping) else setting, values)
-    code = None if policies is None else read(policies)
+    own_code = results._policies if isinstance(results, Result) else None
+    code = own_code if policies is None else read(policies)
     with ExitStack() as stack:
         path = os.fspath(stack.enter_context(results._saved()) if isinstance(results, Result) else results)
         return _stoppable(lambda stop: simulate(path, choice, code, max_memory, stop))

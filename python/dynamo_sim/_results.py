@@ -19,6 +19,7 @@ from ._errors import ExpectationError, OutputError
 from ._figures import Figure as Figure
 from ._figures import Figures, Where, pairs
 from ._files import MANIFEST, Files, written
+from ._policies import Code
 from ._screen import plain
 from ._table import GUARD, Table, column_types, is_integer, is_number, numeric_columns
 
@@ -27,6 +28,9 @@ _Choice = str | tuple[list[str], str | None, str | None, bool, str | None, list[
 
 class Result:
     """Judged results. `files` are those that the command line writes, by name."""
+
+    # The policies with which this process made the runs, and with which it repeats them.
+    _policies: Code | None = None
 
     def __init__(self, manifest: bytes, status: str, digests: list[str], files: Mapping[str, bytes]) -> None:
         self._manifest = manifest

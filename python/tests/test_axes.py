@@ -49,3 +49,13 @@ def test_an_axis_of_durations_has_a_numeric_column_after_the_others(shop, tmp_pa
     assert "delay_ms" not in sweep.differences.columns
     written = parquet.read_table(sweep.to_parquet(tmp_path / "runs.parquet"))
     assert written["delay_ms"].to_pylist() == sweep.runs["delay_ms"] == [0.5, 0.5, 2.0, 2.0]
+
+
+def test_axes_take_what_a_file_takes(shop):
+    points = [{"label": "fast", "set": {"r": 1, "w": 1}}, {"label": "safe", "set": {"r": 2, "w": 2}}]
+    listed = ds.sweep(shop, seeds=1, overrides={"duration": "200ms"}, axes=[{"name": "quorum", "points": points}])
+    assert listed.settings["quorum"] == ["fast", "safe"]
+
+    scenario = {"version": 2, "duration": "200ms", "cluster": {"nodes": 4}, "clients": [{"rate": "100/s"}]}
+    regions = ds.sweep(scenario, seeds=1, axes={"cluster.regions": [["a"], ["a", "b"]]})
+    assert len(set(regions.digests)) == 2

@@ -137,9 +137,15 @@ impl Scenario {
     }
 }
 
-/// Parses `A,B,C`, with or without surrounding brackets. Each value is parsed as JSON, or else taken as a string.
+/// Parses `A,B,C`, with or without surrounding brackets. Each value is parsed as JSON, or else taken as a string. Only a
+/// JSON list may have lists or `null` as values.
 fn parse_axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     let text = text.trim();
+    if let Ok(values) = serde_json::from_str::<Vec<Json>>(text)
+        && values.iter().any(|value| value.is_array() || value.is_null())
+    {
+        return Ok(values);
+    }
     let list = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
     let values = split_outside_braces(list).into_iter();
     let is_thousands = |part: &str| part.starts_with('0') && part.bytes().take_while(u8::is_ascii_digit).count() == 3;

@@ -5,7 +5,7 @@ use dynamo_sim_core::cluster::{
 };
 use dynamo_sim_core::kernel::{GroupId, KeyId, Map, NodeId, OpId, SessionId, SimTime, Span};
 use dynamo_sim_core::network::Leg;
-use dynamo_sim_core::protocol::{NodeEvent, Outcome};
+use dynamo_sim_core::protocol::{NodeEvent, Outcome, operation_of};
 use dynamo_sim_core::version::{Siblings, Version};
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::parent_op;
@@ -50,6 +50,8 @@ pub(super) struct Quorum {
 #[derive(Clone, Debug)]
 pub(super) struct Read {
     pub versions: Siblings,
+    /// The `index` of the operation that wrote each version, except for initial values.
+    pub writers: SmallVec<u32, 2>,
     pub missed_count: u32,
     pub staleness: Span,
 }
@@ -70,6 +72,8 @@ pub(super) struct OperationRecorder<'a> {
     requests: Map<OpId, Request>,
     /// The index of each update that is in flight, by the ID of its first get and of each restart.
     updates: Map<OpId, usize>,
+    /// For each put and delete, the `index` of its operation.
+    writers: Map<OpId, u32>,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
 }
@@ -82,6 +86,7 @@ impl<'a> OperationRecorder<'a> {
             started_count: 0,
             requests: Map::default(),
             updates: Map::default(),
+            writers: Map::default(),
             next_step: Map::default(),
         }
     }
@@ -96,6 +101,9 @@ impl<'a> OperationRecorder<'a> {
             self.operations.push(started);
             self.operations.len() - 1
         };
+        if matches!(kind, OpKind::Put | OpKind::Delete) {
+            self.writers.insert(id, self.operations[operation].index);
+        }
         if kind == OpKind::Update {
             self.updates.insert(id, operation);
         } else {
@@ -132,7 +140,13 @@ impl<'a> OperationRecorder<'a> {
             && finished.kind == OpKind::Get
         {
             let staleness = if verdict.is_stale() { verdict.age(finished.sent_at) } else { Span::ZERO };
-            response.read = Some(Read { versions: finished.read.clone(), missed_count: verdict.missed, staleness });
+            let writers = finished.read.iter().filter_map(|version| self.writers.get(&operation_of(version.write())));
+            response.read = Some(Read {
+                versions: finished.read.clone(),
+                writers: writers.copied().collect(),
+                missed_count: verdict.missed,
+                staleness,
+            });
         }
         Some(operation)
     }

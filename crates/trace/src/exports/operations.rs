@@ -7,6 +7,7 @@ use dynamo_sim_campaign::runs::EVENTS_PER_POLL;
 use dynamo_sim_core::cluster::{Observer, RunConfig, Simulation, WindowSpan};
 use dynamo_sim_core::measure::plain;
 use dynamo_sim_core::version::Version;
+use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::files::encode_key_cell;
 use dynamo_sim_data::narration::{TraceFormatter, group_names, join_truncated};
 use dynamo_sim_data::{CsvWriter, to_strings};
@@ -14,7 +15,7 @@ use dynamo_sim_data::{CsvWriter, to_strings};
 use super::operation_recorder::{OperationRecorder, RecordedOperation, Response};
 use crate::op_kind_name;
 
-const COLUMNS: [&str; 22] = [
+const COLUMNS: [&str; 24] = [
     "at_ms",
     "op",
     "key",
@@ -37,6 +38,8 @@ const COLUMNS: [&str; 22] = [
     "stand_in",
     "stale",
     "siblings",
+    "write_id",
+    "read_ids",
 ];
 
 const PHASES: [(WindowSpan, &str); 3] =
@@ -90,6 +93,10 @@ pub struct OperationRow {
     pub stale: Option<bool>,
     /// The number of versions that a successful read returned.
     pub siblings: Option<usize>,
+    /// For a put, delete or update, a number that is unique in the run.
+    pub write_id: Option<u32>,
+    /// The `write_id` of each version that a read returned. A key's initial value has none.
+    pub read_ids: Vec<u32>,
 }
 
 /// The operations of one run, in the order of their intended start times.
@@ -181,6 +188,8 @@ impl Operations {
             stand_in: quorum.has_stand_in,
             stale: read.as_ref().map(|read| read.missed_count > 0),
             siblings: read.as_ref().map(|read| read.versions.len()),
+            write_id: (operation.kind != OpKind::Get).then_some(operation.index),
+            read_ids: read.as_ref().map_or(Vec::new(), |read| read.writers.to_vec()),
         }
     }
 }
@@ -210,5 +219,7 @@ fn cells(row: OperationRow) -> Vec<String> {
         flag(row.stand_in),
         row.stale.map(flag).unwrap_or_default(),
         row.siblings.map_or(String::new(), |count| count.to_string()),
+        row.write_id.map_or(String::new(), |id| id.to_string()),
+        row.read_ids.iter().map(u32::to_string).collect::<Vec<_>>().join(" "),
     ]
 }

@@ -16,7 +16,7 @@ impl RowFamily {
         let mut segments = path.split(['.', '(']).peekable();
         let op = OpClass::ALL.iter().map(|op| op.as_str()).find(|op| segments.next_if_eq(op).is_some());
         let topic = match (segments.next().unwrap_or_default(), segments.next()) {
-            ("latency_sent" | "latency_ok", _) => "latency",
+            ("latency_sent" | "latency_ok" | "slower_than", _) => "latency",
             ("success" | "success_worst" | "unfinished" | "phantom", _) | (_, Some("failures")) => "failures",
             ("count" | "rate" | "goodput", _) => "throughput",
             ("fresh_at" | "visibility" | "within_versions" | "regular", _) => "stale",

@@ -20,6 +20,7 @@ mod matching;
 mod metric_changes;
 mod notices;
 mod pairs;
+mod requested;
 mod run;
 mod second_tier;
 mod setting;

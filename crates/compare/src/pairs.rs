@@ -1,10 +1,9 @@
 //! Pairs the old and new runs of a setting and measures their differences. Two-element arrays are `[old, new]`.
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::MetricSlice;
-use dynamo_sim_campaign::harms::{CheckHarmKind, Denominator};
+use dynamo_sim_campaign::harms::{CheckHarmKind, CheckHarmKindExt, Denominator};
 use dynamo_sim_campaign::statistics::{
     Cell, EventCount, LatencyPool, MIN_SEEDS, ReduceOptions, Statistic, TAIL_95, mean_and_error,
 };
@@ -347,7 +346,7 @@ impl<'a> PairedRuns<'a> {
         Some(measurement)
     }
 
-    fn mean_row(
+    pub(super) fn mean_row(
         &self,
         subject: MeasureKind,
         measure: &str,

@@ -1,11 +1,10 @@
 //! The second tier of a comparison tests every stored metric, so that changes outside the main table are found too. It
 //! has its own significance level and a larger tolerance, so it does not reduce the power of the first tier.
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::aggregate::OperationSubset;
-use dynamo_sim_campaign::harms::CheckHarmKind;
+use dynamo_sim_campaign::harms::{CheckHarmKind, CheckHarmKindExt};
 use dynamo_sim_campaign::statistics::Cell;
 use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};
 use dynamo_sim_core::kernel::sqrt;
@@ -281,7 +280,7 @@ fn subset_suffix(OperationSubset { window, clients }: &OperationSubset) -> Strin
     clients.into_iter().chain(window.as_ref().map(|name| format!(" (window {name})"))).collect()
 }
 
-fn unit_name(metric: &Metric) -> &'static str {
+pub(super) fn unit_name(metric: &Metric) -> &'static str {
     match metric.unit() {
         Unit::Ms => "ms",
         Unit::Fraction => "fraction",

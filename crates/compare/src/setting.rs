@@ -132,6 +132,7 @@ impl<'a> SettingComparison<'a> {
         comparison.notes.extend(comparison.lost_writes_caveat());
         comparison.add_new_notices();
         comparison.add_latencies(&pairs);
+        comparison.rows.extend(pairs.deadline_rows());
         let recounted = comparison.drop_uninformative_rows(&runs);
         comparison.is_counted_differently |= !recounted.is_empty();
         comparison.add_groups(&runs);

@@ -1,10 +1,9 @@
 //! Loads the settings and runs of one side of a comparison from stored results.
 
-use dynamo_sim_campaign::harms::PropertyGuaranteeExt;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::Row;
-use dynamo_sim_campaign::harms::{PropertyGuarantee, guarantees, withdraw};
+use dynamo_sim_campaign::harms::{PropertyGuarantee, PropertyGuaranteeExt, guarantees, withdraw};
 use dynamo_sim_core::cluster::Notice;
 use dynamo_sim_core::measure::{Metric, MetricValue, OpClass};
 use dynamo_sim_results::journal::{FINISHED, FinishedJournal};
@@ -177,7 +176,14 @@ impl<'a> ComparisonSide<'a> {
             // Among the compared metrics, null always means a duration that never ended.
             let metric_value =
                 |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.as_f64().unwrap_or(f64::INFINITY));
-            return Ok(vec![StoredRun::from_metrics(run.values.seed, &run.values.digest, &metric_value)]);
+            let mut row = Row::default();
+            for column in run.values.columns.iter().filter(|column| column.asked) {
+                if let (Some(query), Ok(value)) = (column.query(), column.cell(0).value) {
+                    row.asked.push((query, MetricValue::Number(value)));
+                }
+            }
+            let stored = StoredRun::from_metrics(run.values.seed, &run.values.digest, &metric_value);
+            return Ok(vec![StoredRun { record: (row, Default::default()).into(), ..stored }]);
         }
 
         let rows = self.rows.get(&setting).into_iter().flatten();

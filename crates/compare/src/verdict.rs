@@ -6,7 +6,7 @@ use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::statistics::{Cell, LatencyPool, MIN_SEEDS, TAIL_95, mean_and_error};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_unit};
 use dynamo_sim_core::measure::share::student_t_critical;
-use dynamo_sim_core::measure::{RankedLatencies, Unit};
+use dynamo_sim_core::measure::{Direction, RankedLatencies, Unit};
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::family::RowFamily;
@@ -26,6 +26,8 @@ pub(super) enum MeasureKind {
     Latency,
     /// A guarantee without a corresponding harm row.
     Guarantee,
+    /// A metric that runs have only on request.
+    Requested(Direction),
 }
 
 impl MeasureKind {
@@ -237,7 +239,9 @@ impl Measurement {
         let is_one_interval = is_one_polling_interval(self.resolution, [old, new], cells);
         let rose = !is_one_interval && self.exceeds(new, old, tolerance);
         let fell = !is_one_interval && self.exceeds(old, new, tolerance);
-        let (is_worse, is_better) = if self.subject == MeasureKind::Throughput { (fell, rose) } else { (rose, fell) };
+        let prefers_more =
+            matches!(self.subject, MeasureKind::Throughput | MeasureKind::Requested(Direction::LowerIsWorse));
+        let (is_worse, is_better) = if prefers_more { (fell, rose) } else { (rose, fell) };
         let mut trend =
             Trend { is_worse, is_better, baseline: from, size: None, is_relative: false, signed_size: None };
         if self.row.old_runs_with.is_none() && from > 0.0 {

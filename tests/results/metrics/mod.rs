@@ -5,6 +5,7 @@ mod bounds;
 mod cells;
 mod censored_times;
 mod consistent_views;
+mod deadlines;
 mod distant_replicas;
 mod distributions;
 mod edge_cases;

@@ -16,6 +16,7 @@ use crate::common::{json_files, read, read_json, root};
 const TESTED_ELSEWHERE: [(&str, &str, &str); 4] = [
     ("levels.", "protocol/policies/levels.rs", "level_is_chosen_per_retry_but_not_per_hedge"),
     ("<risk>", "commands/nines/exact_values.rs", "estimates_match_the_exact_values"),
+    ("<op>.slower_than(T)", "results/metrics/deadlines.rs", "fraction_over_a_deadline_matches_a_recount"),
     ("messages.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
     ("bytes.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
 ];

@@ -80,10 +80,9 @@ impl Row {
         if weighted.weight > 0.0 {
             self.single_weights.push((query.clone(), MetricValue::Number(weighted.weight)));
         }
-        if let Some(distribution) = query
-            .metric
-            .pooled_from()
-            .filter(|distribution| self.packed_samples(*distribution, &query.narrow).is_none())
+        if let Some(distribution) = query.metric.pooled_from()
+            && !matches!(query.metric, Metric::SlowerThan(..))
+            && self.packed_samples(distribution, &query.narrow).is_none()
         {
             let key = Query { metric: distribution.p99(), narrow: query.narrow.clone() };
             self.samples.extend(measured.samples_of(distribution, scope).map(|samples| (key, pack_samples(&samples))));

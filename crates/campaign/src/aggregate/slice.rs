@@ -1,6 +1,5 @@
 //! Collects the stored values of one query from all runs of a sweep.
 
-use crate::harms::HarmExt;
 use std::borrow::Cow;
 
 use dynamo_sim_core::check::{Query, QueryFilter};
@@ -9,8 +8,8 @@ use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
 use dynamo_sim_scenario::show::NameCatalog;
 
 use super::{Distributions, Row};
-use crate::harms::HarmKind;
 use crate::harms::total::Harm;
+use crate::harms::{HarmExt, HarmKind};
 use crate::runs::unfinished;
 use crate::statistics::cell::{Cell, MissingReason, Statistic};
 use crate::statistics::estimate::{EventCount, TAIL_95};
@@ -26,8 +25,9 @@ pub struct MetricSlice {
     pub stored: Query,
     /// Whether the query's window lies within the window `during`.
     is_fault_window: bool,
-    /// Whether the metric is a custom percentile, such as P97, of a distribution whose P99 every run stores by default.
-    has_stored_p99: bool,
+    /// For a metric that is derived from a distribution on request, such as P97, that distribution's P99 if every run
+    /// stores it by default.
+    stored_p99: Option<Metric>,
     /// Whether some run has an entry for the query, and whether some run has none.
     pub is_present_in_some_runs: bool,
     pub is_missing_in_some_runs: bool,
@@ -53,8 +53,9 @@ impl MetricSlice {
             query: query.clone(),
             is_fault_window: stored.narrow.window.as_ref().is_some_and(|window| parts.fault_windows.contains(window)),
             stored,
-            has_stored_p99: query.metric != query.metric.row()
-                && parts.stores_by_default(&Query { metric: query.metric.row(), ..query.clone() }),
+            stored_p99: derived_from(&query.metric)
+                .map(Distribution::p99)
+                .filter(|p99| parts.stores_by_default(&Query { metric: p99.clone(), ..query.clone() })),
             is_present_in_some_runs: false,
             is_missing_in_some_runs: false,
             settings: vec![SettingSlice::default(); settings],
@@ -71,7 +72,7 @@ impl MetricSlice {
         let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
         // If a run lacks even the P99 that is stored by default, it had nothing to measure, so its value does not count
         // as missing.
-        let is_present = has_value || self.has_stored_p99 && row.value(&metric.row(), narrow).is_none();
+        let is_present = has_value || self.stored_p99.as_ref().is_some_and(|p99| row.value(p99, narrow).is_none());
         self.is_present_in_some_runs |= has_value;
         self.is_missing_in_some_runs |= !is_present;
         let slice = &mut self.settings[setting];
@@ -191,7 +192,7 @@ impl RunContribution {
         run
     }
 
-    fn with_samples(query: &Query, seed: u64, row: &Row, samples: Option<Samples>) -> RunContribution {
+    fn with_samples(query: &Query, seed: u64, row: &Row, mut samples: Option<Samples>) -> RunContribution {
         let Query { metric, narrow } = query;
         let value = stored_value(query, row, samples.as_ref());
         let number = |metric: Metric| row.value(&metric, narrow)?.number();
@@ -199,8 +200,15 @@ impl RunContribution {
             Some(Samples::Histogram(ok, failed)) => Some(EventCount { count: *failed, operations: ok.count + failed }),
             _ => Some(events_from_fraction(1.0 - number(class.success_metric())?, number(class.count_metric())?)),
         });
+        let mut weight = weight_from_counts(row, query).or_else(|| row.weight(metric, narrow));
+        // The fraction of slow operations is pooled by its counts, so its histogram need not stay in memory.
+        if let Metric::SlowerThan(class, _) = *metric
+            && let Some(samples) = samples.take()
+        {
+            weight = Some(samples.count(Distribution::Latency(class)) as f64);
+        }
         let mut run = RunContribution {
-            weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
+            weight,
             missing_reason: if value.and_then(MetricValue::number).is_none_or(|number| number == 0.0) {
                 row.absence_reason(query)
             } else {
@@ -223,10 +231,25 @@ impl RunContribution {
     }
 }
 
+/// Returns the distribution of a metric that runs do not store by default, but that follows from their samples.
+fn derived_from(metric: &Metric) -> Option<Distribution> {
+    match *metric {
+        Metric::Percentile(distribution, _) => Some(distribution),
+        Metric::SlowerThan(class, _) => Some(Distribution::Latency(class)),
+        _ => None,
+    }
+}
+
 /// Returns the run's stored value, or computes it from the samples.
 fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Samples>) -> Option<MetricValue> {
     row.value(metric, narrow).or_else(|| {
         let samples = samples?;
+        if let Metric::SlowerThan(class, deadline) = *metric {
+            let latencies = samples.latencies(Distribution::Latency(class))?;
+            let slow =
+                EventCount { count: latencies.count_slower_than(deadline.0), operations: latencies.total_count() };
+            return Some(MetricValue::Number(slow.fraction()));
+        }
         let distribution = metric.distribution()?;
         let q = metric.quantile()?;
         Some(match samples {

@@ -96,6 +96,7 @@ impl<'a> Backfill<'a> {
         let is_pooled = matches!(metric.kind(), Kind::Share | Kind::Distribution) && metric.quantile() != Some(1.0);
         if was_requested
             || !is_pooled
+            || metric.is_user_defined()
             || value == MetricValue::NothingToMeasure
             || Percentile::from_query(query).is_some()
         {
@@ -124,6 +125,12 @@ impl<'a> Backfill<'a> {
             return Err(MissingData::value(query));
         }
         let value = row.value(&query.metric, &query.narrow).or_else(|| stored_or_implied_value(&stored, row));
+        if matches!(query.metric, Metric::SlowerThan(..)) && value.is_none() {
+            let run = RunContribution::from_row(&stored, 0, row, &record.distributions);
+            if run.value.number().is_some() {
+                return Ok(run.value);
+            }
+        }
         let needs_histogram = value != Some(MetricValue::NothingToMeasure) && row.sample_factor() == 1;
         let percentile = match Percentile::from_query(query) {
             Some(percentile) if needs_histogram => percentile,

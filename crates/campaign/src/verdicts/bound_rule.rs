@@ -46,6 +46,7 @@ pub(super) fn bounded_query(expectation: &Expectation) -> Option<&Query> {
             | Metric::LatencySent(..)
             | Metric::MultiGetSuccess
             | Metric::MultiGetLatency(_)
+            | Metric::SlowerThan(..)
             | Metric::StaleFraction
             | Metric::FreshAt(_)
             | Metric::Visibility(_)
@@ -102,13 +103,14 @@ fn client_subset(query: &Query, client: String, label: String, is_binding: bool)
     ClientSubset { query: Query { narrow, ..query.clone() }, label, is_binding }
 }
 
-/// Returns the kind of operation that a success rate, stale fraction or latency is about. Returns `None` for other
+/// Returns the kind of operation that a fraction of operations or a latency is about. Returns `None` for other
 /// metrics, and for latencies that exclude failed operations.
 pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     match metric.row() {
         Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
         Metric::MultiGetSuccess | Metric::MultiGetLatency(_) => Some(OpClass::MultiGet),
         Metric::StaleFraction => Some(MetricOp::Get.into()),
+        Metric::SlowerThan(class, _) => Some(class),
         _ => None,
     }
 }

@@ -1,5 +1,6 @@
 //! A sparse histogram of durations, which is cheap to store and merge. Used to pool runs.
 
+use crate::kernel::time::Span;
 use crate::measure::histogram::{self, Histogram, LARGEST};
 use crate::measure::tally::DurationStats;
 
@@ -141,6 +142,11 @@ impl RankedLatencies<'_> {
             self.ok.cells.iter().rev().take_while(|(cell, _)| *cell >= first).map(|(_, count)| count).sum()
         };
         slow + self.failed
+    }
+
+    /// Counts operations that failed or took longer than `deadline`, to the histogram's precision of 0.1 %.
+    pub fn count_slower_than(self, deadline: Span) -> u64 {
+        self.count_at_least(deadline.0.saturating_add(1), false)
     }
 
     /// Counts operations that failed or were slower than the midpoint between the median and `ns` nanoseconds.

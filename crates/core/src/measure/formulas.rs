@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 
+use super::buckets::{RankedLatencies, SparseHistogram};
 use super::checker_metrics::{CheckerMetrics, Converged, JudgedTally, Recovery};
 use super::freshness_curve::bin_of;
 use super::gauges::ReplicaGauges;
@@ -199,6 +200,11 @@ impl<'a> MetricContext<'a> {
             }
             Metric::MultiGetLatency(_) => {
                 latency_statistic(&tally.latency(MULTI_GET, None, false), tally.unfinished(MULTI_GET), metric)
+            }
+            Metric::SlowerThan(class, deadline) => {
+                let ok = SparseHistogram::of(&tally.latency(class.index(), Some(0), false));
+                let latencies = RankedLatencies { ok: &ok, failed: self.failed_count(class) };
+                ratio(latencies.count_slower_than(deadline.0) as f64, latencies.total_count() as f64)
             }
             Metric::MultiGetUnfinished => count(tally.unfinished(MULTI_GET)),
             Metric::StaleReads => value_if(reads > 0.0, count(tally.stale)),

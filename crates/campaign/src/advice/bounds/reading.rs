@@ -127,6 +127,7 @@ fn event_counts(
             (fraction, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
         }
         Metric::Success(op) => (1.0 - fraction, number(Metric::Count(op))?),
+        Metric::SlowerThan(class, _) => (fraction, number(class.count_metric())?),
         Metric::MultiGetSuccess => (1.0 - fraction, number(Metric::MultiGetCount)?),
         _ => return None,
     };

@@ -172,6 +172,7 @@ impl Metric {
     pub fn pooled_from(&self) -> Option<Distribution> {
         match (self, self.distribution()) {
             (Metric::FreshAt(_), _) => Some(Distribution::Visibility),
+            (Metric::SlowerThan(class, _), _) => Some(Distribution::Latency(*class)),
             // Latency samples store successes and failures separately.
             (_, Some(Distribution::LatencyOk(op))) => Some(Distribution::Latency(op.into())),
             (_, distribution) => distribution,

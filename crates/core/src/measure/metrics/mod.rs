@@ -28,8 +28,8 @@ use family::FamilyRank;
 pub use family::MetricFamily;
 pub use op_class::OpClass;
 pub use path_parts::{
-    After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, LossCause, MessageClass,
-    MetricOp, RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
+    After, AntiEntropyCount, Deadline, FailureReason, HintCount, LevelName, LevelSide, LoadKind, LossCause,
+    MessageClass, MetricOp, RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
 use path_parts::{PathPart, match_pattern, part_label};
 pub use sampling::{SamplingError, SamplingErrorGroup};

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Metric;
+use super::{Metric, OpClass};
 use crate::kernel::time::Span;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::policy::ConsistencyLevel;
@@ -233,6 +233,36 @@ impl PathPart for After {
     }
 }
 
+/// The latency that operations should not exceed: `T` in `get.slower_than(T)`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Deadline(pub Span);
+
+impl PathPart for Deadline {
+    const PLACE: &'static str = "T";
+    fn parse(text: &str) -> Option<Self> {
+        parse_span(text).map(Deadline)
+    }
+    fn text(&self) -> String {
+        format_span_exact(self.0)
+    }
+    fn in_files() -> Vec<Self> {
+        Vec::new()
+    }
+}
+
+impl PathPart for OpClass {
+    const PLACE: &'static str = "<op>";
+    fn parse(text: &str) -> Option<Self> {
+        OpClass::ALL.iter().copied().find(|class| class.as_str() == text)
+    }
+    fn text(&self) -> String {
+        self.as_str().into()
+    }
+    fn in_files() -> Vec<Self> {
+        OpClass::ALL.to_vec()
+    }
+}
+
 /// Formats a span without rounding: in seconds if it is a whole number of them, otherwise in decimal milliseconds.
 fn format_span_exact(span: Span) -> String {
     match span.0 {
@@ -329,6 +359,7 @@ pub(super) fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a 
 pub(super) fn part_label(part: &str) -> String {
     let label = match part {
         "ops" => "operation",
+        "multi_get" => "multi-get",
         "p50" => "median",
         "p90" => "P90",
         "p99" => "P99",

@@ -1,8 +1,7 @@
 //! Defines the slices (windows, groups, regions, nodes) in which each metric is available, and which are stored by
 //! default.
 
-use super::OpClass;
-use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Stat, TimeScope};
+use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, OpClass, Stat, TimeScope};
 
 impl Metric {
     /// Returns whether the metric is available per window, and thus as a time series.
@@ -108,6 +107,7 @@ impl Metric {
         Some(match *self {
             Success(op) | Tries(op) | Latency(op, Stat::Mean) | LatencySent(op, Stat::Mean) => (op.into(), false),
             LatencyOk(op, Stat::Mean) => (op.into(), true),
+            SlowerThan(class, _) => (class, false),
             MultiGetSuccess | MultiGetLatency(Stat::Mean) => (OpClass::MultiGet, false),
             StaleFraction
             | StaleVersions(Stat::Mean)

@@ -739,4 +739,8 @@ metrics! {
     AntiEntropyRoundTrips = "anti_entropy.round_trips" as "anti-entropy round trips",
         Count, Count, Windows, Node, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Mechanism(Merkle), Unaffected;
+    /// Fraction of started operations that took longer than T, failed or never ended.
+    SlowerThan(op: OpClass, deadline: Deadline) = "{}.slower_than({})" as "{op}s slower than {deadline}",
+        Share, Fraction, Windows, Client, HigherIsWorse, Unknown, Always, Recorder,
+        Operations, Unaffected;
 }

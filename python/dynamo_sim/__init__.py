@@ -15,7 +15,17 @@ from ._answer import Answer, SettingFit
 from ._build import build
 from ._calibrate import Calibration, Finding, Imported, fit, import_files
 from ._compare import Changes, compare
-from ._errors import ClusterError, ExpectationError, OutputError, PolicyError, Problem, ScenarioError, WorkerMismatchError
+from ._errors import (
+    ClusterError,
+    ExpectationError,
+    MetricError,
+    OutputError,
+    PolicyError,
+    Problem,
+    ScenarioError,
+    WorkerMismatchError,
+)
+from ._metrics import Ratio, metric
 from ._nines import Nines, nines
 from ._open import open as open  # Not in `__all__`, where `import *` would hide the built-in function.
 from ._play import (
@@ -48,11 +58,13 @@ __all__ = [
     "Figure",
     "Finding",
     "Imported",
+    "MetricError",
     "Nines",
     "OutputError",
     "PolicyError",
     "Prediction",
     "Problem",
+    "Ratio",
     "Replay",
     "Result",
     "Run",
@@ -72,6 +84,7 @@ __all__ = [
     "drill",
     "fit",
     "import_files",
+    "metric",
     "nines",
     "operations",
     "policy",

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _native
 from ._build import build
-from ._errors import ClusterError, PolicyError, ScenarioError, WorkerMismatchError
+from ._errors import ClusterError, MetricError, PolicyError, ScenarioError, WorkerMismatchError
 from ._processes import ThreadProcess
 from ._work import Plan, Work, policies_in, simulate
 
@@ -105,6 +105,7 @@ class _Tasks:
         self._warn_at = time.monotonic() + _WARN_AFTER
         self.in_flight: set[Future] = set()
         self.has_policies = wanted.work.what[4] is not None
+        self.has_metrics = bool(wanted.work.what[6])
 
     def threads(self) -> int:
         """The threads of all workers. Warns while there are none."""
@@ -188,6 +189,8 @@ def _runs(tasks: _Tasks, left: list[tuple[int, int]]) -> Generator[str, None, No
             played[name] = runs
         elif name and played.pop(name) != runs:
             why = "one of the machines may be faulty; a sweep has already stored its runs, so restart it with `force`"
+            if tasks.has_metrics:
+                why = f"a metric's function is not deterministic, or {why}"
             if tasks.has_policies:
                 why = f"a policy is not deterministic or imports different code on each worker, or {why}"
             raise ClusterError(f"two workers disagree about task {name}: {why}")
@@ -211,7 +214,7 @@ def played_by(
     tasks = _Tasks(client, _Input(work, tuple(planned.data), build()))
     try:
         yield from _runs(tasks, left)
-    except (ClusterError, PolicyError, ScenarioError):
+    except (ClusterError, MetricError, PolicyError, ScenarioError):
         raise
     except KilledWorker as killed:
         why = "workers repeatedly died on the same runs, possibly by exceeding their memory limit or walltime"

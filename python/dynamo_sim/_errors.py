@@ -33,6 +33,10 @@ class PolicyError(RuntimeError):
     """A policy that raised an exception, returned what it must not, or is not deterministic."""
 
 
+class MetricError(RuntimeError):
+    """A metric's function that raised an exception, or returned what it must not."""
+
+
 class ClusterError(RuntimeError):
     """A Dask cluster that could not finish a sweep or a check."""
 

@@ -4,11 +4,13 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Generic, Literal, TypeVar
 
+from ._metrics import Metric
 from ._policies import Code
 
 Files = list[tuple[str, bytes]]
-# Name, text and directory of a scenario (no directory: the example of this name); what is set; seeds; bytes that a run may need; policies.
-What = tuple[tuple[str, str | bytes, str], tuple[tuple[str, str], ...], str | None, int, Code | None, tuple[str, ...]]
+# Name, text and directory of a scenario (no directory: the example of this name); what is set; seeds; bytes that a run may need; policies;
+# the metrics to show; the user's own metrics.
+What = tuple[tuple[str, str | bytes, str], tuple[tuple[str, str], ...], str | None, int, Code | None, tuple[str, ...], tuple[Metric, ...]]
 # Whether `check` has drawn faults and settings, and the setting.
 Which = tuple[bool, int | None]
 # Whether a setting is to be chosen, the bounds, the metric to rank by, the precision, and the budget.

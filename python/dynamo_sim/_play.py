@@ -15,6 +15,7 @@ from . import _native
 from ._check import distributed_check
 from ._examples import example
 from ._files import MANIFEST
+from ._metrics import Metrics, collected
 from ._policies import Policies, read
 from ._results import Check, ExhaustiveCheck, Prediction, Run, Shrunk, Size, Sweep
 from ._runner import Runner
@@ -59,10 +60,12 @@ def _what(
     max_memory: int = MAX_MEMORY,
     policies: Policies = None,
     show: str | Iterable[str] = (),
+    metrics: Metrics = (),
 ) -> _native.What:
     """What is to be played, here or on a worker."""
     changes = tuple((path, to_text(value)) for path, value in (overrides or {}).items())
-    return _read(scenario), changes, seeds, max_memory, None if policies is None else read(policies), tuple(_names(show))
+    code = None if policies is None else read(policies)
+    return _read(scenario), changes, seeds, max_memory, code, tuple(_names(show)), collected(metrics)
 
 
 def _of(seed: int | None) -> str | None:
@@ -111,6 +114,7 @@ def run(
     seed: int | None = None,
     overrides: Mapping[str, Any] | None = None,
     policies: Policies = None,
+    metrics: Metrics = (),
     history: bool = False,
     max_memory: int = MAX_MEMORY,
 ) -> Run:
@@ -118,9 +122,10 @@ def run(
 
     `overrides` are values by path, like `{"cluster.replication.r": 1}`. With `history` the result has every operation.
     `max_memory` is in bytes. `policies` is a Python file, or its text, with the classes that the scenario names as
-    "policy:NAME"; see `dynamo_sim.policy`. Raises `ScenarioError` and `PolicyError`.
+    "policy:NAME"; see `dynamo_sim.policy`. `metrics` are as in `sweep`. Raises `ScenarioError`, `PolicyError` and
+    `MetricError`.
     """
-    what = _what(scenario, overrides, _of(seed), max_memory, policies=policies)
+    what = _what(scenario, overrides, _of(seed), max_memory, policies=policies, metrics=metrics)
     planned = _plan(what)
     if len(planned.jobs()) != 1:
         raise ValueError(f"expected a single run, got {len(planned.jobs())}; use `sweep`, or select one with `seed` and `overrides`")
@@ -137,6 +142,7 @@ def sweep(
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
     policies: Policies = None,
+    metrics: Metrics = (),
     jobs: int | None = None,
     client: Any = None,
     progress: bool = False,
@@ -166,12 +172,16 @@ def sweep(
     `require` and `by` are as in `choose`. With a `precision` like 0.02 or "2%", seeds are added until the headline latencies
     are known that well, up to `budget` seeds. If `out` holds the same sweep with fewer seeds, its runs are reused.
 
+    `metrics` are functions that take a run's `operations` and return a number, a `Ratio` or None. Results have each as
+    `user.NAME`. A dict gives them other names, and a path loads the functions of that file that are marked with `metric`.
+    An exception in one raises `MetricError`.
+
     With `policies`, as in `run`, `jobs` are processes. A policy that is not deterministic raises `PolicyError`, and one
     that fails ends only its run, with a warning.
     """
     if axes is not None and not isinstance(axes, Mapping):
         overrides, axes = {**(overrides or {}), "sweep.axes": axes}, None
-    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies, show=show)
+    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies, show=show, metrics=metrics)
     goal = (False, _names(require), by, None if precision is None else str(precision), budget, _axes(axes))
     return _swept(what, goal, jobs, client, progress, out, force)
 
@@ -185,6 +195,7 @@ def choose(
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
     policies: Policies = None,
+    metrics: Metrics = (),
     jobs: int | None = None,
     client: Any = None,
     progress: bool = False,
@@ -202,10 +213,10 @@ def choose(
     """
     source = scenario.directory if isinstance(scenario, Sweep) else scenario
     if isinstance(source, str | os.PathLike) and os.path.isfile(os.path.join(source, MANIFEST)):
-        if budget is not None or seeds is not None or overrides:
-            raise ValueError("budget, seeds and overrides require a scenario, because a finished sweep is not simulated again")
+        if budget is not None or seeds is not None or overrides or metrics:
+            raise ValueError("budget, seeds, overrides and metrics require a scenario, because a finished sweep is not simulated again")
         return _choose_stored(Path(source), _names(require), by, policies, out, force)
-    what = _what(source, overrides, _seeds(seeds), max_memory, policies=policies)
+    what = _what(source, overrides, _seeds(seeds), max_memory, policies=policies, metrics=metrics)
     return _swept(what, (True, _names(require), by, None, budget, []), jobs, client, progress, out, force)
 
 
@@ -236,6 +247,7 @@ def drill(
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
     policies: Policies = None,
+    metrics: Metrics = (),
     jobs: int | None = None,
     client: Any = None,
     progress: bool = False,
@@ -248,7 +260,7 @@ def drill(
     `names` are drills like "node-down" or "region-down=10min", by default all that apply. The bounds `require` must hold
     in each. The other arguments and the errors are those of `sweep`.
     """
-    own = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
+    own = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies, metrics=metrics)
     name, text = _stoppable(lambda _: _native.drills(own, [names] if isinstance(names, str) else list(names)))
     what = ((name, text, own[0][2] or os.getcwd()), (), *own[2:])
     return _swept(what, (False, _names(require), None, None, None, []), jobs, client, progress, out, force)

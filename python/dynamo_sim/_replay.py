@@ -12,7 +12,7 @@ from ._play import MAX_MEMORY, _stoppable
 from ._policies import Policies, read
 from ._results import Result
 from ._screen import without_styles
-from ._table import LargeTable, Table
+from ._table import Table, operation_table
 from ._values import to_text
 
 
@@ -62,9 +62,7 @@ def operations(
     The run is simulated again. The arguments and errors are those of `replay`; a digest that differs from the stored
     one raises `ScenarioError`.
     """
-    texts = ["key", "name", "coordinator", "read", "written", "group", "region", "phase", "replicas", "write_id", "read_ids"]
-    integers = ["size_bytes", "missed", "measured", "attempts", "stand_in", "stale", "siblings"]
-    return LargeTable(_repeat(_native.operations, results, seed, setting, policies, max_memory), texts, integers)
+    return operation_table(_repeat(_native.operations, results, seed, setting, policies, max_memory))
 
 
 def _repeat(

@@ -152,3 +152,10 @@ class LargeTable(Table):
         kinds = {int: polars.Int64, float: polars.Float64, str: polars.String}
         frame = polars.read_csv(self._data, schema={name: kinds[kind] for name, kind in self._types.items()})
         return frame.with_columns(polars.col(name).str.strip_prefix(GUARD) for name in self._guarded_columns())
+
+
+def operation_table(data: bytes) -> Table:
+    """The table of a run's operations, from the CSV of `dynamo-sim trace`."""
+    texts = ["key", "name", "coordinator", "read", "written", "group", "region", "phase", "replicas", "write_id", "read_ids"]
+    integers = ["size_bytes", "missed", "measured", "attempts", "stand_in", "stale", "siblings"]
+    return LargeTable(data, texts, integers)

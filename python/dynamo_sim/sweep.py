@@ -42,6 +42,7 @@ def main() -> int:
     parser.add_argument("--seeds", metavar="A..B", help="seeds to run, overriding the scenario's")
     parser.add_argument("--set", type=assignment, action="append", default=[], metavar="PATH=VALUE", help="override a field")
     parser.add_argument("--policies", metavar="FILE", help="Python file defining the policies that the scenario uses")
+    parser.add_argument("--metrics", metavar="FILE", default=(), help="Python file whose @ds.metric functions become user.NAME")
     parser.add_argument("-o", "--out", metavar="DIR", help="output directory; the default is results/NAME/sweep")
     parser.add_argument("--parquet", action="store_true", help="write DIR-runs.parquet as well")
     parser.add_argument("--force", action="store_true", help="start over and overwrite existing results")
@@ -61,7 +62,7 @@ def main() -> int:
         print(wrong, file=sys.stderr)
         if isinstance(wrong, ds.ClusterError) and not isinstance(wrong, ds.WorkerMismatchError):
             return CLUSTER_FAILED
-        if isinstance(wrong, ds.PolicyError):
+        if isinstance(wrong, ds.PolicyError | ds.MetricError):
             return STATUS["failed"]
         return 4 if isinstance(wrong, ds.OutputError) else 2
     except Exception:  # noqa: BLE001
@@ -94,6 +95,7 @@ def play(given: argparse.Namespace) -> ds.Sweep:
             seeds=given.seeds,
             overrides=overrides,
             policies=given.policies,
+            metrics=given.metrics,
             client=client,
             progress=sys.stderr.isatty(),
             out=given.out or Path("results") / name / "sweep",

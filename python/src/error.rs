@@ -2,16 +2,16 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
+use dynamo_sim::{Error, Problem};
 use pyo3::call::PyCallArgs;
 use pyo3::prelude::*;
-
-use dynamo_sim::{Error, Problem};
 
 /// Converts an error to `PolicyError` if a policy failed, to `OutputError` if it concerns results or is an internal
 /// bug, and otherwise to `ScenarioError` with the line, column, path and message of each problem.
 pub fn to_py_err(py: Python<'_>, error: &Error) -> PyErr {
     let text = match error {
         _ if error.is_of_a_policy() => return new_exception(py, "PolicyError", (error.reason(),)),
+        Error::Metric(reason) => return new_exception(py, "MetricError", (reason,)),
         Error::Output(_) | Error::Stored { .. } | Error::Bug(_) => return to_output_error(py, error),
         Error::SeveralSettings { count, .. } => format!("found {count} settings; choose one with `setting`"),
         _ => error.reason(),

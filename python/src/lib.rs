@@ -11,6 +11,7 @@ mod check;
 mod commands;
 mod error;
 mod figures;
+mod metrics;
 mod nines;
 mod plan;
 mod policy;
@@ -19,16 +20,12 @@ mod replay;
 mod results;
 mod scenario;
 
-use pyo3::prelude::*;
-
 use dynamo_sim::{Host, Results, Threads};
-
 use error::without_gil;
+use pyo3::prelude::*;
 
 #[pymodule]
 mod _native {
-    use super::*;
-
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
     #[pymodule_export]
@@ -47,6 +44,7 @@ mod _native {
     use super::program::{examples, main};
     #[pymodule_export]
     use super::replay::{operations, replay};
+    use super::*;
     #[pymodule_export]
     use crate::cancellation::Stop;
     #[pymodule_export]

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
-use pyo3::prelude::*;
-
 use dynamo_sim::Scenario;
+use pyo3::prelude::*;
 
 use crate::policy::PolicyCode;
 
@@ -13,10 +12,11 @@ use crate::policy::PolicyCode;
 #[pyfunction]
 pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<OsString>)) -> u8 {
     py.detach(|| {
-        dynamo_sim::cli::main_with_interpreter(
+        dynamo_sim::cli::main_with_loaders(
             arguments,
             Some(launcher),
             Some(|file| Ok(PolicyCode::read(file)?.policies())),
+            Some(crate::metrics::read),
         )
     })
 }

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
+use dynamo_sim::{Error, Scenario, parse};
 use pyo3::prelude::*;
 
-use dynamo_sim::{Error, Scenario, parse};
-
+use crate::metrics::PythonMetric;
 use crate::policy::PolicyCode;
 
 /// The scenario's name, content and data directory; overrides; seeds; the memory limit per run in bytes; policies;
-/// and the metrics to show.
+/// the metrics to show; and the user's own metrics.
 #[derive(FromPyObject)]
 pub struct ScenarioArgs(
     (String, ScenarioContent, String),
@@ -18,6 +18,7 @@ pub struct ScenarioArgs(
     u64,
     Option<PolicyCode>,
     Vec<String>,
+    Vec<PythonMetric>,
 );
 
 /// A scenario's text, or the bytes of its file.
@@ -32,7 +33,7 @@ pub type RunSelector = (bool, Option<u32>);
 
 impl ScenarioArgs {
     pub fn scenario(&self) -> Result<Scenario, Error> {
-        let ScenarioArgs((name, text, directory), overrides, seeds, max_memory, code, shown) = self;
+        let ScenarioArgs((name, text, directory), overrides, seeds, max_memory, code, shown, metrics) = self;
         let bytes = match text {
             ScenarioContent::Text(text) => text.as_bytes(),
             ScenarioContent::Bytes(bytes) => bytes,
@@ -50,6 +51,9 @@ impl ScenarioArgs {
             None => scenario,
         };
         let scenario = shown.iter().try_fold(scenario, |scenario, name| scenario.show(name))?;
+        let scenario = metrics
+            .iter()
+            .try_fold(scenario, |scenario, metric| Ok::<_, Error>(scenario.metric(metric.to_user_metric()?)))?;
         Ok(scenario.overrides(overrides.clone()).max_memory(*max_memory))
     }
 

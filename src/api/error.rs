@@ -74,6 +74,8 @@ pub enum Error {
     /// Sweeps and checks over seeds record a panic as the result of its run instead. Traces, playbacks and shrinking
     /// let the panic propagate.
     Bug(String),
+    /// The function of a [`UserMetric`](crate::UserMetric) failed. The message names the metric, setting and seed.
+    Metric(String),
 }
 
 /// A single validation error in a scenario.
@@ -96,7 +98,7 @@ impl Error {
     pub const fn exit_code(&self) -> u8 {
         match self {
             Error::Output(_) => 4,
-            Error::Bug(_) => 70,
+            Error::Bug(_) | Error::Metric(_) => 70,
             Error::Interrupted(_) => 130,
             _ => 2,
         }
@@ -128,7 +130,8 @@ impl Error {
             | Error::Memory { reason, .. }
             | Error::Stored { reason, .. }
             | Error::Interrupted(reason)
-            | Error::Bug(reason) => reason.clone(),
+            | Error::Bug(reason)
+            | Error::Metric(reason) => reason.clone(),
         }
     }
 
@@ -202,7 +205,8 @@ impl std::error::Error for Error {
             | Error::Memory { .. }
             | Error::Stored { .. }
             | Error::Interrupted(_)
-            | Error::Bug(_) => None,
+            | Error::Bug(_)
+            | Error::Metric(_) => None,
         }
     }
 }

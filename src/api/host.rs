@@ -207,6 +207,18 @@ impl dyn Host + '_ {
         keeps_all: bool,
         observer: Option<&mut dyn Observer>,
     ) -> Result<RunResult, Abort> {
+        self.simulate_observed(config, setting, checks, keeps_all, observer.into_iter().collect())
+    }
+
+    /// Like `simulate`, with any number of observers.
+    pub(super) fn simulate_observed(
+        &self,
+        config: &RunConfig,
+        setting: u32,
+        checks: &Arc<Checks>,
+        keeps_all: bool,
+        observers: Vec<&mut dyn Observer>,
+    ) -> Result<RunResult, Abort> {
         let mut reported = -1.0;
         let mut should_continue = |now: SimTime| {
             let progress = run_progress(config, now);
@@ -220,7 +232,6 @@ impl dyn Host + '_ {
             }
             !self.is_stopped()
         };
-        let observers = observer.into_iter().collect();
         self.catch_unless_stopped(|| {
             simulate_while(config, setting, checks, keeps_all, observers, &mut should_continue)
         })?

@@ -39,6 +39,7 @@ mod run;
 mod scenario;
 mod shrink;
 mod sweep;
+mod user_metrics;
 
 pub use check::distributed::CheckPlan;
 pub use check::exhaustive::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
@@ -138,5 +139,6 @@ pub use sweep::plan::{Destination, Existing, Plan};
 pub use sweep::spot_check::SpotCheck;
 pub use sweep::writer::{Job, SweepWriter, Worker};
 pub use sweep::{Shard, ShardResult, Sweep};
+pub use user_metrics::{UserMetric, UserValue};
 
 pub use crate::history::Format as HistoryFormat;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::output::{CliError, print_message};
-use crate::{InputFile, Policies, Results, Scenario, Seeds};
+use crate::{InputFile, Policies, Results, Scenario, Seeds, UserMetric};
 
 /// The memory limit per run, in bytes, as set by `--max-memory` or its default.
 static MEMORY_LIMIT: AtomicU64 = AtomicU64::new(u64::MAX);
@@ -35,6 +35,14 @@ pub(super) fn policies() -> &'static Policies {
     POLICIES.get_or_init(Policies::default)
 }
 
+/// The metrics from `--metrics`.
+#[expect(clippy::disallowed_types, reason = "they are a property of the process")]
+static METRICS: std::sync::OnceLock<Vec<UserMetric>> = std::sync::OnceLock::new();
+
+pub(super) fn register_metrics(metrics: Vec<UserMetric>) {
+    METRICS.get_or_init(|| metrics);
+}
+
 /// Sets the memory limit per run.
 pub(super) fn set_memory_limit(bytes: u64) {
     MEMORY_LIMIT.store(bytes, Ordering::Relaxed);
@@ -52,6 +60,7 @@ pub(super) fn open(file: &str, overrides: &[(String, String)], seeds: Option<See
         print_message(&format!("{file}: note: using the built-in example; to use your file, specify {local_file}"));
     }
     let scenario = if file == "-" { Scenario::from_reader(lock_stdin()) } else { Scenario::open(file) }?;
+    let scenario = METRICS.get().into_iter().flatten().cloned().fold(scenario, Scenario::metric);
     Ok(seeds
         .into_iter()
         .fold(scenario.policies(policies()), Scenario::seeds)

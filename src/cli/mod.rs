@@ -47,10 +47,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
-
-use crate::{BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies, Scenario, Seeds, Status, parse};
 use options::{JobsOption, ResultOptions, SettingFilter, ValueError, quiet_arg};
 use output::{CliError, print_data};
+
+use crate::{
+    BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies, Scenario, Seeds, Status, UserMetric, parse,
+};
 
 /// The command succeeded, and all expectations passed.
 const EXIT_OK: u8 = Status::Passed.exit_code();
@@ -375,12 +377,28 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
 /// A function that loads policies from a source file, or returns an error message.
 pub type PolicyLoader = fn(&Path) -> Result<Policies, String>;
 
+/// A function that loads a user's metrics from a source file, or returns an error message.
+pub type MetricLoader = fn(&Path) -> Result<Vec<UserMetric>, String>;
+
+/// The commands that accept `--metrics`.
+const MEASURING_COMMANDS: [&str; 4] = ["run", "sweep", "choose", "drill"];
+
 /// Runs the command line and returns its exit status. Passing an `interpreter` for policy files enables the
 /// `--policies` option.
 pub fn main_with_interpreter(
     arguments: impl IntoIterator<Item = OsString>,
+    launcher: Option<(OsString, Vec<OsString>)>,
+    interpreter: Option<PolicyLoader>,
+) -> u8 {
+    main_with_loaders(arguments, launcher, interpreter, None)
+}
+
+/// Like [`main_with_interpreter`]. Passing a `metric_loader` also enables the `--metrics` option.
+pub fn main_with_loaders(
+    arguments: impl IntoIterator<Item = OsString>,
     mut launcher: Option<(OsString, Vec<OsString>)>,
     interpreter: Option<PolicyLoader>,
+    metric_loader: Option<MetricLoader>,
 ) -> u8 {
     let arguments = Vec::from_iter(arguments);
     signals::install_handlers();
@@ -388,7 +406,13 @@ pub fn main_with_interpreter(
     let policies_arg =
         clap::arg!(--policies <FILE> "Python file defining the classes that the scenario uses as policy:NAME");
     let policies_arg = policies_arg.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
-    let mut program = help::with_command_groups(Arguments::command().arg(policies_arg));
+    let metrics_arg =
+        clap::arg!(metrics_file: --metrics <FILE> "Python file whose @ds.metric functions become user.NAME");
+    let metrics_arg = metrics_arg.hide(metric_loader.is_none()).value_parser(clap::value_parser!(PathBuf));
+    let command = Arguments::command().arg(policies_arg).mut_subcommands(|command| {
+        if MEASURING_COMMANDS.contains(&command.get_name()) { command.arg(metrics_arg.clone()) } else { command }
+    });
+    let mut program = help::with_command_groups(command);
     let mut matches = parse_or_exit(&mut program, &arguments);
     let expanded = wildcards::expand(&arguments, &program, &matches);
     if expanded != arguments {
@@ -396,11 +420,10 @@ pub fn main_with_interpreter(
     }
     // Pass on the expanded arguments, so that all processes of a suite see the same files even if one creates more.
     subprocess::init(launcher.clone(), &expanded);
-    let load_policies = interpreter.unwrap_or(|_| {
-        Err("--policies: this executable cannot run Python; install the Python package (`pip install ./python` in a \
-             clone of the repository) and run `python -m dynamo_sim` with the same arguments"
-            .into())
-    });
+    let load_policies = interpreter.unwrap_or(|_| Err(no_python_error("--policies")));
+    let load_metrics = metric_loader.unwrap_or(|_| Err(no_python_error("--metrics")));
+    let metrics_file =
+        matches.subcommand().and_then(|(_, sub_matches)| sub_matches.try_get_one::<PathBuf>("metrics_file").ok()?);
     let policies = matches.get_one::<PathBuf>("policies").map(|file| (load_policies, file));
     if let (Some((_, leading)), Some((_, file))) = (&mut launcher, policies) {
         leading.extend(["--policies".into(), file.into()]);
@@ -429,8 +452,12 @@ pub fn main_with_interpreter(
     };
     let work = || {
         if let Some((load_policies, file)) = policies {
-            check_not_policy_file(file, &matches)?;
+            check_not_source_file(file, &matches)?;
             load::register_interpreted_policies(load_policies(file)?);
+        }
+        if let Some(file) = metrics_file {
+            check_not_source_file(file, &matches)?;
+            load::register_metrics(load_metrics(file)?);
         }
         dispatch(arguments.command)
     };
@@ -441,13 +468,20 @@ pub fn main_with_interpreter(
     status
 }
 
+fn no_python_error(option: &str) -> String {
+    format!(
+        "{option}: this executable cannot run Python; install the Python package (`pip install ./python` in a clone of \
+         the repository) and run `python -m dynamo_sim` with the same arguments"
+    )
+}
+
 fn parse_or_exit(program: &mut clap::Command, arguments: &[OsString]) -> clap::ArgMatches {
     let matches = program.try_get_matches_from_mut(arguments);
     matches.unwrap_or_else(|error| unknown_flags::with_suggestion(error, program, arguments).exit())
 }
 
-/// Rejects an output path that would overwrite the `--policies` file, which only the command line knows about.
-fn check_not_policy_file(file: &Path, matches: &clap::ArgMatches) -> Result<(), Error> {
+/// Rejects an output path that would overwrite the file of `--policies` or `--metrics`, which only the command line knows about.
+fn check_not_source_file(file: &Path, matches: &clap::ArgMatches) -> Result<(), Error> {
     let Some((_, sub_matches)) = matches.subcommand() else { return Ok(()) };
     for option in ["out", "write"] {
         if let Ok(Some(output)) = sub_matches.try_get_one::<PathBuf>(option) {

@@ -17,7 +17,7 @@ use dynamo_sim::{
     Replay, Replica, ReplicaPlacement, ReplicaSelection, Request, RequestKind, RequestResult, Response, Results, Risk,
     Round, Run, RunValue, Scenario, ScenarioSize, Seeds, SeriesPoint, Setting, SettingFit, SettingPrecision, Shard,
     ShardResult, ShrinkOptions, Sibling, Source, SpotCheck, StaleReads, Status, StoryFinding, Sweep, SweepWriter,
-    Threads, Trace, TraceFormat, TradeOff, Turn, Worker, coverage_points, fail_policy, field_paths, figure_names,
-    history, metric_paths, metrics_by_topic, parse, plot_all, program, results_schema, ring, schema, store, version,
-    write_file,
+    Threads, Trace, TraceFormat, TradeOff, Turn, UserMetric, UserValue, Worker, coverage_points, fail_policy,
+    field_paths, figure_names, history, metric_paths, metrics_by_topic, parse, plot_all, program, results_schema, ring,
+    schema, store, version, write_file,
 };

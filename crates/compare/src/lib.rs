@@ -382,6 +382,9 @@ impl ComparisonReport {
             ..row
         };
 
+        for measurement in &mut comparison.rows {
+            measurement.withhold_verdict_without_direction();
+        }
         comparison.conditions.mark_confounded(&mut comparison.rows);
         if comparison.conditions.describe_differences().is_none() {
             for measurement in &mut comparison.rows {
@@ -389,7 +392,10 @@ impl ComparisonReport {
             }
         }
         let second_tier = comparison.second_tier.rows(test_counts, &comparison.conditions, &comparison.rows);
-        self.rows.extend(comparison.rows.into_iter().map(|measurement| with_setting(measurement.row)));
+        for verdict::Measurement { row, .. } in comparison.rows {
+            let rows = if row.verdict == ChangeVerdict::Changed { &mut self.also_changed } else { &mut self.rows };
+            rows.push(with_setting(row));
+        }
         for row in second_tier {
             if row.verdict <= ChangeVerdict::Undecided {
                 self.rows.push(with_setting(row));

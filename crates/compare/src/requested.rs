@@ -1,12 +1,14 @@
-//! Compares the metrics that runs have only on request, such as `get.slower_than(50ms)`. Each gets a row, since someone
-//! asked for it.
+//! Compares the metrics that runs have only on request, such as `get.slower_than(50ms)` and the user's own. Each gets
+//! a row, since someone asked for it.
 
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::aggregate::MetricSlice;
+use dynamo_sim_campaign::runs::{UserMetrics, user_query};
 use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::{Direction, Metric};
 
+use super::ChangeVerdict;
 use super::family::RowFamily;
 use super::pairs::PairedRuns;
 use super::run::StoredRun;
@@ -22,6 +24,30 @@ impl PairedRuns<'_> {
             queries.extend(recorded.filter(|query| matches!(query.metric, Metric::SlowerThan(..))));
         }
         queries.into_iter().filter_map(|query| self.requested_row(query, Direction::HigherIsWorse)).collect()
+    }
+
+    /// Returns a row for each of the user's metrics that both sides have, and adds notes on the others.
+    pub(super) fn user_rows(&self, [old, new]: [&UserMetrics; 2], notes: &mut Vec<String>) -> Vec<Measurement> {
+        let mut rows = Vec::new();
+        for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
+            let direction = match (old.get(name), new.get(name)) {
+                (Some(before), Some(after)) if before.code == after.code => after.direction(),
+                (Some(_), Some(_)) => {
+                    notes.push(format!("`user.{name}` is only listed, because its function has changed"));
+                    Direction::Descriptive
+                }
+                (before, _) => {
+                    let side = if before.is_none() { "old" } else { "new" };
+                    notes.push(format!("not compared: `user.{name}`; the {side} results do not include it"));
+                    continue;
+                }
+            };
+            match user_query(name).and_then(|query| self.requested_row(&query, direction)) {
+                Some(row) => rows.push(row),
+                None => notes.push(format!("not compared: `user.{name}`; no seed has a value on both sides")),
+            }
+        }
+        rows
     }
 
     /// Returns `None` unless some pair of runs has the metric on both sides.
@@ -41,6 +67,9 @@ impl PairedRuns<'_> {
             let worst = values.iter().min_by(|a, b| a.1[1].total_cmp(&b.1[1]));
             measurement.worst_run = worst.map(|(seed, _)| (*seed, format!("seed {seed}")));
         }
+        if direction == Direction::Descriptive {
+            measurement.worst_run = None;
+        }
         measurement.family = RowFamily::from_metric(&query.metric);
         measurement.cells = self.table_cells([query; 2]);
         Some(measurement)
@@ -54,5 +83,21 @@ impl PairedRuns<'_> {
         let mut slice = MetricSlice::new(query, &self.parts[side], 1);
         slice.add(0, run.seed, row, latencies);
         slice.settings[0].runs.first()?.value.number()
+    }
+}
+
+impl Measurement {
+    /// Replaces the verdict on a metric without a direction by one that cannot fail the comparison.
+    pub(super) fn withhold_verdict_without_direction(&mut self) {
+        if self.subject != MeasureKind::Requested(Direction::Descriptive) {
+            return;
+        }
+        let row = &mut self.row;
+        match row.verdict {
+            ChangeVerdict::Worse | ChangeVerdict::Better => row.verdict = ChangeVerdict::Changed,
+            ChangeVerdict::Undecided => row.verdict = ChangeVerdict::NoChangeSeen,
+            _ => {}
+        }
+        row.worst_seed = None;
     }
 }

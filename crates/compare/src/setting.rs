@@ -1,12 +1,11 @@
 //! Builds the comparison rows and notes for one pair of settings.
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use dynamo_sim_campaign::aggregate::OperationSubset;
 use dynamo_sim_campaign::harms::{
-    CheckHarmKind, Denominator, LOST_IS_NOT_STALE, PropertyGuarantee, guarantees_by_group,
+    CheckHarmKind, CheckHarmKindExt, Denominator, LOST_IS_NOT_STALE, PropertyGuarantee, guarantees_by_group,
 };
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::cluster::NoticeKind;
@@ -133,6 +132,8 @@ impl<'a> SettingComparison<'a> {
         comparison.add_new_notices();
         comparison.add_latencies(&pairs);
         comparison.rows.extend(pairs.deadline_rows());
+        let user_metrics = sides.map(|side| &side.results.manifest().user_metrics);
+        comparison.rows.extend(pairs.user_rows(user_metrics, &mut comparison.notes));
         let recounted = comparison.drop_uninformative_rows(&runs);
         comparison.is_counted_differently |= !recounted.is_empty();
         comparison.add_groups(&runs);

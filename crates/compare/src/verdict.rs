@@ -1,8 +1,7 @@
 //! Assigns verdicts with a paired t-test per row and a Bonferroni correction over the whole table.
 //! See `docs/methods/compare.md` for the error rates.
 
-use dynamo_sim_campaign::harms::CheckHarmKind;
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
+use dynamo_sim_campaign::harms::{CheckHarmKind, CheckHarmKindExt};
 use dynamo_sim_campaign::statistics::{Cell, LatencyPool, MIN_SEEDS, TAIL_95, mean_and_error};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, with_unit};
 use dynamo_sim_core::measure::share::student_t_critical;
@@ -226,7 +225,7 @@ impl Measurement {
     }
 
     fn exceeds(&self, value: f64, other: f64, tolerance: f64) -> bool {
-        value > other * (1.0 + tolerance) && value - other > self.resolution
+        value > other * (1.0 + tolerance.copysign(other)) && value - other > self.resolution
     }
 
     fn harms_more_runs(&self, alpha: f64) -> bool {

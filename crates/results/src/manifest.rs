@@ -4,6 +4,7 @@
 
 use dynamo_sim_campaign::SummaryOptions;
 use dynamo_sim_campaign::advice::Sampling;
+use dynamo_sim_campaign::runs::UserMetrics;
 use dynamo_sim_data::encoding::{Named, is_default, null_as_some};
 use dynamo_sim_scenario::HASH_PREFIX;
 use schemars::JsonSchema;
@@ -11,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::provenance::{
-    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, describe_sampling,
-    sanitize_for_terminal,
+    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, changed_user_metrics,
+    describe_sampling, sanitize_for_terminal,
 };
 
 /// The format that this program writes. `docs/reference/results.md` lists what each format added.
@@ -79,6 +80,9 @@ pub struct ManifestFile {
     /// The hash of the code of each policy in use.
     #[serde(default, skip_serializing_if = "is_default")]
     pub policies: DataHashes,
+    /// The user's own metrics. Since format 18.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub user_metrics: UserMetrics,
     /// Present if runs are missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<PartialRuns>,
@@ -222,6 +226,7 @@ impl ManifestFile {
             sampling: SamplingRule::decode_sampling(self.sampling.as_ref()),
             aliases: Vec::new(),
             recorded: self.recorded.clone(),
+            user_metrics: self.user_metrics.clone(),
             options: self.request.clone().unwrap_or_default(),
             has_chaos_flag: self.chaos,
         }
@@ -251,6 +256,7 @@ impl ManifestFile {
         };
         self.chaos = runs.has_chaos_flag;
         self.recorded.clone_from(&runs.recorded);
+        self.user_metrics.clone_from(&runs.user_metrics);
         self.request = Some(runs.options.clone()).filter(|options| *options != SummaryOptions::default());
         self.partial = runs.partial.map(|(runs, of)| PartialRuns { runs, of });
         self.sampling = SamplingRule::from_sampling(runs.sampling, Some(runs.header.seeds));
@@ -286,6 +292,8 @@ impl ManifestFile {
             "results for a different scenario, or with different --set or --require values".into()
         } else if let Some(files) = changed_files(provenance.data.as_ref(), runs.data.as_ref()) {
             format!("results produced with {files}")
+        } else if let Some(metrics) = changed_user_metrics(&self.user_metrics, &runs.user_metrics) {
+            format!("results produced {metrics}")
         } else if provenance.sampling != runs.sampling {
             format!("results of {}", describe_sampling(provenance.sampling))
         } else if provenance.header.seeds != runs.header.seeds {

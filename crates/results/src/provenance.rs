@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::advice::Sampling;
+use dynamo_sim_campaign::runs::UserMetrics;
 use dynamo_sim_campaign::{Campaign, SummaryOptions};
 use dynamo_sim_core::kernel::ContextHash;
 use dynamo_sim_scenario::HASH_PREFIX;
@@ -151,6 +152,8 @@ pub struct Provenance {
     pub(super) aliases: Vec<String>,
     /// The series and metrics that the runs recorded on demand.
     pub(super) recorded: Vec<String>,
+    /// The user's own metrics that the runs have.
+    pub user_metrics: UserMetrics,
     /// The summary options. Runs that differ only in these are the same runs.
     pub(super) options: SummaryOptions,
     /// Whether the runs had `--chaos`. Journals do not store this, because the scenario hash already differs.
@@ -171,6 +174,7 @@ impl Provenance {
         Provenance {
             data: Some(data),
             recorded: campaign.loaded.show_config.recorded_names(),
+            user_metrics: campaign.user_metrics.clone(),
             options: campaign.options.clone(),
             has_chaos_flag: campaign.loaded.has_chaos_flag,
             aliases,
@@ -232,6 +236,9 @@ impl Provenance {
             .differs(&expected.header)
             .or_else(|| Some(format!("was produced with {}", files()?)))
             .or_else(|| {
+                Some(format!("was produced {}", changed_user_metrics(&self.user_metrics, &expected.user_metrics)?))
+            })
+            .or_else(|| {
                 Some(format!(
                     "the stored runs did not record {}; pass this metric to `--show` when starting the runs",
                     missing?
@@ -251,6 +258,7 @@ impl From<Header> for Provenance {
             sampling: Sampling::Fixed,
             aliases: Vec::new(),
             recorded: Vec::new(),
+            user_metrics: UserMetrics::new(),
             options: SummaryOptions::default(),
             has_chaos_flag: false,
         }
@@ -268,6 +276,17 @@ pub(super) fn changed_files(first: Option<&DataHashes>, other: Option<&DataHashe
         return None;
     }
     Some(sanitize_for_terminal(&format!("different {kind} in {}", changed.join(", "))))
+}
+
+/// Describes how the user's metrics of `stored` runs differ from the `expected` ones, and what to pass instead. Returns
+/// `None` if they do not.
+pub(super) fn changed_user_metrics(stored: &UserMetrics, expected: &UserMetrics) -> Option<String> {
+    let name = expected.keys().chain(stored.keys()).find(|name| stored.get(*name) != expected.get(*name))?;
+    Some(sanitize_for_terminal(&match (stored.get(name), expected.get(name)) {
+        (None, _) => format!("without the metric `user.{name}` (leave it out, or simulate those runs again with it)"),
+        (_, None) => format!("with the metric `user.{name}` (pass its function again, or start over without it)"),
+        _ => format!("with different code in `user.{name}` (restore the function, or simulate those runs again)"),
+    }))
 }
 
 /// Describes a sampling rule for messages.

@@ -61,6 +61,7 @@ impl<'a> SingleRun<'a> {
             ("scenario.json", self.campaign.loaded.stored_text().into_bytes()),
         ];
         let mut row = Row::from_client_metrics(self.config, measured);
+        row.add_user_readings(&self.run.user_readings);
         // The summary records only that these durations did not end, so store their lower bounds here.
         let times = measured.values_where(&Scope::default(), |metric| metric.unit() == Unit::Ms).into_iter();
         let unfinished = times.filter(|(_, value)| matches!(value, MetricValue::AtLeast(_)));

@@ -42,7 +42,7 @@ use dynamo_sim_core::version::Version;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::{KeyFilter, TraceFormatter, format_duration, format_outcome};
 use explain::WriteTracker;
-pub use exports::{OperationRow, Operations, perfetto_json, record_operations};
+pub use exports::{OperationRecorder, OperationRow, Operations, perfetto_json, record_operations};
 pub use filter::{Kind, TraceFilter};
 use filter::{LineTags, ResolvedFilter};
 use line::{ColumnWidths, Line};

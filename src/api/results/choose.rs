@@ -102,6 +102,7 @@ impl Results {
         let (first, last) = self.manifest.seed_range().unwrap_or_default();
         let mut scenario = self.scenario(&options.policies)?.seeds(first..=last).max_memory(u64::MAX);
         scenario.set = self.overrides_for(options);
+        scenario.user_metrics.clone_from(&self.manifest.user_metrics);
         for bound in &options.require {
             scenario = scenario.require(bound)?;
         }

@@ -31,6 +31,11 @@ impl Results {
         if is_same_build && !has_same_messages {
             caveats.push("Messages were not compared, because the stored results use different wording.".into());
         }
+        let has_user_metrics = !self.manifest.user_metrics.is_empty();
+        if has_user_metrics {
+            caveats
+                .push("Only digests were compared, because results do not store the functions of your metrics.".into());
+        }
         let mut differences = FileDiff::new(is_same_build && !had_other_bounds, has_same_messages);
         let mut skipped_files = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
@@ -42,7 +47,7 @@ impl Results {
             let is_rehashed = name == journal::FINISHED
                 && is_same_build
                 && self.manifest.scenario_hash != repeated.manifest.scenario_hash;
-            if repeated.store.contains(name) && !has_extra_metrics && !is_rehashed {
+            if repeated.store.contains(name) && !has_extra_metrics && !is_rehashed && !has_user_metrics {
                 differences.compare(name, &self.file(name)?, &repeated.file(name)?)?
             } else {
                 skipped_files.push(name.to_string())
@@ -83,7 +88,8 @@ impl Results {
 
     /// Restores `--show`, `--by` and `--history`, which are not overrides.
     fn restore_options(&self, scenario: Scenario) -> Result<Scenario, Error> {
-        let scenario = scenario.history(self.store.contains(crate::api::run::HISTORY_FILE));
+        let mut scenario = scenario.history(self.store.contains(crate::api::run::HISTORY_FILE));
+        scenario.user_metrics.clone_from(&self.manifest.user_metrics);
         if !self.manifest.contents().has_summary_options {
             return Ok(self.infer_options_from_summary(scenario));
         }

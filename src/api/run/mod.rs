@@ -125,6 +125,7 @@ impl Simulation {
                 "expected a single run, got {runs}; use `sweep` to simulate them all, or `seed` to select one"
             )));
         }
+        plan.check_user_metrics()?;
         let campaign = Campaign::clone(&plan.campaign).with_all_properties();
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| plan.scenario.input_error(reason))?;
         Ok(Simulation { plan: plan.clone(), campaign, config })
@@ -140,8 +141,11 @@ impl Simulation {
         let host = &*self.plan.scenario.host;
         let setting = loaded.settings[0].number;
         let mut log = history.map(|out| HistoryLog::new(&self.config, out));
-        let observer = log.as_mut().map(|log| log as &mut dyn Observer);
-        let mut run = match host.simulate(&self.config, setting, checks, true, observer) {
+        let mut recorder = self.plan.operation_recorder(&self.config);
+        let mut observers: Vec<&mut dyn Observer> = Vec::new();
+        observers.extend(log.as_mut().map(|log| log as &mut dyn Observer));
+        observers.extend(recorder.as_mut().map(|recorder| recorder as &mut dyn Observer));
+        let mut run = match host.simulate_observed(&self.config, setting, checks, true, observers) {
             Ok(run) => run,
             Err(Abort::Stopped) => return Err(Error::interrupted()),
             Err(Abort::Panic(message)) => {
@@ -150,6 +154,7 @@ impl Simulation {
                 ));
             }
         };
+        self.plan.evaluate_user_metrics(recorder, &mut run, host)?;
         self.campaign.add_caveat_to_steps(run.seed, &mut run.end);
         Ok((run, log.map(HistoryLog::finish)))
     }

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
+use dynamo_sim_campaign::runs::UserMetrics;
 use dynamo_sim_campaign::verdicts::Omission;
 use dynamo_sim_data::text::read_stream;
 use dynamo_sim_results::command::{assignments, quoted};
@@ -29,7 +30,7 @@ use serde_json::{Value as Json, json};
 use self::source::{SharedSource, UserSource};
 use super::results::stored_scenario::StoredRuns;
 use super::sweep::choose::SweepGoal;
-use super::{Error, Host, Policies, Seeds, Source, Threads};
+use super::{Error, Host, Policies, Seeds, Source, Threads, UserMetric};
 
 /// The file name of a scenario that was read from standard input.
 const STDIN_NAME: &str = "<stdin>";
@@ -70,6 +71,9 @@ pub struct Scenario {
     pub(super) goal: SweepGoal,
     /// Additional columns for the table of settings.
     pub(super) shown_metrics: Vec<ShowEntry>,
+    /// The user's own metrics. Those of stored runs are declared here without being in `metric_functions`.
+    pub(super) user_metrics: UserMetrics,
+    pub(super) metric_functions: Vec<UserMetric>,
     pub(super) max_memory: u64,
     /// The path of the scenario's file, if it has one. The file need not exist.
     pub(super) file: Option<PathBuf>,
@@ -157,6 +161,8 @@ impl Scenario {
             axis_filters: Vec::new(),
             goal: SweepGoal::default(),
             shown_metrics: Vec::new(),
+            user_metrics: UserMetrics::new(),
+            metric_functions: Vec::new(),
             omissions: Vec::new(),
             file: None,
             max_memory: memory_estimate::ALLOWED,
@@ -428,6 +434,7 @@ impl Scenario {
         let (loaded, seeds) = self.load_validated()?;
         let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.input_error(reason))?;
         campaign.record_backlog();
+        campaign.declare_user_metrics(self.user_metrics.clone());
         campaign.options.show = self.shown_metrics.iter().map(ShowEntry::to_string).collect();
         campaign.options.left_out.clone_from(&self.omissions);
         Ok(campaign)

@@ -6,9 +6,11 @@ use dynamo_sim_campaign::advice::{
     CANDIDATES_AXIS, FIRST_ANALYSIS_SEEDS, FIT_AXIS, QUORUM_PATHS, RankBy, Role, Sampling, candidate_levels,
     candidate_quorums, is_fit_axis, level_name,
 };
+use dynamo_sim_campaign::runs::Better;
 use dynamo_sim_campaign::statistics::MIN_SEEDS;
 use dynamo_sim_campaign::verdicts::{Omission, OmissionKind, expectations};
 use dynamo_sim_campaign::{Campaign, MAX_RUNS, Replication};
+use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_data::nearest;
 use dynamo_sim_scenario::analysis::{encode_level, quorum_overrides};
@@ -96,10 +98,13 @@ impl Scenario {
         let (direction, name) = RankBy::parse_direction(text);
         let metric_error = match dynamo_sim_scenario::metrics::parse_query(name) {
             Ok(query) => {
-                return Ok(Some(RankBy::Metric {
-                    prefers_more: direction.unwrap_or(query.metric.is_more_better()),
-                    query,
-                }));
+                let is_more_better = match query.metric {
+                    Metric::User(name) => {
+                        self.user_metrics.get(name.as_str()).is_some_and(|metric| metric.better == Some(Better::Higher))
+                    }
+                    _ => query.metric.is_more_better(),
+                };
+                return Ok(Some(RankBy::Metric { prefers_more: direction.unwrap_or(is_more_better), query }));
             }
             Err(reason) if direction.is_some() => {
                 return invalid(&format!("`highest` and `lowest` apply only to metrics: {reason}"));

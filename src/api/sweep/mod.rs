@@ -121,6 +121,7 @@ impl Plan {
 
     /// Simulates the runs in `only` in memory, or all required runs if it is `None`.
     pub(super) fn sweep_in_memory(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
+        self.check_user_metrics()?;
         let mut aggregate = Aggregate::default();
         let codec = Codec::for_campaign(&self.campaign);
         let mut rounds = RoundPlanner::default();
@@ -260,6 +261,14 @@ impl Plan {
         if dialect != Dialect::CURRENT {
             plan = plan.scenario.clone().in_dialect(dialect).validate()?;
         }
+        // The shards have the values of the user's metrics, so merging needs no function.
+        if let Some(origin) = origins.iter().max_by_key(|origin| origin.user_metrics.len())
+            && plan.campaign.user_metrics.is_empty()
+            && !origin.user_metrics.is_empty()
+        {
+            plan = Scenario { user_metrics: origin.user_metrics.clone(), ..plan.scenario }.validate()?;
+        }
+        plan.check_user_metrics()?;
         let mut extras = StoredExtras::read(&plan, &destination);
         extras.recorded.retain(|name| origins.iter().all(|origin| origin.has_recorded(name)));
         let mut plan = plan.also_recording(&extras.recorded);

@@ -6,6 +6,7 @@ use dynamo_sim_campaign::RoundPlanner;
 use dynamo_sim_campaign::advice::Sampling;
 use dynamo_sim_campaign::aggregate::{Aggregate, Record};
 use dynamo_sim_campaign::runs::RunSummary;
+use dynamo_sim_core::cluster::Observer;
 use dynamo_sim_core::protocol::plugin;
 use dynamo_sim_results::files::replace;
 use dynamo_sim_results::folders::{Permission, interrupted_sweep_error};
@@ -169,10 +170,18 @@ impl Plan {
             return Err(self.scenario.input_error(format!("unknown setting {setting}")));
         };
         let record = host.catch_unless_stopped(|| {
-            let (config, _) = self.campaign.config(setting, seed)?;
-            Ok(host.simulate(&config, number, checks, true, None).map(|run| Record::from_run(&config, &run)))
+            let (config, _) =
+                self.campaign.config(setting, seed).map_err(|reason| self.scenario.input_error(reason))?;
+            let mut recorder = self.operation_recorder(&config);
+            let observers = recorder.iter_mut().map(|recorder| recorder as &mut dyn Observer).collect();
+            let mut run = match host.simulate_observed(&config, number, checks, true, observers) {
+                Ok(run) => run,
+                Err(abort) => return Ok(Err(abort)),
+            };
+            self.evaluate_user_metrics(recorder, &mut run, host)?;
+            Ok::<_, Error>(Ok(Record::from_run(&config, &run)))
         });
-        match record.unwrap_or_else(|abort| Ok(Err(abort))).map_err(|reason| self.scenario.input_error(reason))? {
+        match record.unwrap_or_else(|abort| Ok(Err(abort)))? {
             Ok(record) => Ok(record),
             Err(Abort::Panic(message)) => Ok(Record::failed(RunSummary::failed(number, seed, checks, message))),
             Err(Abort::Stopped) => Err(Error::interrupted()),
@@ -228,6 +237,7 @@ impl SweepWriter {
         shard: Option<Shard>,
         simulator: Simulator,
     ) -> Result<SweepWriter, Error> {
+        plan.check_user_metrics()?;
         plan.scenario.check_output_directory(destination.path(), &plan.campaign.loaded)?;
         if destination.has_spot_checks {
             plan.build_spot_check(destination, shard).simulate()?;

@@ -13,6 +13,7 @@ mod recount;
 mod show;
 mod slices;
 mod time_series;
+mod user_metrics;
 
 use crate::common::{Folder, combined_output, folder, one_line, read, root, run, status};
 

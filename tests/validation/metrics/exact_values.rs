@@ -13,10 +13,11 @@ use serde_json::{Value as Json, json};
 use crate::common::{json_files, read, read_json, root};
 
 /// Metrics whose exact cases are separate tests: metric path prefix, file and test name.
-const TESTED_ELSEWHERE: [(&str, &str, &str); 4] = [
+const TESTED_ELSEWHERE: [(&str, &str, &str); 6] = [
     ("levels.", "protocol/policies/levels.rs", "level_is_chosen_per_retry_but_not_per_hedge"),
     ("<risk>", "commands/nines/exact_values.rs", "estimates_match_the_exact_values"),
     ("<op>.slower_than(T)", "results/metrics/deadlines.rs", "fraction_over_a_deadline_matches_a_recount"),
+    ("user.<name>", "results/metrics/user_metrics.rs", "recomputed_stale_fraction_equals_the_built_in"),
     ("messages.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
     ("bytes.transfer", "validation/metrics/recount.rs", "transfer_metrics_match_observed_messages"),
 ];

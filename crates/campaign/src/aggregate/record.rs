@@ -1,7 +1,5 @@
 //! The record that a finished run adds to a sweep: its summary, its row of metrics and its distributions.
 
-use crate::harms::CheckHarmKindExt;
-use crate::harms::HarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_core::check::{Query, QueryFilter, REGION_PREFIX};
@@ -15,7 +13,7 @@ use dynamo_sim_data::{add_missing_values, metric_value, metric_values};
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::subsets::{self, OperationSubset};
-use crate::harms::HarmKind;
+use crate::harms::{CheckHarmKindExt, HarmKind, HarmKindExt};
 use crate::runs::facts::Fact;
 use crate::runs::names::scope;
 use crate::runs::notices::recovery;
@@ -23,6 +21,7 @@ use crate::runs::region_timeline::RegionTimeline;
 use crate::runs::result::{RunResult, RunSummary};
 use crate::runs::series::{RunSeries, resolve_queries};
 use crate::runs::unfinished::{UnfinishedTime, unfinished_times};
+use crate::runs::user_metrics::UserReading;
 use crate::statistics::cell::{MissingReason, find_missing_reason};
 use crate::statistics::estimate::EventCount;
 use crate::statistics::latencies::{LatencyPool, Percentile, Population};
@@ -72,6 +71,14 @@ impl Row {
             row.asked.push((query, value));
         }
         row
+    }
+
+    /// Stores the values of the user's own metrics.
+    pub fn add_user_readings(&mut self, readings: &[UserReading]) {
+        for UserReading { query, value, weight } in readings {
+            self.asked.push((query.clone(), *value));
+            self.single_weights.extend(weight.map(|weight| (query.clone(), MetricValue::Number(weight))));
+        }
     }
 
     /// Stores the weight and samples needed to pool a query across runs, and returns its value.
@@ -291,6 +298,7 @@ impl Record {
         let mut row = Row::from_client_metrics(config, measured);
         subsets::add_windows(&mut row, config, measured);
         row.add_expected(config, result, measured);
+        row.add_user_readings(&result.user_readings);
         let [columns, weights] = measured.values_and_weights(&Metric::all(), &Scope::default());
         row.weights.push((OperationSubset::default(), weights));
         Record {

@@ -7,13 +7,13 @@ mod idle_axes;
 pub(crate) mod rounds;
 mod sample_counts;
 
-use crate::runs::status::StatusExt;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_sim_core::check::{Expectation, ExpectationResult, Property, Subject};
 use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject, Precomputed, RunConfig};
 use dynamo_sim_core::kernel::{ContextHash, mutant};
+use dynamo_sim_core::measure::Metric;
 use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::{Loaded, build};
@@ -36,9 +36,11 @@ use super::runs::notices::load::predict_overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
 use super::runs::summaries::RunSummaries;
+use super::runs::user_metrics::{UserMetrics, user_query};
 use super::verdicts::checklist::{Checklist, Omission};
 use super::verdicts::{bound_rule, expect, in_flight, sampling_caveats};
 use super::{advice, aggregate};
+use crate::runs::status::StatusExt;
 
 /// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;
@@ -78,6 +80,8 @@ pub struct Campaign {
     pub needs_answer: bool,
     /// The user's summary options. The manifest records them so that a replay can use them too.
     pub options: SummaryOptions,
+    /// The user's own metrics that the runs have.
+    pub user_metrics: UserMetrics,
     /// How large causal contexts are hashed into the digest. It differs from the default only while runs of an earlier
     /// build are repeated.
     pub context_hash: ContextHash,
@@ -151,6 +155,7 @@ impl Campaign {
             needs_answer: false,
             context_hash: ContextHash::default(),
             options: SummaryOptions::default(),
+            user_metrics: UserMetrics::new(),
             precomputed: Arc::default(),
         };
         // An invalid configuration is reported later, when its run is to be simulated.
@@ -184,6 +189,26 @@ impl Campaign {
     pub fn with_all_properties(mut self) -> Campaign {
         Arc::make_mut(&mut self.checks).add_unasserted(&self.expectations);
         self
+    }
+
+    /// Declares the user's own metrics, and gives each a column.
+    pub fn declare_user_metrics(&mut self, metrics: UserMetrics) {
+        let shown = &mut self.loaded.show_config;
+        for query in metrics.keys().filter_map(|name| user_query(name)) {
+            if !shown.columns.contains(&query) {
+                shown.columns.push(query.clone());
+                shown.columns_by_name.push(vec![query]);
+            }
+        }
+        self.user_metrics = metrics;
+    }
+
+    /// Returns a user's metric that an expectation, a column, a figure or the ranking names, but that is not declared.
+    pub fn undeclared_user_metric(&self) -> Option<&Metric> {
+        let ranked = self.rank_by.as_ref().and_then(RankBy::query);
+        let queries = self.checks.queries.iter().chain(&self.loaded.show_config.user_metrics).chain(ranked);
+        let mut metrics = queries.map(|query| &query.metric);
+        metrics.find(|metric| matches!(metric, Metric::User(name) if !self.user_metrics.contains_key(name.as_str())))
     }
 
     /// Makes each run record whether its queues grow, so that bounds can be applied to the results later.

@@ -16,6 +16,7 @@ pub(crate) mod simulate;
 pub(crate) mod status;
 pub(crate) mod summaries;
 pub mod unfinished;
+pub(crate) mod user_metrics;
 
 pub use abort::Abort;
 pub use backlog::Backlog;
@@ -35,3 +36,4 @@ pub use simulate::{EVENTS_PER_POLL, simulate, simulate_observed, simulate_prefix
 pub use status::Status;
 pub use summaries::RunSummaries;
 pub use unfinished::{UnfinishedTime, unfinished_times};
+pub use user_metrics::{Better, UserMetricDeclaration, UserMetrics, UserReading, user_query};

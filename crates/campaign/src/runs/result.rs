@@ -9,6 +9,7 @@ use dynamo_sim_core::measure::{Freshness, Metric, MetricValue, RunMetrics, TailS
 use dynamo_sim_core::protocol::Coverage;
 
 use super::facts::{Fact, FactValue, RunFacts};
+use super::user_metrics::UserReading;
 
 /// The queries, facts and properties that each run must evaluate for the expectations.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -83,6 +84,8 @@ pub struct RunResult {
     pub measured: Option<RunMetrics>,
     /// The latency breakdown; empty unless it was requested.
     pub tail: TailSums,
+    /// The values of the user's own metrics.
+    pub user_readings: Vec<UserReading>,
     /// The name of the first script step whose own expectations were violated.
     pub violated_step: Option<String>,
 }
@@ -132,6 +135,16 @@ impl RunSummary {
 }
 
 impl RunResult {
+    /// Adds the value of a user's metric, which expectations on it then see.
+    pub fn add_user_reading(&mut self, reading: UserReading) {
+        for (query, value) in &mut self.values {
+            if query.metric == reading.query.metric && query.narrow.window.as_ref().is_none_or(|name| name == "all") {
+                *value = reading.value;
+            }
+        }
+        self.user_readings.push(reading);
+    }
+
     /// Returns the summary that stays in memory during a sweep.
     pub fn summary(&self) -> RunSummary {
         RunSummary {

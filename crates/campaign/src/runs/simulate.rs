@@ -112,6 +112,7 @@ pub fn simulate_while(
         freshness,
         coverage,
         tail: tail.map(|recorder| recorder.finish(config, &end)).unwrap_or_default(),
+        user_readings: Vec::new(),
         measured: if keep_measurements { measured } else { None },
         violated_step: end
             .steps

@@ -71,6 +71,10 @@ impl RunContribution {
 pub fn reduce(metric: &Metric, runs: &[RunContribution], rule: ReduceOptions) -> Cell {
     let statistic = match metric.kind() {
         _ if rule.use_median => Statistic::Median,
+        // A user's function returns either ratios, which have a weight, or plain numbers.
+        _ if metric.is_user_defined() && runs.iter().any(|run| run.has_data() && run.weight.is_none()) => {
+            Statistic::Mean
+        }
         Kind::Count | Kind::Level(_) => Statistic::Mean,
         Kind::Share | Kind::Distribution => Statistic::Pooled,
         _ => Statistic::Median,
@@ -147,7 +151,7 @@ fn reduce_values(metric: &Metric, runs: &[RunContribution], statistic: Statistic
             Statistic::Median => (median.median, range.and(Some((median.low, median.high)))),
             Statistic::Mean => {
                 let mean = mean(values, rule.tail.unwrap_or(TAIL_95));
-                (mean.value, if rule.tail.is_some() { mean.interval } else { range })
+                (mean.value, if rule.tail.is_some() || metric.is_user_defined() { mean.interval } else { range })
             }
             Statistic::Pooled => (range.map_or(values[0], |(_, highest)| highest), None),
         })
@@ -184,6 +188,11 @@ fn unfinished_median(runs: &[RunContribution]) -> Option<UnfinishedDuration> {
     runs.iter().any(|run| run.unfinished.is_some()).then_some(UnfinishedDuration { lasted_ms, is_stalled })
 }
 
+/// Returns whether `number` is a non-negative integer, apart from rounding.
+fn is_count(number: f64) -> bool {
+    number >= 0.0 && (number - number.round()).abs() < 1e-6
+}
+
 /// Returns the sum of the numerators over the sum of the denominators, or `None` if a run lacks its weight.
 fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptions) -> Option<Cell> {
     if metric.quantile().is_some() {
@@ -201,8 +210,13 @@ fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptio
     if is_unfinished {
         return Some(Cell { lower_bound: Some(value), ..Cell::missing(MissingReason::NeverEnded, Statistic::Pooled) });
     }
-    let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|fraction| *fraction <= 1.0);
-    let distance_to_limit = if is_fraction { value.min(1.0 - value) } else { value };
+    let counts_events = if metric.is_user_defined() {
+        pairs().all(|(ratio, total)| is_count(*total) && is_count(ratio * total))
+    } else {
+        metric.unit() == Unit::Fraction
+    };
+    let is_fraction = counts_events && values.iter().all(|fraction| *fraction <= 1.0);
+    let distance_to_limit = if is_fraction { value.min(1.0 - value) } else { value.abs() };
     let tail = rule.tail.unwrap_or(TAIL_95);
     // Without any event, it is unknown how events cluster in runs, so there is no interval. A verdict (`rule.tail` is
     // set) gets one anyway, and adds a note about that.
@@ -217,7 +231,8 @@ fn reduce_weighted(metric: &Metric, runs: &[&RunContribution], rule: ReduceOptio
     } else {
         // The variance of a ratio estimator is that of these residuals (Cochran, "Sampling Techniques", §6.4).
         let residuals = pairs().map(|(run_value, weight)| value + (run_value - value) * weight * count / total_weight);
-        mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(0.0), high))
+        let floor = if values.iter().all(|value| *value >= 0.0) { 0.0 } else { f64::NEG_INFINITY };
+        mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(floor), high))
     };
     // Compare with the unweighted mean of the runs. Closed-loop clients send the most operations in their fast runs,
     // which can then outweigh the slow runs in the pooled value. A difference of over a quarter is reported.

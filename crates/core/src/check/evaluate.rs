@@ -460,6 +460,10 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
                  started this long after a write; use a shorter `fresh_at` delay"
                 .into())
         }
+        MetricValue::NotJudged if query.metric.is_user_defined() => {
+            Err("not measured: only `run`, `sweep`, `choose` and `drill` call your function, and only for whole runs"
+                .into())
+        }
         MetricValue::NotJudged => Err("not measured: the run did not record the data for this metric".into()),
         MetricValue::NothingToMeasure if matches!(query.metric, Metric::FreshAt(_)) => {
             Err("no data: no read began this long after a write; add clients with `write_then_read` in `mix` and this \

@@ -440,6 +440,7 @@ impl<'a> MetricContext<'a> {
             Metric::Marks(mark) => run().coverage.as_ref().map_or(NOT_JUDGED, |marks| count(marks.count(mark))),
             Metric::RunSample => count(run().sample()),
             Metric::RunEvents => count(end().events),
+            Metric::User(_) => NOT_JUDGED,
             Metric::Nines(_) => NO_DATA,
 
             Metric::SessionViolations(guarantee) => self.judged(|judged| {

@@ -51,8 +51,8 @@ pub use histogram::{Histogram, LARGEST};
 pub use metrics::{
     After, AntiEntropyTotal, Direction, Distribution, FailureReason, FilterDimension, GaugeStat, HintCount, HintTotal,
     Kind, LevelName, LevelSide, LoadKind, LossCause, MessageClass, Metric, MetricFamily, MetricOp, NeutralEdit,
-    OpClass, RiskKind, SamplingError, SamplingErrorGroup, SessionGuarantee, Stat, Topic, Unit, VisibilityQuantile,
-    catalogue,
+    OpClass, RiskKind, SamplingError, SamplingErrorGroup, SessionGuarantee, Stat, Topic, Unit, UserName,
+    VisibilityQuantile, catalogue,
 };
 pub use models::cut_sets::{
     FailureBurst, FailureModel, MAX_CUT_SETS, MAX_OWNERS, MinimalCutSets, NodeLocation, ln_survival_probability,

@@ -1,7 +1,7 @@
 //! The first line of a journal: its format, the provenance of its runs, and the names of the values in later lines.
 
 use dynamo_sim_campaign::aggregate::stored_window_metrics;
-use dynamo_sim_campaign::runs::{Checks, Fact};
+use dynamo_sim_campaign::runs::{Checks, Fact, UserMetrics};
 use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::Metric;
 use serde::Deserialize;
@@ -156,7 +156,8 @@ pub(super) struct HeaderLine {
 
 impl HeaderLine {
     pub(super) fn to_json(&self) -> Json {
-        let HeaderLine { provenance: Provenance { header, mark, data, sampling, recorded, .. }, schema } = self;
+        let HeaderLine { provenance: Provenance { header, mark, data, sampling, recorded, user_metrics, .. }, schema } =
+            self;
         let mut json = json!({
             "journal": schema.format as u8,
             "scenario_hash": header.scenario_hash,
@@ -173,6 +174,9 @@ impl HeaderLine {
         });
         if !recorded.is_empty() {
             json["recorded"] = json!(recorded);
+        }
+        if !user_metrics.is_empty() {
+            json["user_metrics"] = json!(user_metrics);
         }
         if let Some(sampling) = SamplingRule::from_sampling(*sampling, None) {
             json["sampling"] = json!(sampling);
@@ -225,7 +229,8 @@ impl HeaderLine {
         let data = DataHashes::deserialize(&json["data"]).ok();
         let sampling = SamplingRule::decode_sampling(SamplingRule::deserialize(&json["sampling"]).ok().as_ref());
         let recorded = Vec::deserialize(&json["recorded"]).unwrap_or_default();
-        let provenance = Provenance { mark: mark.into(), recorded, data, sampling, ..header.into() };
+        let user_metrics = UserMetrics::deserialize(&json["user_metrics"]).unwrap_or_default();
+        let provenance = Provenance { mark: mark.into(), recorded, user_metrics, data, sampling, ..header.into() };
         Ok(HeaderLine { provenance, schema })
     }
 }

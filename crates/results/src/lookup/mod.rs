@@ -11,7 +11,6 @@ mod step_labels;
 mod tables;
 pub(crate) mod tidy_tables;
 
-pub use series::SeriesPointExt;
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -26,7 +25,7 @@ use dynamo_sim_scenario::Draft;
 use dynamo_sim_scenario::show::{NameCatalog, POOLED_PREFIX, ShowEntry};
 use dynamo_sim_scenario::sweep::axis_paths;
 pub use latency_ccdf::MIN_SLOWER_OPERATIONS;
-pub use series::{SeriesByQuery, SeriesPoint, sparse_buckets_note};
+pub use series::{SeriesByQuery, SeriesPoint, SeriesPointExt, sparse_buckets_note};
 pub use tidy_tables::TidyTable;
 
 use super::command::{assignments, quoted};
@@ -206,6 +205,9 @@ impl<'a> MetricReader<'a> {
 
     fn was_measured(&self, slice: &MetricSlice) -> bool {
         let manifest = self.manifest;
+        if let Metric::User(name) = slice.query.metric {
+            return manifest.user_metrics.contains_key(name.as_str());
+        }
         let is_current = manifest.contents().has_default_metrics
             && (matches!(self.files, ResultFiles::Run(_)) || self.store.contains(FINISHED));
         // Require the metric in every run: shards, and runs reused from an earlier sweep, may have been asked to record
@@ -217,6 +219,15 @@ impl<'a> MetricReader<'a> {
 
     fn ensure_measured(&self, slices: &[MetricSlice]) -> Result<(), InputError> {
         let Some(missing) = slices.iter().find(|slice| !self.was_measured(slice)) else { return Ok(()) };
+        if missing.query.metric.is_user_defined() {
+            let known: Vec<_> = self.manifest.user_metrics.keys().map(|name| format!("user.{name}")).collect();
+            let hint = if known.is_empty() {
+                "pass its function when starting the runs".into()
+            } else {
+                format!("they have {}", known.join(", "))
+            };
+            return Err(InputError::new(format!("these results do not include `{}`", missing.query)).hint(hint));
+        }
         let to_record =
             slices.iter().filter(|slice| !self.was_measured(slice) || !self.parts.stores_by_default(&slice.query));
         let to_record: Vec<_> = to_record.map(|slice| slice.query.clone()).collect();
@@ -249,7 +260,10 @@ impl<'a> MetricReader<'a> {
     /// Reduces a slice to one cell per setting.
     pub fn cells(&self, slice: &MetricSlice) -> Vec<Cell> {
         let mut cells = slice.cells(self.rule);
-        if self.has_mean_intervals && cells.iter().all(|cell| cell.statistic == Statistic::Mean) {
+        if self.has_mean_intervals
+            && !slice.query.metric.is_user_defined()
+            && cells.iter().all(|cell| cell.statistic == Statistic::Mean)
+        {
             cells = slice.cells(ReduceOptions { tail: Some(TAIL_95), ..self.rule });
             // Counts and levels are never negative.
             for (low, _) in cells.iter_mut().filter_map(|cell| cell.interval.as_mut()) {

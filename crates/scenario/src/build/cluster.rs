@@ -89,7 +89,12 @@ impl Builder<'_> {
             },
             hints: cluster.hints.as_on().copied(),
             hints_in_flight: cluster.hints_in_flight,
-            read_repair: cluster.read_repair.as_on().copied(),
+            read_repair: cluster.read_repair.as_on().map(|repair| to::ReadRepair {
+                mode: repair.mode,
+                wait: repair.wait,
+                chance: repair.chance,
+                stand_ins: repair.stand_ins,
+            }),
             anti_entropy: cluster.anti_entropy.as_on().copied().or_else(|| self.scripted_anti_entropy()),
             reconciliation: self.resolve_plugin(&policies.reconciliations, cluster.reconciliation_policy()),
             anti_entropy_peers: self.resolve_plugin(&policies.peer_selections, cluster.pairs_policy()),

@@ -55,6 +55,8 @@ pub struct ShowConfig {
     /// The distributions whose histograms runs must store in addition to the default ones. A `Query` cannot name a
     /// whole distribution, so each is represented by the query for its P99.
     pub extra_histograms: Vec<Query>,
+    /// The user's own metrics that columns and figures name. Runs have them only if their functions are given.
+    pub user_metrics: Vec<Query>,
     /// Whether runs record the latency breakdown, for a table or a figure.
     pub records_tail: bool,
     /// The windows for which the latency breakdown is printed.
@@ -162,7 +164,9 @@ impl ShowConfig {
     }
 
     pub fn ensure_stored(&mut self, query: &Query, catalog: &NameCatalog) {
-        if !catalog.stores_by_default(query) {
+        if query.metric.is_user_defined() {
+            push_unique(&mut self.user_metrics, query.clone());
+        } else if !catalog.stores_by_default(query) {
             push_unique(&mut self.extra_metrics, catalog.stored_query(query));
         } else if let Some(distribution) = query.metric.pooled_from()
             && query.metric.quantile().is_some_and(|q| q < 1.0)

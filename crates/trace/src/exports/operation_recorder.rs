@@ -65,9 +65,10 @@ struct Request {
     answered_attempt: Option<u16>,
 }
 
-pub(super) struct OperationRecorder<'a> {
-    config: &'a RunConfig,
-    pub operations: Vec<RecordedOperation>,
+/// Observes a run, and builds its [`Operations`](super::Operations).
+pub struct OperationRecorder<'a> {
+    pub(super) config: &'a RunConfig,
+    pub(super) operations: Vec<RecordedOperation>,
     started_count: u32,
     requests: Map<OpId, Request>,
     /// The index of each update that is in flight, by the ID of its first get and of each restart.
@@ -79,7 +80,7 @@ pub(super) struct OperationRecorder<'a> {
 }
 
 impl<'a> OperationRecorder<'a> {
-    pub(super) fn new(config: &'a RunConfig) -> OperationRecorder<'a> {
+    pub fn new(config: &'a RunConfig) -> OperationRecorder<'a> {
         OperationRecorder {
             config,
             operations: Vec::new(),

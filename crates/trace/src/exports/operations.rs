@@ -1,6 +1,7 @@
 //! The table of a run's client operations, one row each. In CSV, the first five columns have the format of a workload
 //! trace that clients can replay.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use dynamo_sim_campaign::runs::EVENTS_PER_POLL;
@@ -105,6 +106,8 @@ pub struct Operations {
     config: RunConfig,
     operations: Vec<RecordedOperation>,
     digest: u128,
+    /// Cached, because each of a run's Python metrics asks for it.
+    csv: OnceCell<Vec<u8>>,
 }
 
 /// Simulates a run and returns its operations, or `None` if `is_stopped` ends it. If there is a `selection` of indices
@@ -124,14 +127,21 @@ pub fn record_operations(
     }
     let digest = simulation.finish().digest;
 
-    let mut operations = recorder.operations;
     if let Some(selection) = selection {
-        operations.retain(|operation| selection.contains(&operation.index));
+        recorder.operations.retain(|operation| selection.contains(&operation.index));
     }
-    // An operation may start later than intended if its client is busy, and a workload trace is sorted by intended
-    // time.
-    operations.sort_by_key(|operation| operation.intended_at);
-    Some(Operations { config: config.clone(), operations, digest })
+    Some(recorder.finish(digest))
+}
+
+impl OperationRecorder<'_> {
+    /// Returns the table of the run that has this digest.
+    pub fn finish(self, digest: u128) -> Operations {
+        let mut operations = self.operations;
+        // An operation may start later than intended if its client is busy, and a workload trace is sorted by intended
+        // time.
+        operations.sort_by_key(|operation| operation.intended_at);
+        Operations { config: self.config.clone(), operations, digest, csv: OnceCell::new() }
+    }
 }
 
 impl Operations {
@@ -148,6 +158,10 @@ impl Operations {
 
     /// Returns the rows as CSV.
     pub fn csv(&self) -> Vec<u8> {
+        self.csv.get_or_init(|| self.build_csv()).clone()
+    }
+
+    fn build_csv(&self) -> Vec<u8> {
         let mut text = Vec::new();
         let mut writer = CsvWriter::new(&mut text, to_strings(&COLUMNS));
         for row in self.rows() {

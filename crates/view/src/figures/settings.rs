@@ -1,12 +1,10 @@
 //! Wraps a sweep's settings with the labels, styles and cells that figures need.
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
-use dynamo_sim_campaign::harms::HarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use dynamo_sim_campaign::advice::{Answer, CANDIDATES_AXIS, Frontier, SettingFit};
-use dynamo_sim_campaign::harms::{Harm, HarmKind};
+use dynamo_sim_campaign::harms::{CheckHarmKindExt, Harm, HarmKind, HarmKindExt};
 use dynamo_sim_campaign::statistics::{Cell, MIN_SEEDS, MissingReason, Statistic, level};
 use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::Metric;
@@ -434,7 +432,9 @@ impl<'a> Settings<'a> {
         match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
             Some((Statistic::Pooled, false)) => "Pooled across seeds.".into(),
-            Some((Statistic::Mean, _)) if self.numbers.has_mean_intervals => {
+            Some((Statistic::Mean, _))
+                if self.numbers.has_mean_intervals || known.iter().any(|cell| cell.interval != cell.range) =>
+            {
                 "Means, with 95 % confidence intervals.".into()
             }
             Some((Statistic::Mean, _)) => "Means, with the range across seeds.".into(),

@@ -214,7 +214,9 @@ impl Requirement {
             _ if self.is_nines_bound() => false,
             Target::Metric { percentile: Some(percentile), .. } => percentile.q == 1.0,
             Target::Metric { query, kind, limit, .. } => match kind {
-                BoundKind::AtMost => *limit == 0.0,
+                BoundKind::AtMost => {
+                    *limit == 0.0 && (!query.metric.is_user_defined() || query.metric.unit() == Unit::Fraction)
+                }
                 BoundKind::Below => *limit <= 1.0 && query.metric.is_whole(),
                 _ => *limit >= 1.0 && query.metric.unit() == Unit::Fraction,
             },
@@ -296,8 +298,10 @@ impl Requirement {
         };
         let max_value =
             if self.query().is_some_and(|query| query.metric.unit() == Unit::Fraction) { 1.0 } else { f64::INFINITY };
+        let can_be_negative = self.query().is_some_and(|query| query.metric.is_user_defined());
+        let min_value = if can_be_negative { f64::NEG_INFINITY } else { 0.0 };
         BoundEstimate {
-            interval: bound_estimate.interval.map(|(low, high)| (low.max(0.0), high.min(max_value))),
+            interval: bound_estimate.interval.map(|(low, high)| (low.max(min_value), high.min(max_value))),
             ..bound_estimate
         }
     }

@@ -117,6 +117,7 @@ fn placeholder_section() -> Section {
         placeholder_entry(LevelName::ALL),
         placeholder_entry(RiskKind::ALL),
         ("<mark>".into(), "a rare state that runs count; see `list --marks`".into()),
+        ("<name>".into(), "the name of your function".into()),
         ("T, K".into(), "T is a duration such as 10ms; K is a number of versions".into()),
     ];
     Section { heading: "Placeholders in metric names".into(), entries }

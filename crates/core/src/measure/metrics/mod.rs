@@ -14,6 +14,7 @@ mod slicing;
 mod topic;
 mod totals;
 mod unit;
+mod user_name;
 
 use std::fmt;
 
@@ -37,6 +38,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 pub use topic::Topic;
 pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;
+pub use user_name::UserName;
 
 use super::freshness_curve::MIN_READS;
 use crate::protocol::coverage::CoveragePoint;
@@ -86,6 +88,9 @@ macro_rules! metrics {
                 if let Metric::AntiEntropyTotal(total) = self {
                     return format!("total {}", total.count().label());
                 }
+                if let Metric::User(name) = self {
+                    return name.label();
+                }
                 match self {
                     Metric::Percentile(distribution, q) => distribution.p99().label().replace("P99", &format!("P{q}")),
                     $( Metric::$variant $(($($part),+))? => {
@@ -96,6 +101,9 @@ macro_rules! metrics {
 
             /// Returns the metric's unit.
             pub fn unit(&self) -> Unit {
+                if let Metric::User(name) = self {
+                    return name.unit();
+                }
                 match self {
                     $( Metric::$variant { .. } => Unit::$unit, )+
                     Metric::Percentile(distribution, _) => distribution.p99().unit(),
@@ -283,7 +291,7 @@ impl Metric {
         let path = self.to_string();
         let suffix = self.unit().suffix();
         // Paths like `movement.bytes` already end in their unit.
-        if self.unit() == Unit::Bytes && path.ends_with("bytes") {
+        if self.unit() == Unit::Bytes && path.ends_with("bytes") || self.is_user_defined() {
             return path;
         }
         format!("{path}{suffix}")
@@ -301,6 +309,11 @@ impl Metric {
     pub fn is_whole(&self) -> bool {
         let is_mean = matches!(self.kind(), Kind::Share | Kind::Distribution | Kind::Level(GaugeStat::Mean));
         matches!(self.unit(), Unit::Count | Unit::Bytes) && !is_mean
+    }
+
+    /// Returns whether a user's function computes the metric. Only such a metric can be negative.
+    pub fn is_user_defined(&self) -> bool {
+        matches!(self, Metric::User(_))
     }
 
     /// Returns whether the metric requires a specific node.

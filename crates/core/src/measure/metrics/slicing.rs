@@ -27,6 +27,7 @@ impl Metric {
     /// Explains why the metric is unavailable per `window`, `group`, `region` or `node`.
     pub fn why_not_per(&self, part: &str) -> &'static str {
         match (part, self.breakdown()) {
+            _ if self.is_user_defined() => "its function chooses the operations; filter them there",
             (_, Breakdown::Step) => "it has one value per fault; select the fault with `of STEP`",
             ("window", _) if self.kind() == Kind::PerRun => "it summarises the whole run",
             ("window", _) if self.needs_judge() => "it depends on each key's entire history",

@@ -743,4 +743,8 @@ metrics! {
     SlowerThan(op: OpClass, deadline: Deadline) = "{}.slower_than({})" as "{op}s slower than {deadline}",
         Share, Fraction, Windows, Client, HigherIsWorse, Unknown, Always, Recorder,
         Operations, Unaffected;
+    /// A metric of your own, which a Python or Rust function computes from the operations of a run.
+    User(name: UserName) = "user.{}" as "{name}",
+        Share, Ratio, OnlyWholeRun, Run, Descriptive, Unknown, Always, Recorder,
+        Operations, Unaffected;
 }

@@ -88,7 +88,8 @@ fn only_lasting_resurrections_are_reported() {
 fn visibility_time_needs_reads_near_that_time() {
     let place = inputs();
     let run = "run visibility.json --set expect=[\"visibility.p999<20ms\"]";
-    place.assert_exit(run, 3, &["too few samples", "near the visibility time"]);
+    let unpaired = place.assert_exit(run, 3, &["too few reads"]);
+    assert!(number_after(&unpaired, "the value is at least ") < 20.0, "{unpaired}");
     let pairs = r#"--set clients.0.mix={"write_then_read":1} --set clients.0.keys=new
         --set cluster.hints=off --set cluster.read_repair=off"#;
     let paired = place.assert_exit(&format!("{run} {pairs}"), 1, &[]);

@@ -281,7 +281,7 @@ fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptio
         return Some(Cell::missing(MissingReason::TooFewSamples, Statistic::Pooled));
     }
     if let Samples::Freshness(freshness) = &pooled_samples {
-        return Some(visibility_cell(freshness.time_until_visible(q, metric.samples_needed()), parts));
+        return Some(visibility_cell(freshness, parts, |reads| reads.time_until_visible(q, metric.samples_needed())));
     }
     let latencies = pooled_samples.latencies(distribution)?;
     let mut quantile = PooledQuantile::new(metric, latencies)?;
@@ -297,14 +297,27 @@ fn reduce_samples(metric: &Metric, parts: &[&RunContribution], rule: ReduceOptio
     Some(Cell { lower_bound: lower_bound.filter(|lower_bound| lower_bound.is_finite()), ..cell })
 }
 
-/// Builds the cell for the time until a write is visible to reads. `pooled` is that time, computed from the reads of
-/// all runs together.
-fn visibility_cell(pooled: MetricValue, runs: &[&RunContribution]) -> Cell {
+/// Builds the cell for the time until a write is visible to reads. `pooled` has the reads of all runs together.
+fn visibility_cell(
+    pooled: &Freshness,
+    runs: &[&RunContribution],
+    estimate: impl Fn(&Freshness) -> MetricValue,
+) -> Cell {
     let at_least = |lower_bound| Cell { lower_bound, ..Cell::missing(MissingReason::NeverEnded, Statistic::Pooled) };
     let has_only_lower_bounds = runs.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
-    match pooled {
+    // Pooling improves on a bound that is due to too few reads. It would hide one that is due to a single client group.
+    let follows_from_reads = |run: &&RunContribution| match (&run.samples, run.value) {
+        (Some(Samples::Freshness(reads)), MetricValue::AtLeast(bound)) => {
+            matches!(estimate(reads), MetricValue::AtLeast(own) if (own - bound).abs() <= 1e-3 * bound)
+        }
+        _ => false,
+    };
+    match estimate(pooled) {
         MetricValue::Never => at_least(None),
-        _ if has_only_lower_bounds => {
+        value
+            if has_only_lower_bounds
+                && (value == MetricValue::TooFewSamples || !runs.iter().all(follows_from_reads)) =>
+        {
             at_least(runs.iter().filter_map(|run| run.value_or_lower_bound()).reduce(f64::min))
         }
         MetricValue::AtLeast(lower_bound) => at_least(Some(lower_bound)),

@@ -94,7 +94,7 @@ harm(setting, kind) {
   fresh(setting, after) {
     const row = this.stalenessOf(setting).find((one) => Number(one.after_ms) === after);
     // An interval says how little the runs prove, which does not matter where the configuration guarantees it.
-    if (row && toNumber(row.fresh) === 1 && this.total(setting, "stale_reads").note === GUARANTEED) return { value: 1, note: GUARANTEED };
+    if ((!row || toNumber(row.fresh) === 1) && this.total(setting, "stale_reads").note === GUARANTEED) return { value: 1, note: GUARANTEED };
     return row ? { value: toNumber(row.fresh), ...(row.independent && { low: toNumber(row.low), high: toNumber(row.high) }), note: `${plain(toNumber(row.reads))} reads` } : { value: null };
   }
 

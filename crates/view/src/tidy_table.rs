@@ -1,7 +1,6 @@
 //! The terminal's table as data: one row per setting, phase, clients and measure.
 
-use dynamo_sim_campaign::harms::HarmExt;
-use dynamo_sim_campaign::harms::HarmKind;
+use dynamo_sim_campaign::harms::{HarmExt, HarmKind};
 use dynamo_sim_campaign::statistics::{Cell, MissingReason};
 use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, plain};
@@ -40,10 +39,13 @@ pub fn csv(results: &Results) -> Vec<u8> {
         }
     };
     let mut rows: Vec<_> = outcomes.iter().flat_map(outcome_rows).collect();
+    let numbers = MetricReader::new(results.into());
     if let Results::Sweep(sweep) = results {
         let displayed: Vec<_> = rows.iter().filter_map(|row| row.query.clone()).collect();
         rows.extend(whole_run_rows(&sweep.values, &displayed));
         rows.sort_by_key(|row| row.setting);
+    } else {
+        rows.extend(user_metric_rows(results, &numbers));
     }
 
     let mut header = vec!["setting".to_string()];
@@ -56,7 +58,6 @@ pub fn csv(results: &Results) -> Vec<u8> {
     }
     header.extend(COLUMNS.map(String::from));
 
-    let numbers = MetricReader::new(results.into());
     let queries = std::collections::BTreeSet::from_iter(rows.iter().filter_map(|row| row.query.clone()));
     numbers.preload(queries);
     let mut records = vec![header];
@@ -115,9 +116,8 @@ fn outcome_rows(outcome: &Outcome) -> Vec<Row<'_>> {
     rows
 }
 
-/// Returns the rows for lost writes and for the columns of the second table.
-fn whole_run_rows<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<Row<'a>> {
-    let row = |setting, measure, cell| Row {
+fn whole_run_row(setting: usize, measure: String, cell: Cell) -> Row<'static> {
+    Row {
         setting,
         window: Window::Whole.key(),
         clients: "",
@@ -127,10 +127,26 @@ fn whole_run_rows<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<Row<'
         is_complement: false,
         failure_rate: None,
         operations: None,
-    };
+    }
+}
+
+/// Returns the rows for the user's metrics of a single run. A sweep has them in its second table.
+fn user_metric_rows(run: &Results, numbers: &MetricReader) -> Vec<Row<'static>> {
+    let names = run.manifest().user_metrics.keys();
+    let metrics = names.filter_map(|name| Metric::from_path(&format!("user.{name}")));
+    metrics
+        .map(|metric| {
+            let measure = metric.column();
+            whole_run_row(0, measure, numbers.cell(&Query { metric, narrow: Default::default() }, 0))
+        })
+        .collect()
+}
+
+/// Returns the rows for lost writes and for the columns of the second table.
+fn whole_run_rows<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
     for harm in sweep.harms.iter().filter(|harm| harm.kind == HarmKind::LostWrites) {
-        let lost = row(harm.setting, Metric::LostFraction.column(), harm.cell(false));
+        let lost = whole_run_row(harm.setting, Metric::LostFraction.column(), harm.cell(false));
         rows.push(Row { operations: Some(harm.operations), ..lost });
     }
     for column in second_table(sweep, displayed) {
@@ -140,7 +156,10 @@ fn whole_run_rows<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<Row<'
             continue;
         }
         for setting in 0..sweep.settings.len() {
-            rows.push(Row { query: Some(query.clone()), ..row(setting, measure.clone(), column.cell(setting)) });
+            rows.push(Row {
+                query: Some(query.clone()),
+                ..whole_run_row(setting, measure.clone(), column.cell(setting))
+            });
         }
     }
     rows

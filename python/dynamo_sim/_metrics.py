@@ -44,7 +44,7 @@ def metric[F: Function](function: F, /) -> F: ...
 @overload
 def metric[F: Function](*, better: Better = None) -> Callable[[F], F]: ...
 def metric(function: Function | None = None, /, *, better: Better = None) -> Any:
-    """Marks a function as a metric, which a file of metrics requires. `better` is "lower" or "higher", for `compare`."""
+    """Marks a function as a metric, as a file of metrics requires. `better` is "lower" or "higher", for `compare`."""
     if better not in ("lower", "higher", None):
         raise ValueError(f'better must be "lower", "higher" or None, got {better!r}')
 
@@ -110,7 +110,10 @@ def collected(metrics: Metrics) -> tuple[Metric, ...]:
             raise TypeError(f"`metrics` must hold functions, got {function!r:.200}")
         if name in ("", "<lambda>") or names.count(name) > 1:
             raise ValueError('each metric needs a name of its own; pass a dict, such as metrics={"name": function}')
-    return tuple(Metric(name, _hash(_fingerprint(function, set())), getattr(function, _BETTER, None), function) for name, function in named)
+    return tuple(
+        Metric(name, _hash(_fingerprint(function, set())), getattr(function, _BETTER, None), function)
+        for name, function in named
+    )
 
 
 def _from_file(path: Path) -> tuple[Metric, ...]:
@@ -133,8 +136,11 @@ def _from_sources(directory: str, sources: Sources) -> tuple[Metric, ...]:
     with policy_lock():
         members = vars(executed(directory, sources))
     code = _hash(text for _, text in sources)
-    marked = {name: member for name, member in members.items() if inspect.isfunction(member) and hasattr(member, _BETTER)}
-    return tuple(Metric(name, code, getattr(function, _BETTER), function, (directory, sources)) for name, function in marked.items())
+    marked = {name: item for name, item in members.items() if inspect.isfunction(item) and hasattr(item, _BETTER)}
+    return tuple(
+        Metric(name, code, getattr(function, _BETTER), function, (directory, sources))
+        for name, function in marked.items()
+    )
 
 
 def _from_sources_by_name(directory: str, sources: Sources, name: str) -> Metric:
@@ -142,13 +148,14 @@ def _from_sources_by_name(directory: str, sources: Sources, name: str) -> Metric
 
 
 def _pickled(name: str, function: Function) -> bytes:
-    """A function for another process. Only cloudpickle, which comes with Dask, can send one from a script or notebook."""
+    """A function for another process. Only cloudpickle, part of Dask, can send one from a script or notebook."""
     try:
         import cloudpickle
     except ImportError:
         if getattr(function, "__module__", "") == "__main__" or "<" in getattr(function, "__qualname__", ""):
             raise TypeError(
-                f"worker processes cannot import the metric `{name}`; pass a file as `metrics`, or run: pip install cloudpickle"
+                f"worker processes cannot import the metric `{name}`; "
+                "pass a file as `metrics`, or run: pip install cloudpickle"
             ) from None
         return pickle.dumps(function)
     return bytes(cloudpickle.dumps(function))
@@ -163,7 +170,7 @@ def _hash(texts: Iterable[str]) -> str:
 
 
 def _fingerprint(value: object, seen: set[int]) -> Iterator[str]:
-    """Texts that change with a function, and with the helpers and plain values that it uses. Other objects give their type."""
+    """Texts that change with a function and the helpers and plain values that it uses. Objects give their type."""
     if value is None or isinstance(value, numbers.Number | str | bytes | range):
         yield repr(value)
         return

@@ -57,5 +57,6 @@ def test_axes_take_what_a_file_takes(shop):
     assert listed.settings["quorum"] == ["fast", "safe"]
 
     scenario = {"version": 2, "duration": "200ms", "cluster": {"nodes": 4}, "clients": [{"rate": "100/s"}]}
+    scenario["network"] = {"between_regions": "10ms"}
     regions = ds.sweep(scenario, seeds=1, axes={"cluster.regions": [["a"], ["a", "b"]]})
     assert len(set(regions.digests)) == 2

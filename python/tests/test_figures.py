@@ -67,7 +67,15 @@ def test_a_figure_is_still_a_tuple_that_can_be_pickled(sweep: ds.Sweep) -> None:
     assert list(copy.data) == list(figure.data)
 
 
-def test_a_figure_of_few_reads_is_drawn_if_it_is_asked_for(sweep: ds.Sweep) -> None:
+def test_a_figure_of_few_reads_is_drawn_if_it_is_asked_for() -> None:
+    scenario = {
+        "version": 2,
+        "duration": "1s",
+        "cluster": {"nodes": 3, "replication": {"r": 1, "w": 1}},
+        "network": {"client": "0s", "within_region": {"exponential": {"mean": "5ms"}}},
+        "clients": [{"rate": "100/s", "mix": {"write_then_read": 1}}],
+    }
+    sweep = ds.sweep(scenario, seeds=2)
     assert "visibility" not in sweep.figures
     assert "write_then_read" in sweep.figures["visibility"].caption
 

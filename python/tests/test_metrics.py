@@ -81,7 +81,8 @@ def test_a_sweep_resumes_after_an_exception(tmp_path):
             raise KeyError("unwell")
         return inner(ops)
 
-    with pytest.raises(ds.MetricError, match=r"setting 1 \(w=2\), seed 3: `user.stale` raised KeyError.*test_metrics.py"):
+    message = r"setting 1 \(w=2\), seed 3: `user.stale` raised KeyError.*test_metrics.py"
+    with pytest.raises(ds.MetricError, match=message):
         ds.sweep(SHOP, metrics=stale, jobs=1, out=tmp_path / "out")
     with pytest.raises(ds.OutputError, match="user.stale"):
         ds.sweep(SHOP, out=tmp_path / "out")
@@ -116,7 +117,8 @@ def test_shards_load_a_file_and_merge_without_it(tmp_path):
     command("merge", "shop.json", "1", "2", "-o", "merged")
     merged = ds.open(tmp_path / "merged")
     assert_equals_built_in(merged)
-    assert merged.files["journal.jsonl"] == ds.sweep(tmp_path / "shop.json", metrics=tmp_path / "mine.py").files["journal.jsonl"]
+    whole = ds.sweep(tmp_path / "shop.json", metrics=tmp_path / "mine.py")
+    assert merged.files["journal.jsonl"] == whole.files["journal.jsonl"]
 
 
 def test_the_metric_reaches_figures_latex_and_compare(tmp_path):

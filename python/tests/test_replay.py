@@ -45,5 +45,6 @@ def test_reads_join_the_writes_that_they_returned():
 
     joined = [(row, writes[write]) for row in rows for write in (row["read_ids"] or "").split()]
     assert len(joined) > 100 and {write["op"] for _, write in joined} == {"put", "update"}
-    assert all(read["key"] == write["key"] and write["at_ms"] < read["at_ms"] + read["latency_ms"] for read, write in joined)
+    assert all(read["key"] == write["key"] for read, write in joined)
+    assert all(write["at_ms"] < read["at_ms"] + read["latency_ms"] for read, write in joined)
     assert all(read["read"] == write["written"] for read, write in joined if read["siblings"] == 1)

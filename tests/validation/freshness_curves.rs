@@ -1,5 +1,6 @@
 //! Compares the curve of fresh reads, and its intervals, with curves that are known exactly.
 
+use dynamo_sim_core::kernel::math;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, TestRng, copy_fixtures, folder, search_size};
@@ -73,13 +74,12 @@ fn intervals_cover_four_known_curves() {
     let two_lags = json!({ "mixture": [{ "weight": 3, "of": "200ms" }, { "weight": 1, "of": "400ms" }] });
     let coverages = [
         coverage(&step, 600, |ms| fresh_if_arrived(((ms - 450.0) / 55.0).clamp(0.0, 1.0))),
-        coverage(&exponential, 500, |ms| fresh_if_arrived(1.0 - (-ms / 100.0).exp())),
+        coverage(&exponential, 500, |ms| fresh_if_arrived(1.0 - math::exp(-ms / 100.0))),
         coverage(&lagging(two_lags, shared_keys()), 550, |ms| {
             fresh_if_arrived(0.75 * f64::from(ms >= 200.0) + 0.25 * f64::from(ms >= 400.0))
         }),
         coverage(&wiped(), 1_900, |ms| 1.0 - (ms / 1e3 - 0.5).clamp(0.0, 1.0) / 3.0),
     ];
-    println!("coverage: {coverages:?}");
     assert!(coverages.iter().all(|coverage| *coverage >= 0.9), "{coverages:?}");
 }
 

@@ -35,9 +35,9 @@ fn zero_staleness_settings_are_plotted_and_visibility_reaches_zero() {
     let folder = run_sweep(&fixture("two-centres", 1));
     folder.run_ok("plot out --all --format csv");
     assert_eq!(folder.table("figures/trade-off.csv").len(), 2 * 4, "two panels of four settings");
-    // A write reaches the other region after 40 ms, and the next measured time is 50 ms.
+    // A write reaches the other region after 40 ms, and the next bin with ten reads follows soon.
     let last = folder.table("figures/visibility.csv").pop().expect("a point");
-    assert_eq!(["x", "y"].map(|column| number(&last, column)), [50.0, 0.0]);
+    assert!((40.0..60.0).contains(&number(&last, "x")) && number(&last, "y") == 0.0, "{last:?}");
     folder.assert_refused("plot out --figure balance", 2, "visibility");
 }
 

@@ -81,7 +81,7 @@ fn numbers_get_a_mean_and_a_t_interval() {
 
     let values: Vec<f64> = sweep.values("user.surplus").unwrap()[..5].iter().map(|run| run.value.unwrap()).collect();
     let mean = values.iter().sum::<f64>() / 5.0;
-    let error = (values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / 4.0 / 5.0).sqrt();
+    let error = (values.iter().map(|value| (value - mean) * (value - mean)).sum::<f64>() / 4.0 / 5.0).sqrt();
     // About 400 operations leave a negative surplus. Student's t with four degrees of freedom is 2.7764.
     let expected = [mean, mean - 2.7764 * error, mean + 2.7764 * error];
     let found = estimates(&place, "user.surplus")[0];

@@ -37,9 +37,9 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
 }
 
 /// Returns the `.json` and `.jsonc` files of a directory in alphabetical order, except hidden ones. Returns none if the
-/// directory holds results, or if its name is that of an example.
+/// directory holds results.
 fn scenarios_in(directory: &str) -> Vec<OsString> {
-    if Path::new(directory).join("manifest.json").exists() || crate::Scenario::example(directory).is_ok() {
+    if Path::new(directory).join("manifest.json").exists() {
         return Vec::new();
     }
     let mut paths = Vec::new();

@@ -530,7 +530,7 @@ fn result_files_record_properties_divergence_and_ineffective_faults() {
         (&false.into(), &ViolatedPrecondition::DisksLoseData.reason().into())
     );
 
-    assert_one_with_terms(summary_notices_of_kind(&summary, "ineffective_faults"), &["idle"]);
+    assert_one_with_terms(summary_notices_of_kind(&summary, "step_without_effect"), &["idle"]);
     assert_one_with_terms(summary_notices_of_kind(&summary, "unguaranteed"), &["convergence"]);
     assert!(!output.contains("✗ replicas_never_go_back"), "{output}");
 

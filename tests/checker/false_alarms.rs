@@ -1,12 +1,12 @@
 //! Tests that correct runs raise no alarm, that the checker's exceptions hide no violation, and that the rare bugs which
 //! random seeds have found stay fixed.
 
-use crate::common::{copy_fixtures, has_all};
+use crate::common::{ACCEPT_VOID_STEPS, copy_fixtures, has_all};
 
 fn assert_guarantees_hold(names: &[&str]) {
     let dir = copy_fixtures(&["alarms"]);
     for name in names {
-        dir.run_ok(&format!("run {name}.json"));
+        dir.run_ok(&format!("run {name}.json --set {ACCEPT_VOID_STEPS}"));
     }
 }
 

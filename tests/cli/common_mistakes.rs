@@ -37,7 +37,7 @@ fn passing_check_for_lost_writes_warns_if_no_disk_was_lost() {
         r#"check no-lost-writes.json --set cluster.versioning=dotted --set cluster.replication={"n":1,"r":1,"w":1}"#;
     let advice = r#"chaos.wipe={"among":"n1"}"#;
     for options in ["", " --details", " --format markdown"] {
-        let top = first_lines(3, &folder.run_ok(&format!("{check} --seeds 2{options}")));
+        let top = first_lines(3, &folder.run_ok(&format!("{check} --set chaos.wipe=off --seeds 2{options}")));
         assert!(top.contains("No disk was lost") && top.contains(advice), "{top}");
     }
     let with_wipes = folder.assert_exit(&format!("{check} --seeds 20 --fail-fast 1 --set {advice}"), 1, &[]);

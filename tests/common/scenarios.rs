@@ -76,3 +76,7 @@ pub fn simulate_record(campaign: &Campaign, setting: usize, seed: u64) -> Record
 pub fn profile_source() -> Memory {
     Memory::new(dynamo_sim::Scenario::PROFILE, include_str!("../../scenarios/check.json"))
 }
+
+/// An override for scripts that were recorded from random faults, some of which hit nothing or never finish.
+pub const ACCEPT_VOID_STEPS: &str =
+    r#"accept=["step_without_effect","step_unfinished","step_refused","fault_turned_off"]"#;

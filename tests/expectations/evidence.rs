@@ -217,6 +217,7 @@ fn nothing_passes_without_an_opportunity_or_with_a_forgetful_checker() {
     let mut file = json!({
         "version": 2, "duration": "1s", "settle": "1s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
         "clients": [{ "rate": "1/h", "start": "999ms", "keys": 5, "mix": { "get": 1 } }],
+        "accept": "idle_clients",
     });
     // The cluster has data, so it could lose some.
     assert_eq!(passing_metrics(&file), [Metric::LostInitialValues]);

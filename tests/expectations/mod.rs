@@ -1,11 +1,14 @@
 //! Tests of bounds (`--require` and `expect`): when a setting meets a bound, fails it, or remains undecided.
 
 mod client_groups;
+mod doubt_searches;
+mod doubts;
 mod evidence;
 mod failed_operations;
 mod harmless_runs;
 mod inconclusive_advice;
 mod inconclusive_verdicts;
+mod notice_catalogue;
 mod percentiles;
 mod require_flag;
 mod sampled_runs;

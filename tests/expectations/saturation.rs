@@ -84,9 +84,9 @@ fn latency_step_is_not_mistaken_for_growing_queue() {
 fn choice_with_busy_disks_warns_and_stays_on_frontier() {
     let place = cluster_sizes_fixture();
     let screen = place.run_ok("choose sizes.json --by nodes --require get.latency.p50<50ms --budget 5 -o out");
-    let (_, busy) = screen.split_once("! with nodes=2, the busiest disk is at ").expect(&screen);
+    let (_, busy) = screen.split_once("note with nodes=2, the busiest disk is at ").expect(&screen);
     assert!((88..95).contains(&busy[..2].parse().unwrap()), "{screen}");
-    assert_line(&screen, &["! with nodes=2", "below 80% utilization is nodes=4"]);
+    assert_line(&screen, &["note with nodes=2", "below 80% utilization is nodes=4"]);
     assert!(screen.lines().count() <= 20 && !screen.contains("176%") && screen.contains("× 5 seeds"), "{screen}");
     assert!(place.run_ok("report out --text --details").contains("176%"));
     assert!(place.json("out/summary.json")["frontier"]["best"].as_array().unwrap().contains(&1.into()));

@@ -31,7 +31,7 @@ fn faults_after_load_get_notice_with_cause_and_fix() {
 fn base_axis_overriding_value_gets_notice() {
     let with_r = |r: u8| with_base(&format!(r#""cluster": {{ "replication": {{ "r": {r} }} }}"#));
     let folder = with_r(3);
-    let warning = ["! cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
+    let warning = ["note cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
     assert_line(&folder.run_expecting("run x.json -o out", 0), &warning);
     folder.assert_exit("replay out", 0, &["Reproduced"]);
     assert!(!with_r(2).assert_exit("run x.json", 0, &[]).contains(NO_EFFECT));
@@ -52,7 +52,7 @@ fn null_axis_value_gets_notice() {
         folder.assert_exit(
             "run x.json",
             0,
-            &[&format!("! sweep.axes.{label}: `null` values are ignored"), r#""label": "without""#],
+            &[&format!("note sweep.axes.{label}: `null` values are ignored"), r#""label": "without""#],
         );
     }
     let folder = with_base(r#""sweep": { "axes": { "w": [null, 1, 2] } }"#);

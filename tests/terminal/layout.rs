@@ -52,7 +52,7 @@ fn retry_storm_shows_after_phase_and_one_warning() {
     assert_eq!(cell(&screen, "all 2 settings", "after", "failed gets").text, "100%");
     assert!(screen.contains("tries per"), "{screen}");
     assert!(
-        screen.matches("  ! ").count() == 1 && screen.contains("load alone needs 88% of disk capacity"),
+        screen.matches("  note ").count() == 1 && screen.contains("load alone needs 88% of disk capacity"),
         "{screen}"
     );
 }
@@ -118,7 +118,7 @@ fn numbers_precede_warnings_and_no_warning_is_omitted() {
 fn examples_print_results_without_false_notices() {
     let place = folder(&[]);
     assert!(!place.run_ok("run ring-example").contains("produced identical runs"));
-    assert!(!place.run_ok("run join-waits-for-the-disk").contains("  ! "), "only the transfer waits for the disk");
+    assert!(!place.run_ok("run join-waits-for-the-disk").contains("saturated"), "only the transfer waits for the disk");
     assert!(place.run_ok("run racks-and-regions").contains("Durability over one year"));
 }
 

@@ -93,7 +93,7 @@ fn saturation_warning_names_a_setting_that_is_saturated_only_during_the_fault() 
         let sweep = format!("sweep slow-disk.json --seeds 1 --set duration=16s --set clients.0.rate={rate}");
         let screen = one_line(&copy_fixtures(&["curves"]).run_ok(&sweep));
         let names_needed = |warning: &str| warning.contains("saturated") && warning.contains("ask=needed");
-        assert!(screen.split(" ! ").skip(1).any(names_needed), "{screen}");
+        assert!(screen.split(" note ").skip(1).any(names_needed), "{screen}");
     }
 }
 

@@ -79,7 +79,7 @@ fn ineffective_hints_axis_suggests_effective_value() {
         let cause = format!("{CRASH} {STRICT} cluster.nodes={nodes}");
         let sweep = |value: &str| invoke(&format!("run x.json --axis cluster.hints=off,{value}"), &cause);
         let idle = sweep("on");
-        let value = between(&idle.assert_prints("! cluster.hints: has no effect").output, "set it to ", " ");
+        let value = between(&idle.assert_prints("note cluster.hints: has no effect").output, "set it to ", " ");
         sweep(value).assert_success().assert_does_not_print("no effect").assert_does_not_print("identical runs");
 
         let after = run(&format!("{cause} cluster.hints={value}"));
@@ -90,7 +90,7 @@ fn ineffective_hints_axis_suggests_effective_value() {
 
 #[test]
 fn ineffective_field_warns_only_if_sweep_varies_it() {
-    let warning = "! cluster.reads.hedge: has no effect";
+    let warning = "note cluster.reads.hedge: has no effect";
     let points = r#"[{"label":"a","set":{}},{"label":"b","set":{"cluster.reads":{"hedge":"5ms"}}}]"#;
     invoke("run x.json --axis cluster.reads.hedge=never,5ms", "").assert_prints(warning);
     run(&format!(r#"sweep.axes=[{{"name":"reads","points":{points}}}]"#)).assert_prints(warning);
@@ -107,7 +107,8 @@ fn ineffective_skew_notice_names_timestamp_source() {
         let sweep = invoke("sweep x.json --seeds 2 -o out", &overrides);
         let summary = sweep.assert_success().summary();
         assert!(summary["notice_kinds"]["few_ineffective_faults"].is_null(), "{}", sweep.output);
-        let notice = summary["notice_kinds"]["ineffective_faults"][0].as_str()?;
+        let kinds = &summary["notice_kinds"];
+        let notice = kinds["fault_turned_off"][0].as_str().or(kinds["ineffective_faults"][0].as_str())?;
         sweep.assert_prints(notice);
         Some(notice.to_string())
     };
@@ -269,7 +270,7 @@ fn percentile_hedge_warns_until_its_delay_is_computed_in_time() {
     let warning = "until the percentile is computed";
     for (path, setup) in [("clients.app.hedge", ""), ("cluster.reads.hedge", "cluster.reads.ask=needed")] {
         let hedge = |value: &str, rest: &str| run(&format!("{setup} {path}={value} {rest}"));
-        hedge("95p", "").assert_prints(&format!("! {path}:")).assert_prints(warning);
+        hedge("95p", "").assert_prints(&format!("note {path}:")).assert_prints(warning);
         hedge("95p", "warmup=5s duration=7s").assert_success().assert_does_not_print(warning);
         hedge(r#"{"percentile":0.95,"every":"200ms"}"#, "").assert_success().assert_does_not_print(warning);
     }
@@ -278,7 +279,7 @@ fn percentile_hedge_warns_until_its_delay_is_computed_in_time() {
 #[test]
 fn sweep_warning_names_the_run_whose_numbers_it_has() {
     let cause = "cluster.coordination.admission.limit=1";
-    let waited = |output: &str| between(output, "! ", " requests waited").to_string();
+    let waited = |output: &str| between(output, "note ", " requests waited").to_string();
     let sweep = invoke("sweep x.json --seeds 3 -o out", cause);
     sweep.assert_prints("numbers for seed 1 only");
     assert_eq!(waited(&sweep.output), waited(&run(cause).output));

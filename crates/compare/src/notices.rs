@@ -2,29 +2,33 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_campaign::runs::dedup_key;
+use dynamo_sim_campaign::runs::{dedup_key, without_numbers};
 use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
 
 /// Returns the notices in `new` that have no counterpart in `old`, ignoring the numbers in them.
 ///
-/// Notices are matched by their text. If the sides may differ in wording, the remaining notices are then paired one to
-/// one by their kind and by the field or property that they concern.
+/// Notices are matched by their kind and subject. If the sides come from different releases, the remaining notices are
+/// then paired one to one by the field or property that they concern.
 pub(super) fn added_notices<'a>(old: &[Notice], new: &'a [Notice], has_same_messages: bool) -> Vec<&'a Notice> {
-    let mut added = unmatched_by_text(new, old);
+    let mut added = unmatched(new, old);
+    // An earlier release may have given the same sentence another kind.
+    added.retain(|_, new| {
+        !old.iter().any(|old| !has_same_messages && without_numbers(&old.text) == without_numbers(&new.text))
+    });
     // A guarantee that both sides lack is not new, even if the reasons differ.
     let is_property = |notice: &Notice| matches!(notice.subject, Some(NoticeSubject::Property { .. }));
     added.retain(|_, new| !is_property(new) || !old.iter().any(|old| is_property(old) && topic(old) == topic(new)));
     if !has_same_messages {
-        let mut removed = unmatched_by_text(old, new);
+        let mut removed = unmatched(old, new);
         remove_pairs(&mut removed, &mut added, |old, new| old == new);
         // Earlier versions left many notices unclassified.
-        remove_pairs(&mut removed, &mut added, |old, _| old == NoticeKind::Other);
+        remove_pairs(&mut removed, &mut added, |old, _| NoticeKind::LEGACY.contains(&old));
     }
     new.iter().filter(|notice| added.contains_key(&dedup_key(notice))).collect()
 }
 
-/// Returns the notices whose text does not occur in `others`, keyed by [`dedup_key`].
-fn unmatched_by_text<'a>(notices: &'a [Notice], others: &[Notice]) -> BTreeMap<String, &'a Notice> {
+/// Returns the notices that do not occur in `others`, keyed by [`dedup_key`].
+fn unmatched<'a>(notices: &'a [Notice], others: &[Notice]) -> BTreeMap<String, &'a Notice> {
     let mut unmatched: BTreeMap<_, _> = notices.iter().map(|notice| (dedup_key(notice), notice)).collect();
     for other in others {
         unmatched.remove(&dedup_key(other));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
-use dynamo_sim_core::cluster::Notice;
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_scenario::Loaded;
 
 use super::summary::SettingSummary;
@@ -26,9 +26,10 @@ pub(super) fn ineffective_axis_notices(
     }
     for (index, axis) in loaded.base.sweep.axes.iter().enumerate() {
         if is_ineffective(loaded, aggregate, settings, index)? {
-            notices.push(
-                format!("all values of axis `{}` produced identical runs for the seeds tested", axis.name.0).into(),
-            );
+            notices.push(Notice::new(
+                NoticeKind::IdleAxis,
+                format!("all values of axis `{}` produced identical runs for the seeds tested", axis.name.0),
+            ));
         }
     }
     Ok(notices)

@@ -6,7 +6,7 @@ use std::io;
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::aggregate::Aggregate;
 use dynamo_sim_campaign::runs::{dedup_key, format_windows, ineffective_faults, saturated_windows};
-use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
+use dynamo_sim_core::cluster::{Doubt, Notice, NoticeKind, NoticeSeverity, NoticeSubject};
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::axis_paths;
@@ -184,18 +184,18 @@ impl SettingNotices {
 
         let (common, mut others): (Vec<&Group>, Vec<&Group>) =
             self.groups.iter().partition(|group| self.is_common(group));
-        others.sort_by_key(|group| self.effective_kind(group).severity() as u8);
+        others.sort_by_key(|group| self.effective_kind(group, runs).severity() as u8);
         let unlisted = others.split_off(others.len().min(LISTED_MAX));
         let mut notices = Vec::new();
         for group in common.into_iter().chain(others) {
-            let mut notice = Notice::new(self.effective_kind(group), group.message(names, runs));
+            let mut notice = Notice::new(self.effective_kind(group, runs), group.message(names, runs));
             notice.subject.clone_from(&group.notice.subject);
             notices.push(notice);
         }
         if let Some(most_severe) = unlisted.first() {
             let more = pluralize(unlisted.len(), "more notice");
             let text = format!("{more} about individual settings: see `settings` in summary.json");
-            notices.push(Notice::new(self.effective_kind(most_severe), text));
+            notices.push(Notice::new(self.effective_kind(most_severe, runs), text));
         }
         summary.add_notices(notices);
     }
@@ -205,15 +205,28 @@ impl SettingNotices {
     }
 
     /// Returns the sweep-level kind of a notice, downgraded if it concerns only less relevant settings.
-    fn effective_kind(&self, group: &Group) -> NoticeKind {
+    fn effective_kind(&self, group: &Group, runs: &[usize]) -> NoticeKind {
+        let total_runs: usize = group.settings.iter().map(|setting| runs[*setting]).sum();
+        // The other runs have tested what these did not.
+        let is_in_some_runs = group.runs.is_some_and(|affected| affected < total_runs);
         match group.notice.kind {
+            kind if is_in_some_runs && kind.doubt().is_some_and(Doubt::means_untested) => NoticeKind::InSomeRuns,
             kind if group.is_from_chosen => kind,
-            NoticeKind::IneffectiveFaults if self.ineffective_only_in_controls => NoticeKind::OfOtherSettings,
+            NoticeKind::IneffectiveFaults | NoticeKind::FaultTurnedOff | NoticeKind::StepWithoutEffect
+                if self.ineffective_only_in_controls =>
+            {
+                NoticeKind::OfOtherSettings
+            }
             // Keep the warning that a swept field has no effect. Without it, identical rows would suggest that the
             // mechanism was tested and makes no difference.
             NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
             NoticeKind::IdleField if !self.is_common(group) => NoticeKind::OfOtherSettings,
-            kind if self.chosen.is_empty() || kind.severity() != NoticeSeverity::Warning => kind,
+            kind if self.chosen.is_empty()
+                || kind.severity() == NoticeSeverity::Info
+                || kind.doubt().is_some_and(Doubt::means_untested) =>
+            {
+                kind
+            }
             _ => NoticeKind::OfOtherSettings,
         }
     }

@@ -62,6 +62,7 @@ impl Build {
             [0, ..15] => Generator::IndependentFaults,
             [0, 15] => Generator::FirstEpisodes,
             [0, 16] => Generator::UnlimitedWipes,
+            [0, 17] => Generator::NoAddedLostDisks,
             _ => Generator::Current,
         }
     }

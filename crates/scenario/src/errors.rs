@@ -258,13 +258,8 @@ impl Errors {
     }
 
     /// Records a notice, unless it is a duplicate.
-    pub fn notice(&mut self, text: impl Into<String>) {
-        self.notice_of_kind(NoticeKind::Other, &text.into());
-    }
-
-    /// Records a notice with a kind, which lets output and sweeps treat it specially.
-    pub(crate) fn notice_of_kind(&mut self, kind: NoticeKind, text: &str) {
-        self.add_notice(Notice::new(kind, text.into()));
+    pub fn notice(&mut self, kind: NoticeKind, text: impl Into<String>) {
+        self.add_notice(Notice::new(kind, text));
     }
 
     pub(super) fn add_notice(&mut self, mut notice: Notice) {

@@ -239,7 +239,7 @@ fn check_percentile(checker: &mut ExpectationValidator<'_>, metric: &Metric) {
     let hint = intended.map_or_else(String::new, |intended| format!("; did you mean `{intended}`?"));
     let text =
         format!("expect.{}: percentiles range from 0 to 100, so `{name}` is close to the minimum{hint}", checker.index);
-    checker.cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Untested, &text);
+    checker.cx.notice(dynamo_sim_core::cluster::NoticeKind::LowPercentile, text);
 }
 
 /// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
@@ -253,7 +253,7 @@ fn check_fraction_bounds(checker: &mut ExpectationValidator<'_>, resolved: &Reso
                 "{path}: this metric is a fraction between 0 and 1, so the bound can never {outcome}; did you \
                      mean \"{value}%\"?"
             );
-            checker.cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Untested, &text);
+            checker.cx.notice(dynamo_sim_core::cluster::NoticeKind::FieldEffect, text);
         }
     }
 }
@@ -359,9 +359,10 @@ fn check_filters(checker: &mut ExpectationValidator<'_>, expectation: &Expectati
     for (field, window, metric) in windows {
         if let Some(window) = window.as_ref().filter(|window| is_window_ignored(window, metric)) {
             let path = format!("expect.{}.{field}", checker.index);
-            checker
-                .cx
-                .notice(format!("{path}: \"{window}\" is ignored because `{metric}` is measured over the whole run"));
+            checker.cx.notice(
+                NoticeKind::IdleField,
+                format!("{path}: \"{window}\" is ignored because `{metric}` is measured over the whole run"),
+            );
         }
     }
     if metric.needs_node() && expectation.node.is_none() {
@@ -445,7 +446,7 @@ None => "; see docs/reference/properties.md for all properties, such as no_lost_
             matching.len()
         );
         // This kind lets reports that already list the affected settings leave the notice out.
-        checker.cx.notice_of_kind(NoticeKind::OfOtherSettings, &text);
+        checker.cx.notice(NoticeKind::OfOtherSettings, text);
     }
 }
 

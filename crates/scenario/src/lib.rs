@@ -401,7 +401,7 @@ impl<'a> Draft<'a> {
         for bases in source.bases().into_iter().flatten() {
             diagnostics::sweep_warnings::warn_unused_seed(tree, &base.sweep, bases, cx);
             for notice in &bases.notices {
-                cx.notice(notice);
+                cx.notice(NoticeKind::Input, notice);
             }
         }
         if !cx.is_empty() {
@@ -410,13 +410,13 @@ impl<'a> Draft<'a> {
         let only_setting = base.sweep.axes.is_empty().then(|| (base.clone(), with_defaults.clone()));
         expectations::normalize_where_values(&mut base);
         if let Some(notice) = source.notice() {
-            cx.notice(notice);
+            cx.notice(NoticeKind::Input, notice);
         }
         let comma_notices = with_commas.iter().filter_map(|(path, value)| {
             diagnostics::ambiguous_overrides::ambiguity_notice(path, value, || base.encode_node())
         });
         for notice in comma_notices {
-            cx.notice(notice);
+            cx.notice(NoticeKind::Input, notice);
         }
         let mut files = Files::default();
         let ExpandedSweep { mut settings, notices, mut skipped } =
@@ -477,9 +477,9 @@ impl<'a> Draft<'a> {
                 _ => false,
             });
             if is_valid_without_overrides {
-                cx.notice_of_kind(
+                cx.notice(
                     NoticeKind::Remark,
-                    &format!(
+                    format!(
                         "{} is ignored because the overrides make it invalid: {error}",
                         path.split('.').take(3).collect::<Vec<_>>().join(".")
                     ),
@@ -588,7 +588,7 @@ fn expand_sweep(
             spec.expanded_store = store;
             let memory = finalize_setting(&mut spec, &combination.tree, source, files, cx);
             for gap in store.iter().flat_map(|store| store.scenario_gap_notices(&spec)) {
-                rules.notice_of_kind(NoticeKind::Gap, &gap);
+                rules.add_notice(gap);
             }
             notices.push(rules.notices().to_vec());
             let number = settings.len() as u32;
@@ -598,10 +598,7 @@ fn expand_sweep(
         let reason = &rules.problems()[0];
         let description = format!("{}: {}", reason.path, reason.message);
         if !combination.values.is_empty() {
-            cx.notice_of_kind(
-                NoticeKind::Skipped,
-                &format!("skipped {}: {description}", sweep::describe(&combination.values)),
-            );
+            cx.notice(NoticeKind::Skipped, format!("skipped {}: {description}", sweep::describe(&combination.values)));
         }
         let problems = rules.take_problems();
         match &mut common_violations {

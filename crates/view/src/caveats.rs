@@ -2,10 +2,11 @@
 
 use dynamo_sim_campaign::harms::few_seeds_warning;
 use dynamo_sim_campaign::runs::{busy_resource, saturated_windows};
+use dynamo_sim_campaign::verdicts::Omission;
 use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSeverity, NoticeSubject};
 use dynamo_sim_results::summary::{SingleRunSummary, SweepSummary};
 
-use super::omissions::describe_omissions;
+use super::omissions::describe_omissions_by_effect;
 use super::{ONE_WORKER_NOTICE, assumed_delays_notice};
 
 /// The maximum number of assumed delays to list.
@@ -14,9 +15,9 @@ const MAX_LISTED_DELAYS: usize = 2;
 /// The notices of a run or a sweep, grouped by severity. The fields are in display order.
 #[derive(Default)]
 pub(super) struct Caveats {
-    /// Requested checks that have no verdict.
+    /// Requested checks that have no verdict, for a reason that leaves the status as it is.
     pub omissions: Vec<String>,
-    /// Notices that invalidate the results.
+    /// Notices that put expectations in doubt, and the other checks without a verdict.
     pub critical: Vec<String>,
     /// Warnings about the recommendation or a passing verdict.
     pub warnings: Vec<String>,
@@ -44,7 +45,7 @@ impl Caveats {
             notices.into_iter().partition(|notice| is_implied_by_harm_count(notice, has_queries));
         let mut caveats = Caveats::from_notices(others.into_iter(), false);
         caveats.info.extend(minor);
-        Caveats { omissions: describe_omissions(&run.left_out), assumptions: assumed, ..caveats }
+        Caveats { assumptions: assumed, ..caveats }.with_omissions(&run.left_out)
     }
 
     pub(crate) fn from_sweep(sweep: &SweepSummary) -> Caveats {
@@ -73,7 +74,13 @@ impl Caveats {
         let mut caveats = Caveats::from_notices(others.into_iter(), has_other_overload);
         caveats.info.extend(minor);
         let assumed = assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker);
-        Caveats { omissions: describe_omissions(&sweep.left_out), warnings, assumptions: assumed, ..caveats }
+        Caveats { warnings, assumptions: assumed, ..caveats }.with_omissions(&sweep.left_out)
+    }
+
+    fn with_omissions(mut self, omissions: &[Omission]) -> Caveats {
+        let (unexcused, excused) = describe_omissions_by_effect(omissions);
+        self.critical.splice(..0, unexcused);
+        Caveats { omissions: excused, ..self }
     }
 
     /// `has_other_overload` means that a setting's disks are busy although its offered load is low, as during a fault.
@@ -113,7 +120,13 @@ impl Caveats {
     /// Returns all caveats that affect the conclusions.
     #[cfg(feature = "cli")]
     pub(crate) fn significant(&self) -> impl Iterator<Item = &String> {
-        [&self.omissions, &self.critical, &self.warnings, &self.limitations].into_iter().flatten()
+        self.critical.iter().chain(self.notes())
+    }
+
+    /// Returns the significant caveats that put no expectation in doubt.
+    #[cfg(feature = "cli")]
+    pub(crate) fn notes(&self) -> impl Iterator<Item = &String> {
+        [&self.omissions, &self.warnings, &self.limitations].into_iter().flatten()
     }
 }
 

@@ -119,7 +119,9 @@ impl Report {
     pub fn add(&mut self, setting: &Setting, scope: &Scope, search: SearchOutcome, narrations: Vec<Narration>) {
         self.executions += search.executions;
         self.digest.update(&search.digest.to_le_bytes());
-        self.allowed_kinds.retain(|kind| scope.fault_kinds().contains(*kind));
+        self.allowed_kinds.retain(|kind| {
+            scope.fault_kinds().contains(*kind) || *kind == FaultKind::LostDisk && scope.has_lost_disk_elsewhere
+        });
         self.tried_kinds = self.tried_kinds.union(search.tried_kinds);
         self.is_interrupted |= search.is_stopped;
         self.uncovered.extend(&scope.uncovered);

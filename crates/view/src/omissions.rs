@@ -30,6 +30,13 @@ impl Explanation for Omission {
     }
 }
 
+/// Describes the omissions that make a result inconclusive, and then the others.
+pub(crate) fn describe_omissions_by_effect(omissions: &[Omission]) -> (Vec<String>, Vec<String>) {
+    let (unexcused, excused): (Vec<_>, Vec<_>) =
+        omissions.iter().partition(|omission| omission.excuse == OmissionKind::Unexcused);
+    (describe_omissions(unexcused), describe_omissions(excused))
+}
+
 /// Formats one sentence per reason, and a single sentence for all invalid combinations.
 pub fn describe_omissions<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
     let (invalid, others): (Vec<_>, Vec<_>) =

@@ -183,9 +183,12 @@ fn verdict_symbol(verdict: Verdict) -> (&'static str, &'static str) {
 
 /// Writes warnings about the requested checks that have no verdict.
 pub fn write_omissions(out: &mut String, omissions: &[Omission], width: usize) {
-    let prefix = format!("  {YELLOW}!{RESET} ");
-    for text in &super::omissions::describe_omissions(omissions) {
-        write_paragraph(out, &prefix, 4, &escape_control_chars(text), width, "");
+    let (unexcused, excused) = super::omissions::describe_omissions_by_effect(omissions);
+    for text in &unexcused {
+        write_paragraph(out, &format!("  {YELLOW}!{RESET} "), 4, &escape_control_chars(text), width, "");
+    }
+    for text in &excused {
+        write_paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, &escape_control_chars(text), width, "");
     }
 }
 #[cfg(test)]

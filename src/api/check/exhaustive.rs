@@ -5,7 +5,8 @@ use dynamo_sim_campaign::Campaign;
 use dynamo_sim_data::{InputError, pretty};
 use dynamo_sim_scenario::generate::{Additions, PinnedField, Swarm};
 use dynamo_sim_scenario::sweep::axis_labels;
-use dynamo_sim_search::exhaustive::{Goal, Limits, Scope, Search, SearchOutcome};
+use dynamo_sim_scenario::{NameTable, Setting};
+use dynamo_sim_search::exhaustive::{Goal, GoalOutcome, GoalSelection, Limits, Scope, Search, SearchOutcome};
 use dynamo_sim_view::ci;
 use dynamo_sim_view::exhaustive::Report;
 pub use dynamo_sim_view::exhaustive::StoryFinding;
@@ -116,25 +117,66 @@ impl Scenario {
         for setting in &campaign.loaded.settings {
             let (_, draft) =
                 drafts.find(|(values, _)| *values == axis_labels(&setting.values)).expect("settings keep their order");
-            let scope = Scope::new(&campaign, &swarm, (setting, draft), self.loader())
-                .map_err(|reason| self.input_error(reason.into()))?;
-            let position = (setting.number as usize, campaign.loaded.settings.len());
-            let announce = |goal: &Goal, faults: u32| {
-                self.host.progress(Progress::Counterexample { line: &report.violation_message(setting, goal, faults) });
+            let new_scope = |selection: GoalSelection<'_>| {
+                Scope::new(&campaign, &swarm, (setting, draft.clone()), self.loader(), selection)
+                    .map_err(|reason| self.input_error(reason.into()))
             };
-            let mut search = Search::new(&scope, limits);
-            search.failures_left = max_failures.saturating_sub(report.failure_count());
-            search.on_failure = &announce;
-            let outcome = self.search_executions(search, limits, position)?;
-            let narrations = scope.goals.iter().zip(&outcome.outcomes).map(|(goal, found)| found.narrate(&scope, goal));
-            let narrations = narrations.collect::<Result<_, _>>().map_err(|reason| self.input_error(reason.into()))?;
-            report.add(setting, &scope, outcome, narrations);
+            let position = (setting.number as usize, campaign.loaded.settings.len());
+            let mut searches = Vec::new();
+            if swarm.lost_disk_expectations().is_empty() || limits.faults == 0 {
+                searches.push(vec![new_scope(GoalSelection::All)?]);
+            } else {
+                let nodes = first_member_of_each_region(setting);
+                searches.push(
+                    nodes.iter().map(|node| new_scope(GoalSelection::LostDiskOf(node))).collect::<Result<_, _>>()?,
+                );
+                searches.push(vec![new_scope(GoalSelection::WithoutLostDisk)?]);
+                searches.retain(|scopes: &Vec<Scope>| !scopes[0].goals.is_empty());
+                if searches.is_empty() {
+                    searches.push(vec![new_scope(GoalSelection::All)?]);
+                }
+            }
+            for scopes in &searches {
+                self.search_scopes(&mut report, (setting, position), scopes, max_failures)?;
+            }
         }
 
         // If the file expects no property, `check` has appended the expectation `all`. Leave that one out here.
         let file_expectation_count = campaign.expectations.len() - usize::from(swarm.has_added_properties());
         report.finish(&campaign.loaded, &campaign.expectations[..file_expectation_count]);
         Ok(ExhaustiveCheck { scenario: self.clone(), report })
+    }
+
+    /// Searches scopes that have the same goals until a goal does not survive, and reports the last search.
+    fn search_scopes(
+        &self,
+        report: &mut Report,
+        (setting, position): (&Setting, (usize, usize)),
+        scopes: &[Scope],
+        max_failures: u64,
+    ) -> Result<(), Error> {
+        let limits = report.limits;
+        for (index, scope) in scopes.iter().enumerate() {
+            let announce = |goal: &Goal, faults: u32| {
+                self.host.progress(Progress::Counterexample { line: &report.violation_message(setting, goal, faults) });
+            };
+            let mut search = Search::new(scope, limits);
+            search.failures_left = max_failures.saturating_sub(report.failure_count());
+            search.on_failure = &announce;
+            let outcome = self.search_executions(search, limits, position)?;
+
+            let has_survived =
+                |found: &GoalOutcome| matches!(found, GoalOutcome::Survived(faults) if *faults == Some(limits.faults));
+            if index + 1 < scopes.len() && outcome.outcomes.iter().all(has_survived) {
+                report.executions += outcome.executions;
+                continue;
+            }
+            let narrations = scope.goals.iter().zip(&outcome.outcomes).map(|(goal, found)| found.narrate(scope, goal));
+            let narrations = narrations.collect::<Result<_, _>>().map_err(|reason| self.input_error(reason.into()))?;
+            report.add(setting, scope, outcome, narrations);
+            break;
+        }
+        Ok(())
     }
 
     fn search_executions(
@@ -156,6 +198,14 @@ impl Scenario {
             None => outcome.map_err(|reason| self.input_error(reason.into())),
         }
     }
+}
+
+/// Returns the nodes whose disks a search may lose, one at a time. It tries keys that have such a node in every position.
+fn first_member_of_each_region(setting: &Setting) -> Vec<String> {
+    let mut members = NameTable::of(&setting.spec).nodes;
+    let mut regions = std::collections::BTreeSet::new();
+    members.retain(|node| node.member && node.capacity > 0.0 && regions.insert(node.region.clone()));
+    members.into_iter().map(|node| node.name).collect()
 }
 
 impl ExhaustiveCheck {

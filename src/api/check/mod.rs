@@ -13,10 +13,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use distributed::{Distributor, SeedWork};
-use dynamo_sim_campaign::runs::Checks;
+use dynamo_sim_campaign::runs::{Checks, NoticeKinds};
 use dynamo_sim_campaign::verdicts::is_sampled;
 use dynamo_sim_core::check::Expectation;
-use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::cluster::{Notice, RunConfig, texts};
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::{InputError, pretty};
 use dynamo_sim_results::command;
@@ -66,7 +66,9 @@ pub struct Check {
     pub(super) scenario: Scenario,
     pub(super) additions: Additions,
     pub(super) name: String,
-    notices: Vec<String>,
+    notices: Vec<Notice>,
+    /// The messages of `notices`, which the public API returns by reference.
+    notice_texts: Vec<String>,
     pub(super) expectations: Vec<Expectation>,
     seeds: check::Seeds,
     outcome: Outcome,
@@ -150,7 +152,7 @@ impl Scenario {
         let host = &*self.host;
         if !options.defers_notices {
             for notice in &check.notices {
-                host.notify(&format!("{}: note: {notice}", self.cli_argument()));
+                host.notify(&format!("{}: note: {}", self.cli_argument(), notice.text));
             }
         }
 
@@ -193,6 +195,7 @@ impl Scenario {
             scenario: self.clone(),
             additions,
             name: check.campaign.loaded.name,
+            notice_texts: texts(&check.notices),
             notices: check.notices,
             expectations: check.campaign.expectations,
             seeds,
@@ -314,16 +317,16 @@ impl Check {
 
     /// Returns caveats about the scenario that affect how far the result can be trusted.
     pub fn notices(&self) -> &[String] {
-        &self.notices
+        &self.notice_texts
     }
 
     /// Returns the notices that [`text`](Check::text) does not cover. After a pass, it says what is not guaranteed.
     #[cfg(feature = "cli")]
     pub(crate) fn notices_beside_text(&self) -> Vec<String> {
-        let is_covered = |notice: &str| {
-            self.status() == Status::Passed && notice.contains(dynamo_sim_scenario::expectations::NOT_GUARANTEED)
+        let is_covered = |notice: &Notice| {
+            self.status() == Status::Passed && notice.kind == dynamo_sim_core::cluster::NoticeKind::Unguaranteed
         };
-        self.notices.iter().filter(|notice| !is_covered(notice)).cloned().collect()
+        self.notices.iter().filter(|notice| !is_covered(notice)).map(|notice| notice.text.clone()).collect()
     }
 
     /// Returns the number of seeds that were checked.
@@ -380,7 +383,10 @@ impl Check {
     pub fn json(&self) -> String {
         let describe_seed =
             |seed| (self.scenario.repeat_command(self.additions, seed), self.random_overrides[&seed].clone());
-        let mut json = report::json(&self.seeds, &self.name, &self.outcome, &self.notices, describe_seed);
+        let mut kinds = NoticeKinds::default();
+        let notices = kinds.record_all(self.notices.iter().chain(&self.outcome.doubts).cloned());
+        let mut json = report::json(&self.seeds, &self.name, &self.outcome, &notices, describe_seed);
+        json["notice_kinds"] = serde_json::json!(kinds);
         self.with_report(|report| report.add_survey(&mut json));
         pretty(&json)
     }

@@ -18,7 +18,7 @@ use crate::api::scenario::derived_source::DerivedSource;
 use crate::api::{Error, Scenario, Status};
 
 /// The fields of the user's file that describe the cluster rather than an experiment.
-const CLUSTER_FIELDS: [&str; 5] = ["version", "store", "cluster", "addresses", "untested"];
+const CLUSTER_FIELDS: [&str; 6] = ["version", "store", "cluster", "addresses", "untested", "accept"];
 
 /// A regression test that extends the scenario file `base`. Paths in `file` are relative to the directory of `base`.
 pub(in crate::api) struct RegressionTest {

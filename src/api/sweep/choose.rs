@@ -10,6 +10,7 @@ use dynamo_sim_campaign::runs::Better;
 use dynamo_sim_campaign::statistics::MIN_SEEDS;
 use dynamo_sim_campaign::verdicts::{Omission, OmissionKind, expectations};
 use dynamo_sim_campaign::{Campaign, MAX_RUNS, Replication};
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_data::nearest;
@@ -200,11 +201,11 @@ impl Scenario {
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path.ends_with(FIT_AXIS)) {
             let notice = "`choose` uses only the best fit from `dynamo-sim fit`; to test the alternative fits, run `sweep \
                  --require` with the chosen setting";
-            campaign.loaded.notices.push(format!("sweep.axes.{FIT_AXIS}: {notice}").into());
+            campaign.loaded.notices.push(Notice::new(NoticeKind::Input, format!("sweep.axes.{FIT_AXIS}: {notice}")));
         }
         if scenario.set[self.set.len()..].iter().any(|(path, _)| path == AXES) {
             let notices = fixed_quorum_notices(&campaign.loaded);
-            campaign.loaded.notices.extend(notices.into_iter().map(Into::into));
+            campaign.loaded.notices.extend(notices.into_iter().map(|text| Notice::new(NoticeKind::FieldEffect, text)));
         }
         if campaign.requirements.is_empty() {
             return Err(self.input_error(NO_BOUNDS_ERROR.into()));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use dynamo_sim_campaign::runs::RunSummary;
 use dynamo_sim_campaign::{Campaign, Replication};
-use dynamo_sim_core::cluster::{Notice, texts};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, texts};
 use dynamo_sim_core::protocol::plugin;
 #[cfg(feature = "cli")]
 use dynamo_sim_results::ReusableRuns;
@@ -62,7 +62,10 @@ impl Scenario {
     pub(in crate::api) fn plan(&self, campaign: Campaign) -> Result<Plan, Error> {
         let (replication, mut notices) = campaign.first_runs().map_err(|reason| self.input_error(reason))?;
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
-            notices.push("a history is written only for a single run; select one with --seed".into());
+            notices.push(Notice::new(
+                NoticeKind::IdleField,
+                "a history is written only for a single run; select one with --seed",
+            ));
         }
         Ok(Plan {
             scenario: self.clone(),
@@ -96,7 +99,7 @@ impl Plan {
     }
 
     pub(in crate::api) fn add_notices(&mut self, texts: Vec<String>) {
-        self.notices.extend(texts.iter().cloned().map(Notice::from));
+        self.notices.extend(texts.iter().map(|text| Notice::new(NoticeKind::StoredRuns, text)));
         self.notice_texts.extend(texts);
     }
 

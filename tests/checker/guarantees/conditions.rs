@@ -89,6 +89,6 @@ fn long_partition_after_another_step_is_not_assumed_to_heal() {
 fn context_from_other_key_gets_notice_and_voids_guarantee() {
     let (code, text) = status_and_output(&check_fixture("foreign-context.json"), "run foreign-context.json");
     assert_eq!(code, 0, "{text}");
-    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#"write to "B""#, r#""A""#]);
+    assert_one_with_terms(one_line(&text).split("note "), &["script.2.put.context:", r#"write to "B""#, r#""A""#]);
     assert!(text.contains("1 acknowledged write") && !text.contains(WRONG_GUARANTEE), "{text}");
 }

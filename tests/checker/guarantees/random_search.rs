@@ -220,6 +220,7 @@ const UNGENERATED_FIELDS: &[(&str, &[&str])] = &[
             "show",
             "sweep",
             "untested",
+            "accept",
             "windows",
             "failures.receiver_limit",
         ],
@@ -300,6 +301,9 @@ fn rare_runs_violate_nothing() {
     for path in crate::common::json_files("tests/data/check/rare") {
         let name = path.file_name().unwrap().to_str().unwrap();
         // In one run no join or leave completes, which leaves a property untested.
-        folder.run_expecting(&format!("run rare/{name}"), if name == "late-leave.json" { 3 } else { 0 });
+        folder.run_expecting(
+            &format!("run rare/{name} --set {}", crate::common::ACCEPT_VOID_STEPS),
+            if name == "late-leave.json" { 3 } else { 0 },
+        );
     }
 }

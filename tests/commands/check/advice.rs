@@ -10,7 +10,9 @@ const MORE_SEEDS: &str = "--seeds";
 
 /// Runs `check` and returns its advice for each fault class that it did not try.
 fn untried_faults(options: &str) -> Json {
-    let report: Json = serde_json::from_str(&project().run_ok(&format!("{CHECK} --format json {options}"))).unwrap();
+    let report: Json =
+        serde_json::from_str(&project().run_ok(&format!("{CHECK} --format json --set accept=no_faults {options}")))
+            .unwrap();
     report["faults"]["not_tried"].clone()
 }
 
@@ -47,7 +49,7 @@ fn untried_default_fault_suggests_more_seeds_or_dropping_as_is() {
 #[test]
 fn exhausted_search_suggests_fewer_faults_or_larger_budget() {
     let folder = project();
-    let search = r#"check x.json --exhaustive --set expect=["no_lost_acknowledged_writes"]"#;
+    let search = r#"check x.json --exhaustive --set expect=["no_lost_acknowledged_writes"] --set chaos.wipe=off"#;
     let output = folder.assert_exit(&format!("{search} --budget 5"), 3, &[]);
     folder.run_ok(&format!("{search} --budget 5 {}", between(&output, "or use ", ".")));
     folder.assert_exit(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
@@ -69,7 +71,7 @@ fn suggested_drill_covers_untried_rack_or_region_failure() {
 #[test]
 fn suggests_exhaustive_after_pass_and_shrink_after_failure() {
     let folder = project();
-    let sloppy = format!(r#"{CHECK} --set expect=["read_your_writes"] --set chaos=["skew"] --set clients.app.keys=1"#);
+    let sloppy = format!(r#"{CHECK} --set expect=["read_your_writes"] --set chaos=off --set clients.app.keys=1"#);
     folder.assert_exit(&format!("{sloppy} --seeds 1"), 0, &["--exhaustive"]);
     folder.run_ok(&format!("{sloppy} --exhaustive --faults 0"));
 

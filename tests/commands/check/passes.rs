@@ -129,7 +129,7 @@ fn idle_cluster_passes_only_properties_that_it_exercises() {
     let file = json!({
         "version": 2, "duration": "1s",
         "cluster": { "nodes": 3, "anti_entropy": "off", "membership": { "gossip_every": "never" } },
-        "clients": [{ "rate": "1/h", "start": "999ms" }],
+        "clients": [{ "rate": "1/h", "start": "999ms" }], "accept": "idle_clients",
     });
     let mut expected = ALWAYS_EXERCISED;
     expected.sort();

@@ -24,6 +24,7 @@ const NOT_GENERATED: &[(&str, &[&str])] = &[
             "show",
             "expect",
             "untested",
+            "accept",
             "sweep",
             "script.expect",
             "script.inspect",

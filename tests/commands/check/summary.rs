@@ -17,9 +17,9 @@ fn pass_says_what_was_tried_and_leaves_negatives_to_details() {
 fn pass_warns_once_if_expected_property_is_not_guaranteed() {
     let dir = copy_fixtures(&["check"]);
     for expectation in ["read_your_writes", "no_stale_reads"] {
-        let set = format!(r#"--set duration=1s --set chaos=["skew"] --set expect=["{expectation}"]"#);
+        let set = format!(r#"--set duration=1s --set chaos=off --set expect=["{expectation}"]"#);
         let output = combined_output(&dir.run(&format!("check weak/sloppy-crash.json --seeds 1 {set}")));
-        assert_line(&output, &["!", "sloppy", "--exhaustive"]);
+        assert_line(&output, &["note", "sloppy", "--exhaustive"]);
         assert_eq!(output.matches("sloppy").count(), 1, "{output}");
     }
 }

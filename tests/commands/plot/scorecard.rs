@@ -122,7 +122,7 @@ fn scorecard_has_failures_that_outlast_a_fault() {
 fn unfinished_time_is_only_a_lower_bound_beside_a_longer_run() {
     let scenario = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "6s", "settle": "3s", "cluster": { "nodes": 6 },
         "clients": [{ "count": 8, "rate": "200/s", "keys": 500, "mix": { "get": 1, "put": 1 } }],
-        "script": [{ "at": "2s", "for": "2s", "crash": { "nodes": "n2", "silent": true } }] }"#;
+        "script": [{ "at": "2s", "for": "2s", "crash": { "nodes": "n2", "silent": true, "disk": "kept" } }] }"#;
     let place = folder(&[("s.json", scenario)]);
     let screen = place.run_ok("sweep s.json --axis store=cassandra-4.1,scylladb-6 -o out");
     assert!(crate::common::one_line(&screen).contains("not comparable"), "{screen}");

@@ -146,7 +146,7 @@ fn each_imbalance_names_its_own_node() {
 #[test]
 fn stand_in_warning_agrees_with_the_quorum_line() {
     let run = Run::new("run hedge.json --where hedge=off --seed 1");
-    let warning = run.screen.lines().find(|line| line.starts_with("  !") && line.contains("stand-ins")).unwrap();
+    let warning = run.screen.lines().find(|line| line.starts_with("  note") && line.contains("stand-ins")).unwrap();
     assert!(warning.contains(&precise_percent(run.metric("stand_ins.fraction"))), "{warning}");
 }
 

@@ -285,10 +285,10 @@ fn notice_counts_fault_repetitions_that_had_no_effect() {
         ]
     });
     let folder = folder(&[("s.json", &file.to_string())]);
-    assert_output(&folder, "run s.json", 0, &["no effect", "idle, once (2 of 3"]);
+    assert_output(&folder, "run s.json", 0, &["no effect", "! faults that had no effect: idle", "once (2 of 3"]);
     let turns =
         "--set script.once.repeat=null --set script.once.disk_error.nodes=all --set script.once.in_turn.wait=1s";
-    assert_output(&folder, &format!("run s.json {turns}"), 0, &["no effect", "idle, once (2 of 3"]);
+    assert_output(&folder, &format!("run s.json {turns} --format json"), 0, &["no effect: idle", "once (2 of 3"]);
 }
 
 #[test]

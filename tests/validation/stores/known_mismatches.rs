@@ -20,7 +20,7 @@ fn find_failure(scenario: &Json, gap: Option<&str>) -> Option<String> {
     let run = parse_scenario(scenario).run().unwrap();
     let row = Store::gaps_table().lines().find(|row| row.contains(gap)).map(String::from);
     let is_reported =
-        row.is_some_and(|row| row.ends_with("|  |") || run.notices().iter().any(|notice| notice.contains(gap)));
+        row.is_some_and(|row| row.ends_with("|  |  |") || run.notices().iter().any(|notice| notice.contains(gap)));
     (run.status() != Status::Violated || !is_reported).then(|| format!("no gap {gap:?}: {}", run.text(120)))
 }
 

@@ -9,6 +9,7 @@ use dynamo_sim_core::measure::humanize::{pluralize, truncated_list};
 use dynamo_sim_scenario::sweep::describe;
 use dynamo_sim_scenario::{Loaded, Setting};
 
+use super::Sampling;
 use crate::advice::Advice;
 use crate::advice::answer::{Fit, SettingFit};
 use crate::advice::axes::{CANDIDATES_AXIS, QUORUM_PATHS};
@@ -54,7 +55,8 @@ pub(crate) fn sweep_notices(loaded: &Loaded, aggregate: &Aggregate, advice: &mut
     // them, and so do the runs' own notices if they are stored.
     let incomplete =
         if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_membership_notice(aggregate)? };
-    notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
+    notices.extend(incomplete.map(|text| Notice::new(NoticeKind::StepEvent, text)));
+    notices.extend(fault_free_notice(aggregate, advice)?);
     Ok(notices)
 }
 
@@ -190,6 +192,21 @@ fn warn_if_recommendation_changes_n(loaded: &Loaded, advice: &mut Advice) {
             format!("this changes N from {configured} to {chosen}; to keep it, use --set {n_path}={configured}");
         answer.warnings.insert(0, warning);
     }
+}
+
+/// Returns a notice if `choose` recommends a setting although no run had a fault or a membership change.
+fn fault_free_notice(aggregate: &Aggregate, advice: &Advice) -> io::Result<Option<Notice>> {
+    let rests_on_runs = advice.requirements.iter().any(|requirement| !requirement.is_nines_bound());
+    if advice.sampling != Sampling::Choice || advice.recommended_settings().is_empty() || !rests_on_runs {
+        return Ok(None);
+    }
+
+    let mut has_faults = false;
+    aggregate.for_each_metric_column(&[Metric::FaultsHits, Metric::MovementTime], |_, by_setting| {
+        has_faults |= by_setting.iter().flatten().any(|value| *value > Some(0.0));
+    })?;
+    let text = "the recommendation rests on runs without faults; use `drill` to test it under faults";
+    Ok((!has_faults).then(|| Notice::new(NoticeKind::FaultFree, text)))
 }
 
 fn incomplete_membership_notice(aggregate: &Aggregate) -> io::Result<Option<String>> {

@@ -297,9 +297,11 @@ impl<'a> SequentialTest<'a> {
     }
 }
 
-/// Returns the verdict on a bound if none of the runs that measured it could have violated it.
+/// Returns the verdict on a bound if a run puts it in doubt, or none of those that measured it could have violated it.
 fn untested_verdict(runs: &[RunMeasurements], bound: usize) -> Option<Untested> {
     let measured = runs.iter().filter(|run| !matches!(run.readings[bound], Reading::Absent | Reading::Exempt));
-    let verdicts: Option<Vec<Untested>> = measured.map(|run| *run.untested.get(bound)?).collect();
-    verdicts?.into_iter().max_by_key(|untested| untested.verdict)
+    let verdicts: Vec<Option<Untested>> = measured.map(|run| *run.untested.get(bound)?).collect();
+    let is_tested = verdicts.contains(&None);
+    let remaining = verdicts.into_iter().flatten().filter(|untested| !is_tested || untested.applies_to_all_runs());
+    remaining.max_by_key(|untested| untested.verdict)
 }

@@ -1,11 +1,12 @@
 //! Recognises expectations that forbid a harm altogether, such as `stale.reads = 0`.
 
-use crate::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::{Bound, BoundKind, Expectation, Property, Query, QueryFilter, SeedAggregation, Subject};
+use dynamo_sim_core::measure::Metric;
 
 use super::{CheckHarmKind, ruled_out_by};
+use crate::harms::CheckHarmKindExt;
 
-/// A harm that an expectation requires to be zero over the whole run.
+/// A harm that an expectation requires to be zero, in the whole run or for some clients or window.
 pub struct ForbiddenHarm<'a> {
     pub query: &'a Query,
     /// The property whose guarantee rules out the harm.
@@ -32,11 +33,18 @@ impl ForbiddenHarm<'_> {
         };
         let forbids =
             bounds.iter().any(means_zero) && bounds.iter().all(|bound| means_zero(bound) || allows_zero(bound));
-        let property = ruled_out_by(&query.metric)?;
-        if !forbids || query.narrow != QueryFilter::default() {
+        // No guarantee rules out the return of a removed item, but the same executions bring back a deleted key.
+        let is_resurrection = matches!(query.metric, Metric::ResurrectedLasting | Metric::ResurrectedItems);
+        let property = if is_resurrection { Property::NoResurrectedDeletes } else { ruled_out_by(&query.metric)? };
+        if !forbids {
             return None;
         }
         Some(ForbiddenHarm { query, property })
+    }
+
+    /// Returns whether the harm is forbidden for all clients and the whole run.
+    pub fn is_unscoped(&self) -> bool {
+        self.query.narrow == QueryFilter::default()
     }
 
     /// Returns the kind of harm, if the metric is its count.

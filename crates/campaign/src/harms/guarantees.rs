@@ -35,6 +35,15 @@ pub struct PropertyGuarantee {
     pub reasons: Vec<Reason>,
 }
 
+impl PropertyGuarantee {
+    /// Returns whether the expectation `"all"` asserts the property. It does so despite late writes and policies.
+    pub fn is_asserted(&self) -> bool {
+        let tolerated = ViolatedPrecondition::OF_LATE_WRITES.iter().chain(&ViolatedPrecondition::OF_POLICIES);
+        let is_tolerated = |reason: &Reason| tolerated.clone().any(|threat| threat.name() == reason.kind);
+        self.guaranteed || !self.reasons.is_empty() && self.reasons.iter().all(is_tolerated)
+    }
+}
+
 /// An assumption of a property that a scenario does not meet.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Reason {

@@ -1,13 +1,13 @@
 //! Withdraws a setting's guarantee of a property if any of its runs violated the property, even though the analysis of
 //! the configuration said that it must hold.
 
-use crate::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::Property;
 use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::{Metric, SessionGuarantee};
 
 use super::guarantees::{Origin, PropertyGuarantee, Reason};
 use super::{CheckHarmKind, ruled_out_by};
+use crate::harms::CheckHarmKindExt;
 
 const VIOLATED_REASON: &str = "a run violated the property";
 
@@ -40,7 +40,7 @@ pub fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn Fn(Prope
         guarantee.guaranteed = false;
         guarantee.because = VIOLATED_REASON.into();
         guarantee.reasons.push(Reason { kind: "Violated".into(), origin: Origin::Runs, text: VIOLATED_REASON.into() });
-        notices.push(Notice::new(NoticeKind::Other, wrong_rule_message(property)));
+        notices.push(Notice::new(NoticeKind::WrongGuarantee, wrong_rule_message(property)));
     }
     notices
 }

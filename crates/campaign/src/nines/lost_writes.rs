@@ -30,6 +30,8 @@ const NEVER_CATCHES_UP: &str = "hints do not fully cover some outages and no rep
      may be lost far more often; see `cluster.hints` and `cluster.anti_entropy.every`";
 const BUFFERED_WRITES: &str =
     "a node that goes down loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
+const UNFLUSHED_WRITES: &str = "one outage can take down all replicas of a key, which loses the writes that they have not flushed; set \
+     `cluster.storage.flush` to \"before_ack\", or place replicas in several racks or regions";
 const TOO_MANY_SEQUENCES: &str = "with this many replicas, racks or regions, the failure sequences that can lose a write are too numerous to \
      enumerate";
 const PROMPT_REPAIRS: &str = "the estimate of lost writes assumes that hints have no backlog and that a repair follows each replacement; \
@@ -45,6 +47,7 @@ pub(super) struct WriteLossModel {
     hint_backlog: f64,
     has_repairs: bool,
     loses_buffers: bool,
+    loses_unflushed_writes: bool,
 }
 
 impl WriteLossModel {
@@ -83,6 +86,8 @@ impl WriteLossModel {
                 hints.throttle.map_or(0.0, |throttle| missed / throttle / senders)
             }),
             has_repairs: repair_lag.is_some(),
+            loses_unflushed_writes: spec.cluster.storage.flush != Flush::BeforeAck
+                && outages().any(|class| stops_all_owners(class, model)),
             loses_buffers: spec.cluster.storage.buffer.as_on().is_some() && outages().next().is_some(),
         }
     }
@@ -129,6 +134,7 @@ impl WriteLossModel {
         let far_too_low = [
             (model.quorums.cases(RiskKind::Writes).iter().any(|case| case.skips_owners), SMALLER_CLIENT_N),
             (self.loses_buffers, BUFFERED_WRITES),
+            (self.loses_unflushed_writes, UNFLUSHED_WRITES),
             (partial.is_possible() && self.lag.is_none(), NEVER_CATCHES_UP),
             (backlog_factor > safety_factor(LostWrite), SLOW_HINTS),
         ];
@@ -150,6 +156,14 @@ impl WriteLossModel {
             ..replicated
         }
     }
+}
+
+/// Returns whether one failure of a class can take down all owners of some range.
+fn stops_all_owners(class: &FailureClass, model: &RepairModel<'_>) -> bool {
+    let domains = domain_members(&model.name_table, class.failure_domain);
+    let is_within_domain =
+        |owners: &[usize]| domains.iter().any(|nodes| owners.iter().all(|owner| nodes.binary_search(owner).is_ok()));
+    model.ranges.sets.iter().any(|set| is_within_domain(&set.owners))
 }
 
 /// Returns the bytes per second written by clients with a known rate.

@@ -13,7 +13,9 @@ use dynamo_sim_core::kernel::{Dist, NodeId, SimTime, Span};
 use dynamo_sim_core::network::Config as Network;
 use dynamo_sim_core::protocol::{DiskFate, NodeEvent, Pairs};
 use dynamo_sim_data::InputError;
-use dynamo_sim_scenario::build::{ExpandedFailures, build_run_config, run_config, script_failures};
+use dynamo_sim_scenario::build::{
+    DEFAULT_STREAM_RATE, ExpandedFailures, build_run_config, run_config, script_failures,
+};
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::spec::{
     Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, ReplicaSource, Ring, Select, Spec,
@@ -32,8 +34,6 @@ const MIN_PERIOD: Span = Span::from_secs(1);
 const MAX_RANGES: u32 = 1 << 18;
 /// The number of events between checks for the end of the episode.
 const EVENTS_PER_POLL: u64 = 256;
-/// The rate of a refill that the scenario does not limit, in bytes per second: Cassandra's default streaming throttle.
-const DEFAULT_REFILL_RATE: f64 = 24.0 * 1024.0 * 1024.0;
 
 /// A setting stripped of its clients and faults, in which repairs are simulated.
 pub(super) struct RepairModel<'a> {
@@ -205,7 +205,7 @@ pub(super) fn data_bytes(spec: &Spec) -> f64 {
 /// Returns the rate at which one source refills a node, in bytes per second. No real cluster copies data in no time, so
 /// a default applies if the scenario has no limit.
 pub(super) fn refill_rate(spec: &Spec) -> f64 {
-    configured_refill_rate(spec).unwrap_or(DEFAULT_REFILL_RATE)
+    configured_refill_rate(spec).unwrap_or(DEFAULT_STREAM_RATE)
 }
 
 /// Returns the lower of a source's throttle and the receiver's limit, in bytes per second.

@@ -18,10 +18,10 @@ use crate::aggregate::{Record, Row};
 use crate::runs::backlog::Backlog;
 use crate::runs::bound_metrics::{adjust, percentile_with_failures};
 use crate::runs::facts::{Fact, FactValue};
-use crate::runs::opportunity::{Activity, LimitOpportunity, Need, is_about_faults};
+use crate::runs::opportunity::{Activity, LimitOpportunity, Need, ceiling, is_about_faults};
 use crate::runs::region_timeline::RegionTimeline;
 use crate::runs::result::RunSummary;
-use crate::runs::unfinished;
+use crate::runs::{DoubtSet, unfinished};
 use crate::statistics::latencies::{LatencyPool, Percentile};
 use crate::statistics::reduction::RunContribution;
 use crate::verdicts::bound_rule::counted_op;
@@ -183,8 +183,22 @@ impl<'a> Backfill<'a> {
             }
             Fact::Reads(query) | Fact::IsImprecise(query) => Err(MissingData::samples(query)),
             Fact::LimitOpportunity(query) => Ok(FactValue::LimitOpportunity(self.opportunity(query, record))),
+            Fact::Doubts(query) => {
+                let notices = record.row.course.as_deref().map_or_else(Vec::new, RegionTimeline::typed_notices);
+                Ok(FactValue::Doubts(DoubtSet::from_notices(&notices, query.as_ref())))
+            }
+            Fact::Ceiling(query) => Ok(self.ceiling(query, record).map_or(FactValue::Absent, FactValue::Ceiling)),
             Fact::Opportunities | Fact::LateWrite => Err(MissingData::PropertyFacts),
         }
+    }
+
+    /// Whole-run counts stand in for those that a row lacks, since they are at least as high.
+    fn ceiling(&self, query: &Query, Record { summary, row, .. }: &Record) -> Option<u64> {
+        let has_warmup = self.campaign.loaded.settings[summary.setting as usize].spec.warmup.0 > 0;
+        let narrow = self.parts.stored_query(query).narrow;
+        ceiling(&query.metric, has_warmup, &|metric| {
+            row.value(metric, &narrow).map_or(row.number(metric), MetricValue::number)
+        })
     }
 
     /// A row has fewer details than a finished run, so whole-run numbers stand in for those that it lacks.

@@ -111,7 +111,8 @@ pub struct Results {
 
 /// Returns the notices from building a run, plus a prediction of overload.
 fn notices_before_run(config: &RunConfig, built: Vec<Notice>) -> Vec<Notice> {
-    let overload = predict_overload(config).map(|text| Notice::from(text).with_subject(NoticeSubject::OfferedLoad));
+    let overload = predict_overload(config)
+        .map(|text| Notice::new(NoticeKind::PredictedOverload, text).with_subject(NoticeSubject::OfferedLoad));
     built.into_iter().chain(overload).collect()
 }
 
@@ -241,7 +242,9 @@ impl Campaign {
     pub fn config_for_spec(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<Notice>), String> {
         let built = build::run_config(spec, seed, &self.loaded.files);
         let mut built = built.map_err(|errors| errors.join("\n"))?;
-        built.notices.extend(mutant::planted().map(mutant::notice).map(Notice::from));
+        built
+            .notices
+            .extend(mutant::planted().map(|mutant| Notice::new(NoticeKind::WrongGuarantee, mutant::notice(mutant))));
         built.config.context_hash = self.context_hash;
         built.config.precomputed = Arc::clone(&self.precomputed);
         let config = &mut built.config;
@@ -262,7 +265,7 @@ impl Campaign {
     /// Fails if a setting passes validation but cannot be turned into a run.
     pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<Notice>), String> {
         let mut notices = self.loaded.notices.clone();
-        notices.extend(self.risks.notices().into_iter().map(Notice::from));
+        notices.extend(self.risks.notices().into_iter().map(|text| Notice::new(NoticeKind::Estimate, text)));
         let mut seen: BTreeSet<String> = notices.iter().map(|notice| notice.text.clone()).collect();
         let mut replication = Vec::new();
         for setting in 0..self.loaded.settings.len() {
@@ -302,7 +305,7 @@ impl Campaign {
             Advice::new(contenders, evidence, self.advice_request(), self.sampling, &self.trial(), self.needs_answer);
         let sampling_notices = sampling_caveats::notices(&self.loaded, &self.expectations, &summaries, &judgements);
         let mut notices: Vec<_> =
-            sampling_notices.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect();
+            sampling_notices.into_iter().map(|text| Notice::new(NoticeKind::SampledCase, text)).collect();
         notices.extend(
             advice::notices::sweep_notices(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );

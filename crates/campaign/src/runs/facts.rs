@@ -1,11 +1,12 @@
 //! Facts: information about a run, beyond its metrics, that is needed to evaluate expectations.
 
 use dynamo_sim_core::check::{Opportunities, Query, QueryFilter, Runs, Violations};
-use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::cluster::{Notice, RunConfig};
 use dynamo_sim_core::measure::{Metric, MetricValue, RunMetrics};
 use serde::{Deserialize, Serialize};
 
 use super::backlog::{self, Backlog};
+use super::doubts::DoubtSet;
 use super::late_writes::LateWrite;
 use super::names::scope;
 use super::opportunity::{self, LimitOpportunity};
@@ -21,6 +22,10 @@ pub enum Fact {
     ValueForBound(Query),
     Reads(Query),
     LimitOpportunity(Query),
+    /// The doubts that the run's notices raise about a metric, or else about properties.
+    Doubts(Option<Query>),
+    /// The highest value that a count could have had.
+    Ceiling(Query),
 }
 
 /// The recorded value of the [`Fact`] variant with the same name.
@@ -33,6 +38,8 @@ pub enum FactValue {
     ValueForBound(MetricValue),
     Reads(u64),
     LimitOpportunity(LimitOpportunity),
+    Doubts(DoubtSet),
+    Ceiling(u64),
     /// The run failed, or lacks the window, the clients or the reads that the fact is about.
     Absent,
     /// The run comes from a journal written by a build that did not record the fact.
@@ -46,12 +53,18 @@ impl Fact {
         config: &RunConfig,
         measured: Option<&RunMetrics>,
         violations: Option<&Violations>,
+        notices: &[Notice],
     ) -> FactValue {
         let in_scope = |query: &Query| measured.zip(scope(config, &query.narrow));
         let value = match self {
             Fact::Opportunities => {
                 Some(FactValue::Opportunities(violations.map(Violations::opportunities).unwrap_or_default()))
             }
+            Fact::Doubts(query) => Some(FactValue::Doubts(DoubtSet::from_notices(notices, query.as_ref()))),
+            Fact::Ceiling(query) => in_scope(query).and_then(|(measured, scope)| {
+                let lookup = |metric: &Metric| measured.value(metric, &scope).number();
+                opportunity::ceiling(&query.metric, config.warmup.0 > 0, &lookup).map(FactValue::Ceiling)
+            }),
             Fact::LateWrite => Some(FactValue::LateWrite(LateWrite::from_run(config, violations))),
             Fact::Backlog => measured.map(|measured| FactValue::Backlog(backlog::measure_growth(config, measured))),
             Fact::IsImprecise(query) => in_scope(query).map(|(measured, scope)| {

@@ -3,6 +3,7 @@
 pub(crate) mod abort;
 pub(crate) mod backlog;
 pub(crate) mod bound_metrics;
+pub(crate) mod doubts;
 pub(crate) mod facts;
 pub(crate) mod late_writes;
 pub(crate) mod names;
@@ -20,11 +21,12 @@ pub(crate) mod user_metrics;
 
 pub use abort::Abort;
 pub use backlog::Backlog;
+pub use doubts::DoubtSet;
 pub use facts::{Fact, FactValue, RunFacts, RunRef, RunsWithFacts};
 pub use late_writes::LateWrite;
 pub use names::{is_unnamed, region_group_id, scope};
 pub use notices::ineffective_faults;
-pub use notices::kind::{NoticeKinds, busy_resource, dedup_key, saturated_windows};
+pub use notices::kind::{NoticeKinds, busy_resource, dedup_key, saturated_windows, without_numbers};
 pub use notices::load::format_windows;
 pub use notices::recovery::ended_during_recovery;
 pub use opportunity::{LimitOpportunity, Need};

@@ -2,7 +2,7 @@
 //! the operations that cause the harm, or if the fault that the limit is about had no effect.
 
 use dynamo_sim_core::check::{NO_RUNNING_OWNERS, Query};
-use dynamo_sim_core::cluster::{Action, Fault, FaultResult, RunConfig, WindowSpan, WipeScope};
+use dynamo_sim_core::cluster::{Action, Fault, FaultResult, NoticeKind, RunConfig, WindowSpan, WipeScope};
 use dynamo_sim_core::measure::{Metric, MetricOp, RunMetrics, Scope};
 use dynamo_sim_core::version::Scheme;
 use serde::{Deserialize, Serialize};
@@ -60,6 +60,33 @@ impl Need {
             Need::ReplicaChange => "no write was sent, and no replica lost or gained data",
             Need::RunningOwners => NO_RUNNING_OWNERS,
             Need::EffectiveFault | Need::EnabledFault => "the fault had no effect",
+        }
+    }
+
+    pub const fn remedy(self) -> &'static str {
+        match self {
+            Need::Operation => "add it to a client group's `mix`",
+            Need::Write | Need::ReplicaChange => "add `put` to a client group's `mix`",
+            Need::ReadOfWrittenData => "let clients read and write fewer keys",
+            Need::Removal => "add `delete` or `remove` to a client group's `mix`",
+            Need::ItemUpdate => "add `update` to the `mix` of a client group whose `data` is a set or a counter",
+            Need::RunningOwners => "end the faults with `for`",
+            Need::EffectiveFault | Need::EnabledFault => self.notice_kind().remedy(),
+        }
+    }
+
+    /// Returns the name by which a scenario accepts that the event is missing.
+    pub const fn notice_kind(self) -> NoticeKind {
+        match self {
+            Need::EffectiveFault => NoticeKind::StepWithoutEffect,
+            Need::EnabledFault => NoticeKind::FaultTurnedOff,
+            Need::Operation
+            | Need::Write
+            | Need::ReadOfWrittenData
+            | Need::Removal
+            | Need::ItemUpdate
+            | Need::ReplicaChange
+            | Need::RunningOwners => NoticeKind::NoOpportunity,
         }
     }
 
@@ -206,12 +233,7 @@ fn fault_need(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope:
     let mut least = None;
     for result in measured.end().faults.iter().filter(|fault| is_named(fault.step)) {
         let Action::Fault(fault) = &config.steps[result.step as usize].action else { continue };
-        // Clients that know of an outage send nothing that it could hit. A scheme without timestamps is immune to skew,
-        // which is what such a run shows.
-        if result.hits > 0
-            || fault.is_outage() && measured.failures_during(result) > 0
-            || fault.facts().skews_clocks && config.node.versioning.scheme != Scheme::LastWriteWins
-        {
+        if has_effect(config, Some(measured), fault, result) {
             return None;
         }
         let need = if is_turned_off(fault, result) { Need::EnabledFault } else { Need::EffectiveFault };
@@ -220,7 +242,45 @@ fn fault_need(config: &RunConfig, measured: &RunMetrics, metric: &Metric, scope:
     least
 }
 
-fn is_turned_off(fault: &Fault, result: &FaultResult) -> bool {
+pub(super) fn has_effect(
+    config: &RunConfig,
+    measured: Option<&RunMetrics>,
+    fault: &Fault,
+    result: &FaultResult,
+) -> bool {
+    // Clients that know of an outage send nothing that it could hit. A scheme without timestamps is immune to skew,
+    // which is what such a run shows.
+    result.hits > 0
+        || fault.is_outage() && measured.is_some_and(|measured| measured.failures_during(result) > 0)
+        || fault.facts().skews_clocks && config.node.versioning.scheme != Scheme::LastWriteWins
+}
+
+/// Returns the highest value that a count of harmed operations could have had, given a `lookup` of the other metrics
+/// in its scope. Returns `None` if that is not known.
+pub(crate) fn ceiling(metric: &Metric, has_warmup: bool, lookup: &dyn Fn(&Metric) -> Option<f64>) -> Option<u64> {
+    // Counts of operations exclude the warm-up.
+    if has_warmup && metric.is_of_the_whole_run() {
+        return None;
+    }
+    let counts = harmed_operations(metric)?.into_iter().map(|op| lookup(&Metric::Count(op)).unwrap_or(0.0));
+    Some(counts.sum::<f64>() as u64)
+}
+
+/// Returns the kinds of operation of which a metric counts the harmed ones.
+pub(crate) fn harmed_operations(metric: &Metric) -> Option<Vec<MetricOp>> {
+    use Metric::*;
+    Some(match *metric {
+        Failures(op, _) | Unfinished(op) => vec![op],
+        StaleReads => vec![MetricOp::Get],
+        SessionViolations(_) => vec![MetricOp::Get, MetricOp::Put, MetricOp::Delete],
+        LostWrites | Lost(_) | PhantomWrites | ShadowedWrites | MaskedWrites | UnreachableWrites => {
+            vec![MetricOp::Put, MetricOp::Delete]
+        }
+        _ => return None,
+    })
+}
+
+pub(super) fn is_turned_off(fault: &Fault, result: &FaultResult) -> bool {
     let is_neutral = match fault {
         Fault::Slow { nodes, storage, network } => nodes.is_empty() || *storage == 1.0 && *network == 1.0,
         Fault::DiskError { nodes, chance, .. } => nodes.is_empty() || *chance == 0.0,

@@ -47,8 +47,11 @@ pub fn imprecise_quantities(config: &RunConfig, measured: &RunMetrics) -> Vec<Sa
 
 pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
     let imprecise = imprecise_quantities(config, measured);
-    let kind =
-        if imprecise.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
+    let kind = if imprecise.contains(&SamplingErrorGroup::Recovery) {
+        NoticeKind::RoughRecovery
+    } else {
+        NoticeKind::SampleSize
+    };
     let labels = imprecise.into_iter().map(SamplingErrorGroup::label).collect::<Vec<_>>().join(", ");
     if labels.is_empty() {
         return None;

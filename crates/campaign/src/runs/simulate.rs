@@ -5,8 +5,9 @@ use std::sync::Arc;
 use dynamo_sim_core::check::{Auditor, Checker, CheckerOptions, CoverageTracker, Property, Query, properties};
 use dynamo_sim_core::cluster::{Notice, NoticeKind, Observer, RunConfig, Simulation};
 use dynamo_sim_core::kernel::SimTime;
-use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, Scope, TailRecorder};
+use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, RunMetrics, Scope, TailRecorder};
 use dynamo_sim_data::narration::step_name;
+use dynamo_sim_scenario::spec::Store;
 
 use super::facts::Fact;
 use super::names::scope;
@@ -63,8 +64,7 @@ pub fn simulate_while(
         simulation.finish()
     };
     let Observers { recorder, judge, auditor, marker, tail } = built_in;
-    end.notices.extend(super::notices::ineffective_faults::late_faults_notice(config, &end));
-    end.notices.extend(super::notices::ineffective_faults::notice(config, &end));
+
     let (mut violations, judged) = judge.map(Checker::finish).unzip();
     let coverage = marker.map(|marker| marker.finish(&end));
     let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(coverage.clone()));
@@ -72,20 +72,19 @@ pub fn simulate_while(
         violations.merge(auditor.finish(measured.as_ref()));
     }
     end.violations.extend(violations.iter().flat_map(|violations| violations.sites()));
-    if let Some(measured) = measured.as_ref()
-        && !checks.omits_notices
-        && (keep_measurements || !checks.queries.is_empty())
-    {
-        end.notices.extend(load::post_run_notices(config, measured));
-        end.notices.extend(sampling_error::notice(config, measured));
-        end.notices.extend(super::notices::checker_memory::undercount_notice(measured));
-        end.notices.extend(super::notices::partition_noise::notice(config, measured));
-        end.notices.extend(throttles::oversized_batch_notices(config, measured).into_iter().map(Notice::from));
-        let unrecovered = recovery::fault_outlasting_load(config, measured);
-        end.notices.extend(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
+    let fault_notices = super::notices::ineffective_faults::notices(config, &end, measured.as_ref());
+    end.notices.extend(fault_notices);
+    if let Some(measured) = &measured {
+        let shows_notices = !checks.omits_notices && (keep_measurements || !checks.queries.is_empty());
+        if shows_notices {
+            end.notices.extend(measurement_notes(config, measured));
+        }
+        if shows_notices || checks.facts.iter().any(|fact| matches!(fact, Fact::Doubts(_))) {
+            end.notices.extend(measurement_doubts(config, measured));
+        }
     }
     let evaluate = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
-    let fact = |fact: &Fact| (fact.clone(), fact.compute(config, measured.as_ref(), violations.as_ref()));
+    let fact = |fact: &Fact| (fact.clone(), fact.compute(config, measured.as_ref(), violations.as_ref(), &end.notices));
     let rings = properties::Rings::of(config);
     let mut freshness = std::collections::BTreeMap::new();
     for narrow in &checks.freshness {
@@ -121,6 +120,25 @@ pub fn simulate_while(
             .map(|step| step_name(config, step.step)),
         end,
     })
+}
+
+/// Returns the notices about a run's measurements that never affect a verdict.
+fn measurement_notes(config: &RunConfig, measured: &RunMetrics) -> Vec<Notice> {
+    let mut notices = load::post_run_notices(config, measured);
+    notices.extend(sampling_error::notice(config, measured));
+    notices.extend(super::notices::partition_noise::notice(config, measured));
+    notices
+}
+
+/// Returns the notices about a run's measurements that may put expectations in doubt.
+fn measurement_doubts(config: &RunConfig, measured: &RunMetrics) -> Vec<Notice> {
+    let mut notices = super::notices::missing_operations::notices(config, measured);
+    notices.extend(Store::run_gap_notices(config, measured));
+    notices.extend(super::notices::checker_memory::undercount_notice(measured));
+    notices.extend(throttles::oversized_batch_notices(config, measured));
+    let unrecovered = recovery::fault_outlasting_load(config, measured);
+    notices.extend(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
+    notices
 }
 
 /// Simulates the start of a run as [`simulate`] would, until `should_stop` returns true. `should_stop` is called about

@@ -129,7 +129,7 @@ pub fn required_checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks 
     for expectation in expectations {
         checks.facts.extend(missing_values::required_facts(expectation));
         checks.facts.extend(unsettled::required_fact(expectation));
-        checks.facts.extend(untested::required_fact(expectation));
+        checks.facts.extend(untested::required_facts(expectation));
         checks.facts.extend(adjusted_values::required_facts(expectation));
         let subsets = client_subsets(loaded, expectation);
         let during = in_flight::query_including_in_flight(loaded, expectation);

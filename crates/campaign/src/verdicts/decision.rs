@@ -1,11 +1,11 @@
 //! The decision on an expectation, which distinguishes a pass from an expectation that was never tested.
 
-use crate::runs::status::StatusExt;
 use dynamo_sim_core::check::Verdict;
+use dynamo_sim_core::cluster::NoticeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::runs::status::Status;
+use crate::runs::status::{Status, StatusExt};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -55,4 +55,6 @@ pub struct ExpectationDecision {
     pub decision: Decision,
     /// The explanation shown to users; empty for a plain pass.
     pub reason: String,
+    /// The kind of notice that kept the expectation from passing, if any.
+    pub doubt: Option<NoticeKind>,
 }

@@ -43,7 +43,15 @@ fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectati
         None => resolve_metric(loaded, expectation, &settings)?,
     };
     let numbers = settings.iter().map(|setting| setting.number).collect();
-    Ok(Expectation { subject, settings: numbers, points, over: expectation.over, claim: expectation.claim.clone() })
+    let accepted = expectation.accept.as_slice().iter().map(|doubt| doubt.0).collect();
+    Ok(Expectation {
+        accepted,
+        subject,
+        settings: numbers,
+        points,
+        over: expectation.over,
+        claim: expectation.claim.clone(),
+    })
 }
 
 /// Resolves the properties to assert in each setting. `all` asserts those that the configuration guarantees. A named

@@ -58,5 +58,5 @@ pub fn notices(
              which adds the operations already in flight when the fault began"
         ))
     };
-    expectations.iter().zip(0..).filter_map(notice).map(|text| Notice::new(NoticeKind::Other, text)).collect()
+    expectations.iter().zip(0..).filter_map(notice).map(|text| Notice::new(NoticeKind::InFlight, text)).collect()
 }

@@ -10,6 +10,7 @@ use dynamo_sim_scenario::Loaded;
 use dynamo_sim_scenario::spec::{Detector, DistSpec, Spec};
 
 use crate::harms::zero_guarantees;
+use crate::runs::doubts::counts_outcomes;
 use crate::runs::facts::RunFacts;
 
 /// The statistical rule of three: if no event was seen, the expected number of events may still be as high as three, at
@@ -161,21 +162,6 @@ pub(crate) fn caveats_affect_verdict(loaded: &Loaded) -> bool {
 
 fn guaranteeing_properties(metric: &Metric) -> Vec<Property> {
     zero_guarantees(if metric.sampling_error() == SamplingError::OfStaleReads { &Metric::StaleReads } else { metric })
-}
-
-fn counts_outcomes(metric: &Metric) -> bool {
-    use Metric::*;
-    matches!(
-        metric,
-        Success(_)
-            | Failures(..)
-            | Unfinished(_)
-            | Throughput(_)
-            | Goodput(_)
-            | FaultsFailures
-            | MultiGetSuccess
-            | MultiGetUnfinished
-    )
 }
 
 /// Returns whether operations can queue behind each other anywhere.

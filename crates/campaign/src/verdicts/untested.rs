@@ -1,18 +1,20 @@
-//! The one rule for properties and limits alike: an expectation passes only if some run could have violated it.
+//! The one rule for properties and limits alike: an expectation passes only if some run could have violated it, and no
+//! notice puts it in doubt.
 //!
-//! If the operations that could have violated it all failed, the verdict is inconclusive. If the workload has no such
-//! operations, the scenario field `untested` decides the verdict, and the reason says that nothing was tested.
+//! A scenario can accept a doubt by its name, unless the operations that could have violated the expectation all failed.
 
 use dynamo_sim_core::check::{Bound, BoundKind, Expectation, ExpectationResult, Property, Query, Subject, Verdict};
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_scenario::spec::{Action, Spec, UntestedVerdict};
 use dynamo_sim_scenario::{Loaded, Setting};
 
 use super::decision::Decision;
+use crate::runs::doubts::{DoubtSet, concerns_property, means_untested};
 use crate::runs::facts::{Fact, FactValue, RunsWithFacts};
-use crate::runs::opportunity::{LimitOpportunity, Need, can_be_untested};
+use crate::runs::opportunity::{LimitOpportunity, can_be_untested, harmed_operations};
 
 /// A user who asks whether deletes return may mean the items of a set, which `no_resurrected_deletes` does not cover.
-const REMOVED_ITEMS_ADVICE: &str = "; to check that removed items do not reappear, expect `resurrected.lasting = 0`";
+const REMOVED_ITEMS_ADVICE: &str = "to check that removed items do not reappear, expect `resurrected.lasting = 0`";
 
 pub(crate) fn removes_items(spec: &Spec) -> bool {
     spec.clients.iter().any(|group| group.normalized_mix().remove > 0.0)
@@ -40,8 +42,52 @@ pub(super) fn limited_query(expectation: &Expectation) -> Option<&Query> {
     bounds.iter().all(is_limit).then_some(query)
 }
 
+/// Returns the facts that the rule needs for an expectation.
+pub(crate) fn required_facts(expectation: &Expectation) -> impl Iterator<Item = Fact> {
+    [opportunity_fact(expectation), ceiling_fact(expectation), doubts_fact(expectation)].into_iter().flatten()
+}
+
+/// Returns `None` if the expectation demands a violation or a harm, since no doubt can undo one that has occurred.
+fn doubts_fact(expectation: &Expectation) -> Option<Fact> {
+    match &expectation.subject {
+        Subject::Property { must_break: true, .. } => None,
+        Subject::Property { .. } => Some(Fact::Doubts(None)),
+        Subject::Metric { .. } if demands_harm(expectation) && !accepts_any_fraction(expectation) => None,
+        Subject::Metric { query, .. } => Some(Fact::Doubts(Some(query.clone()))),
+    }
+}
+
+/// Returns the fact that a limit on a count of harmed operations needs, unless one such operation violates it.
+fn ceiling_fact(expectation: &Expectation) -> Option<Fact> {
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+    harmed_operations(&query.metric)?;
+    let allows_one =
+        bounds.iter().all(|bound| bound.values.iter().flatten().any(|limit| is_within(1, bound.kind, *limit)));
+    allows_one.then(|| Fact::Ceiling(query.clone()))
+}
+
+/// Returns whether an upper limit allows every count up to `count`.
+fn is_within(count: u64, kind: BoundKind, limit: f64) -> bool {
+    match kind {
+        BoundKind::Below => (count as f64) < limit,
+        BoundKind::AtMost => count as f64 <= limit,
+        BoundKind::Above | BoundKind::AtLeast | BoundKind::Equals | BoundKind::CloseTo => false,
+    }
+}
+
+fn demands_harm(expectation: &Expectation) -> bool {
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return false };
+    let is_from_good_side = |bound: &Bound| match bound.kind {
+        BoundKind::Below | BoundKind::AtMost => query.metric.is_more_better(),
+        BoundKind::Above | BoundKind::AtLeast => !query.metric.is_more_better(),
+        BoundKind::Equals => query.metric.measures_harm() && limited_query(expectation).is_none(),
+        BoundKind::CloseTo => false,
+    };
+    bounds.iter().all(is_from_good_side)
+}
+
 /// Returns the fact that says whether a run could have violated the expectation, or `None` if any run could.
-pub fn required_fact(expectation: &Expectation) -> Option<Fact> {
+fn opportunity_fact(expectation: &Expectation) -> Option<Fact> {
     if matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. }) {
         return Some(Fact::Opportunities);
     }
@@ -69,7 +115,7 @@ fn accepts_any_fraction(expectation: &Expectation) -> bool {
     query.metric.is_at_most_one() && bounds.iter().all(is_always_met)
 }
 
-/// Combines the values of a [`required_fact`] in two runs. A run from a build that did not record the fact keeps the
+/// Combines the values of a required fact in two runs. A run from a build that did not record the fact keeps the
 /// verdict that it had.
 pub fn merge(left: FactValue, right: FactValue) -> FactValue {
     match (left, right) {
@@ -79,81 +125,159 @@ pub fn merge(left: FactValue, right: FactValue) -> FactValue {
         (FactValue::LimitOpportunity(left), FactValue::LimitOpportunity(right)) => {
             FactValue::LimitOpportunity(left.min(right))
         }
+        (FactValue::Doubts(left), FactValue::Doubts(right)) => FactValue::Doubts(left.merge(right)),
+        (FactValue::Ceiling(left), FactValue::Ceiling(right)) => FactValue::Ceiling(left.max(right)),
         (FactValue::Absent, other) | (other, FactValue::Absent) => other,
         _ => FactValue::NotStored,
     }
 }
 
-/// Returns the value of a [`required_fact`] for all runs of a setting together.
+/// Returns the value of a required fact for all runs of a setting together.
 pub fn merged_fact(runs: &dyn RunsWithFacts, setting: u32, fact: &Fact) -> Option<FactValue> {
     (0..runs.seeds(setting)).filter_map(|seed| runs.fact(setting, seed, fact)).reduce(merge)
 }
 
-/// The verdict on an expectation that no run could have violated.
+/// The verdict on an expectation that was not tested, or that a notice puts in doubt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Untested {
     pub verdict: Verdict,
-    /// The event that never occurred.
-    missing: &'static str,
-    suffix: &'static str,
+    /// The name by which the scenario can accept the doubt; `None` if the operations failed.
+    pub kind: Option<NoticeKind>,
+    cause: &'static str,
+    remedy: &'static str,
 }
 
 impl Untested {
     pub fn reason(self) -> String {
-        format!("not tested: {}{}", self.missing, self.suffix)
+        let Untested { cause, remedy, .. } = self;
+        let Some(kind) = self.kind else { return format!("not tested: {cause}, because the operations failed") };
+        let prefix = if means_untested(kind) { "not tested: " } else { "" };
+        if self.verdict == Verdict::Held {
+            format!("{prefix}{cause}; {remedy}")
+        } else {
+            format!(r#"{prefix}{cause}; {remedy}, or add "accept": "{}""#, kind.name())
+        }
+    }
+
+    /// Returns whether the doubt remains even if another run has tested the expectation.
+    pub(crate) fn applies_to_all_runs(self) -> bool {
+        self.kind.is_some_and(|kind| !means_untested(kind))
     }
 }
 
 /// The rule for one expectation in one setting.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct OpportunityRule {
-    pub fact: Fact,
+    opportunity_fact: Option<Fact>,
+    ceiling_fact: Option<Fact>,
+    doubts_fact: Fact,
     property: Option<Property>,
-    /// The verdict that the field `untested` selects.
-    verdict: Verdict,
-    advice: &'static str,
-    /// Whether the setting is a point of a sweep, which may turn a fault off on purpose.
-    is_swept: bool,
+    bounds: Vec<(BoundKind, f64)>,
+    /// The doubts that the scenario raises before any run.
+    scenario_doubts: DoubtSet,
+    /// The kinds of doubt that apply to the expectation.
+    applicable: DoubtSet,
+    accepted: DoubtSet,
+    means_items: bool,
     accepts_any_fraction: bool,
 }
 
 impl OpportunityRule {
-    /// Returns `None` if any run could have violated the expectation.
-    pub(crate) fn new(expectation: &Expectation, setting: &Setting) -> Option<OpportunityRule> {
+    /// Returns `None` if nothing can put the expectation in doubt.
+    pub(crate) fn new(loaded: &Loaded, expectation: &Expectation, setting: &Setting) -> Option<OpportunityRule> {
         let property = named_property(expectation, setting.number);
-        let means_items = property == Some(Property::NoResurrectedDeletes) && removes_items(&setting.spec);
+        let (query, bounds) = match &expectation.subject {
+            Subject::Metric { query, bounds, .. } => (Some(query), &bounds[..]),
+            Subject::Property { .. } => (None, &[][..]),
+        };
+        let position = expectation.settings.binary_search(&setting.number).ok();
+        let is_applicable = |kind: &NoticeKind| {
+            !is_intended(*kind, loaded, setting) && (query.is_some() || concerns_property(*kind, property))
+        };
+        let accepted = match setting.spec.untested {
+            UntestedVerdict::Passes => NoticeKind::DOUBTS.iter().copied().collect(),
+            UntestedVerdict::Inconclusive => {
+                let for_all = setting.spec.accept.as_slice().iter().map(|doubt| doubt.0);
+                for_all.chain(expectation.accepted.iter().copied()).collect()
+            }
+        };
         Some(OpportunityRule {
-            fact: required_fact(expectation)?,
+            opportunity_fact: opportunity_fact(expectation),
+            ceiling_fact: ceiling_fact(expectation),
+            doubts_fact: doubts_fact(expectation)?,
             property,
-            verdict: match setting.spec.untested {
-                UntestedVerdict::Inconclusive => Verdict::NotJudged,
-                UntestedVerdict::Passes => Verdict::Held,
-            },
-            advice: if means_items { REMOVED_ITEMS_ADVICE } else { "" },
-            is_swept: !setting.values.is_empty(),
+            bounds: bounds
+                .iter()
+                .filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, position?)?)))
+                .collect(),
+            scenario_doubts: DoubtSet::from_notices(loaded.notices.iter().chain(&setting.notices), query),
+            applicable: NoticeKind::DOUBTS.iter().copied().filter(is_applicable).collect(),
+            accepted,
+            means_items: property == Some(Property::NoResurrectedDeletes) && removes_items(&setting.spec),
             accepts_any_fraction: accepts_any_fraction(expectation),
         })
     }
 
-    /// Returns the verdict on runs with this value of the rule's fact, or `None` if they tested the expectation.
-    pub(crate) fn untested(&self, value: FactValue) -> Option<Untested> {
-        let (missing, is_due_to_failures) = match value {
-            _ if self.accepts_any_fraction => ("the metric is a fraction, so any value meets this bound", false),
+    /// Returns the verdict on runs with these facts, or `None` if they may pass.
+    pub(crate) fn untested(&self, fact: &dyn Fn(&Fact) -> Option<FactValue>) -> Option<Untested> {
+        let mut doubts = self.scenario_doubts;
+        if let Some(FactValue::Doubts(of_runs)) = fact(&self.doubts_fact) {
+            doubts = doubts.union(of_runs);
+        }
+        let mut candidates = Vec::from_iter(
+            self.opportunity_fact.as_ref().and_then(fact).and_then(|value| self.missing_opportunity(value)),
+        );
+        if let Some(FactValue::Ceiling(ceiling)) = self.ceiling_fact.as_ref().and_then(fact)
+            && self.bounds.iter().all(|(kind, limit)| is_within(ceiling, *kind, *limit))
+        {
+            let cause = "the limit exceeds the number of such operations";
+            candidates.push(self.verdict(NoticeKind::NoOpportunity, cause, "lower it, or raise `duration`"));
+        }
+        candidates.extend(doubts.iter().map(|kind| self.verdict(kind, kind.description(), kind.remedy())));
+        candidates.retain(|candidate| candidate.kind.is_none_or(|kind| self.applicable.contains(kind)));
+
+        // An expectation with an accepted doubt passes, but one that was never tested still says so.
+        let inconclusive = candidates.iter().find(|candidate| candidate.verdict != Verdict::Held);
+        inconclusive.or(candidates.iter().find(|candidate| !candidate.applies_to_all_runs())).copied()
+    }
+
+    fn missing_opportunity(&self, value: FactValue) -> Option<Untested> {
+        let failed = |cause| Untested { verdict: Verdict::NotJudged, kind: None, cause, remedy: "" };
+        Some(match value {
+            _ if self.accepts_any_fraction => {
+                let cause = "the metric is a fraction, so any value meets this bound";
+                self.verdict(NoticeKind::NoOpportunity, cause, "write a percentage with `%`")
+            }
             FactValue::Opportunities(opportunities) => {
                 let untested = opportunities.untested_reason(self.property?)?;
-                (untested.reason, untested.is_due_to_failures)
+                if untested.is_due_to_failures {
+                    return Some(failed(untested.reason));
+                }
+                let remedy = if self.means_items { REMOVED_ITEMS_ADVICE } else { untested.remedy };
+                self.verdict(NoticeKind::NoOpportunity, untested.reason, remedy)
             }
-            FactValue::LimitOpportunity(LimitOpportunity::Missing(Need::EnabledFault)) if self.is_swept => return None,
-            FactValue::LimitOpportunity(LimitOpportunity::Missing(need)) => (need.missing_reason(), false),
-            FactValue::LimitOpportunity(LimitOpportunity::Prevented(need)) => (need.missing_reason(), true),
+            FactValue::LimitOpportunity(LimitOpportunity::Missing(need)) => {
+                self.verdict(need.notice_kind(), need.missing_reason(), need.remedy())
+            }
+            FactValue::LimitOpportunity(LimitOpportunity::Prevented(need)) => failed(need.missing_reason()),
             _ => return None,
-        };
-        Some(if is_due_to_failures {
-            Untested { verdict: Verdict::NotJudged, missing, suffix: ", because the operations failed" }
-        } else {
-            Untested { verdict: self.verdict, missing, suffix: self.advice }
         })
     }
+
+    fn verdict(&self, kind: NoticeKind, cause: &'static str, remedy: &'static str) -> Untested {
+        let verdict = if self.accepted.contains(kind) { Verdict::Held } else { Verdict::NotJudged };
+        Untested { verdict, kind: Some(kind), cause, remedy }
+    }
+}
+
+/// Returns whether a scenario causes a kind of notice on purpose.
+fn is_intended(kind: NoticeKind, loaded: &Loaded, setting: &Setting) -> bool {
+    // A point of a sweep may turn a fault or a client group off, as a control.
+    let is_control = matches!(kind, NoticeKind::FaultTurnedOff | NoticeKind::IdleClients) && !setting.values.is_empty();
+    // A regression test ends right after its violation, and a fix may leave its faults nothing to hit.
+    let is_cut_down =
+        matches!(kind, NoticeKind::StepWithoutEffect | NoticeKind::StepUnfinished) && loaded.base.regression.is_some();
+    is_control || is_cut_down
 }
 
 /// Applies the rule to the results of expectations.
@@ -165,13 +289,33 @@ pub struct OpportunityCheck<'a> {
 }
 
 impl OpportunityCheck<'_> {
-    fn untested(&self, judgement: &ExpectationResult) -> Option<Untested> {
+    /// Returns why a pass does not stand, if it does not.
+    pub fn untested(&self, judgement: &ExpectationResult) -> Option<Untested> {
         if judgement.verdict != Verdict::Held {
             return None;
         }
         let expectation = self.expectations.get(judgement.expectation as usize)?;
-        let rule = OpportunityRule::new(expectation, self.loaded.settings.get(judgement.setting as usize)?)?;
-        rule.untested((self.merged_fact)(judgement.setting, &rule.fact)?)
+        let rule =
+            OpportunityRule::new(self.loaded, expectation, self.loaded.settings.get(judgement.setting as usize)?)?;
+        rule.untested(&|fact| self.fact_without_controls(judgement.setting, fact))
+    }
+
+    /// Returns a setting's fact. A fault may have no effect in one setting of a sweep if it has one in another: the
+    /// first is then a control.
+    fn fact_without_controls(&self, setting: u32, fact: &Fact) -> Option<FactValue> {
+        const VOID: NoticeKind = NoticeKind::StepWithoutEffect;
+        let value = (self.merged_fact)(setting, fact)?;
+        let has_effect = |other: &Setting| matches!((self.merged_fact)(other.number, fact), Some(FactValue::Doubts(doubts)) if !doubts.contains(VOID));
+        match value {
+            FactValue::Doubts(doubts)
+                if doubts.contains(VOID)
+                    && !self.loaded.base.has_cases()
+                    && self.loaded.settings.iter().any(has_effect) =>
+            {
+                Some(FactValue::Doubts(doubts.iter().filter(|kind| *kind != VOID).collect()))
+            }
+            _ => Some(value),
+        }
     }
 
     /// Sets the verdict and reason of each pass that was not tested.

@@ -343,6 +343,12 @@ impl Property {
         }
     }
 
+    /// Returns whether the property exists to survive the loss of one node's disk. `check` then injects that fault
+    /// for a scenario that names the property.
+    pub const fn is_about_lost_disks(self) -> bool {
+        matches!(self, Property::NoLostAcknowledgedWrites)
+    }
+
     /// Returns all threats to the property, starting with those under which it cannot hold.
     pub fn threats(self) -> impl Iterator<Item = ViolatedPrecondition> {
         self.ruled_out_by().iter().chain(self.threatened_by().iter().copied().flatten()).copied()

@@ -608,6 +608,7 @@ mod tests {
             points: (0..settings as u32).collect(),
             over: None,
             claim: None,
+            accepted: Vec::new(),
         }
     }
 

@@ -6,11 +6,11 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::properties::Property;
+use crate::cluster::NoticeKind;
 use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::measure::metrics::{Metric, Unit};
 use crate::measure::number::plain;
-
-use super::properties::Property;
 
 /// The comparison operator of a bound.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -146,6 +146,8 @@ pub struct Expectation {
     pub over: Option<SeedAggregation>,
     /// The entry in the claims ledger that this expectation tests.
     pub claim: Option<String>,
+    /// The doubts despite which the expectation may pass.
+    pub accepted: Vec<NoticeKind>,
 }
 
 impl Expectation {

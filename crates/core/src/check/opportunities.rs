@@ -129,6 +129,32 @@ impl Opportunity {
         }
     }
 
+    fn remedy(self) -> &'static str {
+        match self {
+            Self::Write | Self::ReplicaChange => "add `put` to a client group's `mix`",
+            Self::Delete | Self::Recreation => "add `delete` and `put` to a client group's `mix`",
+            Self::Merge => "add `update` to the `mix` of a client group whose `data` is a set or a counter",
+            Self::Operation => "add `clients`",
+            Self::ReadOfWrittenData
+            | Self::ReadAfterOwnWrite
+            | Self::ReadAfterOwnRead
+            | Self::WriteAfterOwnWrite
+            | Self::WriteAfterOwnRead
+            | Self::SecondVersion => "let a client group read and write fewer keys",
+            Self::Refusal => "add a fault that makes writes fail at once",
+            Self::Truncation => "lower `max_entries` in `cluster.versioning`",
+            Self::StoredHint | Self::DeliveredHint | Self::Handover => {
+                "enable `cluster.hints`, and crash a node for part of the load"
+            }
+            Self::ReadRepair => "enable `cluster.read_repair`, and add a fault",
+            Self::Exchange | Self::RepeatedExchange => "schedule `cluster.anti_entropy`, and raise `settle`",
+            Self::Gossip => "set `cluster.membership.gossip_every`",
+            Self::MembershipChange => "add a `join` or `leave` step",
+            Self::Crash => "add a `crash` step",
+            Self::Partition => "add a `cut` step",
+        }
+    }
+
     const fn bit(self) -> u32 {
         1 << self as u32
     }
@@ -238,6 +264,8 @@ pub struct Opportunities {
 pub struct UntestedReason {
     /// A description of the event that never occurred.
     pub reason: &'static str,
+    /// How to make that event occur.
+    pub remedy: &'static str,
     /// Whether the workload would have tested the property if its operations had succeeded.
     pub is_due_to_failures: bool,
 }
@@ -267,6 +295,7 @@ impl Opportunities {
         let opportunity = required.iter().find(|opportunity| self.occurred & opportunity.bit() == 0)?;
         Some(UntestedReason {
             reason: opportunity.missing_reason(),
+            remedy: opportunity.remedy(),
             is_due_to_failures: self.failed & opportunity.bit() != 0,
         })
     }

@@ -392,6 +392,9 @@ pub struct RunConfig {
     /// divided by it. Keys have [their own weights](KnownKeys::weight).
     pub sample: u32,
     pub bulk: Option<StreamingConfig>,
+    /// The number of steps that the user wrote. They come first, before the later turns of rolling faults and all
+    /// random steps.
+    pub written_steps: u32,
     /// The name of the real store whose defaults the scenario uses. It affects only notices, not the simulation.
     pub store: Option<String>,
     pub context_hash: ContextHash,
@@ -576,6 +579,7 @@ impl RunConfig {
             remembered_events: crate::staleness::DEFAULT_CAPACITY,
             sample: 1,
             bulk: None,
+            written_steps: 0,
             settle: Span::ZERO,
             node: testing::config(3),
             placement: None,

@@ -43,14 +43,14 @@ pub use config::{
     MessageOverrides, RollingTurn, RunConfig, ScriptedKind, ScriptedOp, Step, StepExpect, StepTrigger, StreamingConfig,
     Window, WindowSpan, WipeScope,
 };
-pub use critical_path::ComponentExt;
-pub use critical_path::{Component, CriticalPaths, Segment, time_by_component};
+pub use critical_path::{Component, ComponentExt, CriticalPaths, Segment, time_by_component};
 pub use ending::drain::MAX_DRAIN_TIME as DRAIN_LIMIT;
 pub use inspector::{Inspector, NodeInspector};
 pub use known_keys::{InitialValue, KeyPosition, KnownKeys, Literal};
-pub use notice::{Notice, NoticeKind, NoticeSeverity, NoticeSubject, texts};
+pub use notice::{Doubt, Notice, NoticeKind, NoticeSeverity, NoticeSubject, texts};
 pub use observation::{FinishedOperation, Header, Interest, NodeStep, Observation, Observer, Reception, ResendKind};
 pub use outcome::{FaultResult, MembershipChangeResult, RecoveryResult, RunOutcome, StepResult};
 pub use precomputed::Precomputed;
+pub use script::step_outcomes::step_notice;
 pub use simulation::{Simulation, run};
 pub use transcript::TranscriptEntry;

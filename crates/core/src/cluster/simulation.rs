@@ -3,8 +3,24 @@
 
 use std::rc::Rc;
 
+use super::clients::Clients;
+use super::config::{Action, Fault, RunConfig};
+use super::ending::settling;
+use super::environment::Environment;
+use super::event::{Delivery, Event, MeasurementEvent, RequestTimeout, timer_code};
+use super::faults::Faults;
+use super::keys;
+use super::membership::{incomplete_changes, streaming_load};
+use super::notice::NoticeKind;
+use super::outcome::RunOutcome;
+use super::script::Script;
+use super::script::step_outcomes::step_notice;
+use crate::cluster::ending::drain::Drain;
+use crate::cluster::faults::processes::{DeferredInput, ProcessState};
+use crate::cluster::intervals::series::SeriesClock;
 use crate::cluster::observation::Observer;
 use crate::cluster::script::deferred_steps::PendingStep;
+use crate::cluster::script::step_expectations::run_inspect_step;
 use crate::kernel::event_queue::Next;
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
@@ -16,22 +32,6 @@ use crate::node::shared::Shared;
 use crate::protocol::admin::Admin;
 use crate::ring::View;
 use crate::store::InitialValues;
-
-use super::clients::Clients;
-use super::config::{Action, Fault, RunConfig};
-use super::ending::settling;
-use super::environment::Environment;
-use super::event::{Delivery, Event, MeasurementEvent, RequestTimeout, timer_code};
-use super::faults::Faults;
-use super::keys;
-use super::membership::{incomplete_changes, streaming_load};
-use super::notice::{Notice, NoticeKind};
-use super::outcome::RunOutcome;
-use super::script::Script;
-use crate::cluster::ending::drain::Drain;
-use crate::cluster::faults::processes::{DeferredInput, ProcessState};
-use crate::cluster::intervals::series::SeriesClock;
-use crate::cluster::script::step_expectations::run_inspect_step;
 
 /// A run in progress.
 pub struct Simulation<'a> {
@@ -339,6 +339,7 @@ impl<'a> Simulation<'a> {
                 if !nodes.iter().any(|node| env.processes.is_down(*node)) {
                     script.add_notice(
                         env.config,
+                        NoticeKind::StepWithoutEffect,
                         step,
                         "no node was restarted because none of the step's nodes had crashed",
                     );
@@ -411,8 +412,9 @@ impl<'a> Simulation<'a> {
         }
         script.report_unfinished_steps(env.config);
         let incomplete = incomplete_changes::notices(&mut env, &script);
-        script.notices.extend(incomplete);
+        script.reports.extend(incomplete);
         script.report_unused_fates(env.config, &env.transport.applied_fates);
+        script.check_command_outcomes(env.config);
         // Reset the peaks, so that the result does not depend on when observers last read them.
         for node in &mut env.nodes {
             node.take_peaks();
@@ -422,6 +424,12 @@ impl<'a> Simulation<'a> {
         let is_join = |step: &u32| {
             matches!(env.config.steps[*step as usize].action, Action::Admin { command: Admin::Join(_), .. })
         };
+        let fault_results = faults.results(&env);
+        let notices = script
+            .reports
+            .into_iter()
+            .map(|report| step_notice(env.config, &fault_results, report.kind, report.step, report.text))
+            .collect();
         RunOutcome {
             digest: env.digest.finish(),
             checkpoints: env.digest.checkpoints().to_vec(),
@@ -432,7 +440,7 @@ impl<'a> Simulation<'a> {
             recoveries: script.recoveries.results,
             steps: script.results,
             transcript: script.transcript.entries,
-            faults: faults.results(&env),
+            faults: fault_results,
             moves: script.moves,
             failed_joins: script.failed_changes.iter().copied().filter(is_join).collect(),
             failed_changes: script.failed_changes,
@@ -447,8 +455,7 @@ impl<'a> Simulation<'a> {
             informed_end,
             agreement_end: env.views.agreement(),
             gossip_convergence: env.views.convergence(env.config.node.membership.gossip_every),
-            // Each of these is about a step that did not have its intended effect.
-            notices: script.notices.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect(),
+            notices,
             violations: Default::default(),
             unfinished_due_at,
             unfinished,

@@ -33,11 +33,6 @@ use std::cell::{Cell, OnceCell};
 use std::fmt;
 use std::rc::Rc;
 
-use xxhash_rust::xxh3::xxh3_64;
-
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::SimTime;
-
 pub use causal_context::CausalContext;
 pub(crate) use causality::equals_or_supersedes;
 pub use causality::order;
@@ -50,11 +45,13 @@ pub(crate) use siblings::Applied;
 #[cfg(test)]
 pub(crate) use siblings::reconcile;
 pub use siblings::{ClockScope, Siblings};
-pub use value::Value;
-pub use value::{CounterValue, MergeRule, SetValue, merge_values};
-pub use vector_clock::Dot;
-pub use vector_clock::{Clock, Entry, Order};
+pub use value::{CounterValue, MergeRule, SetValue, Value, merge_values};
+pub use vector_clock::{Clock, Dot, Entry, Order};
 pub use write::{Write, coordinate};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::kernel::ids::KeyId;
+use crate::kernel::time::SimTime;
 
 /// The maximum size of a value in bytes: 2 GiB. Larger sizes drawn from a heavy-tailed distribution are capped to it.
 pub const VALUE_BYTES_MAX: u64 = 1 << 31;
@@ -276,8 +273,8 @@ impl Version {
 
     /// The sort key under last write wins. The later timestamp wins. In a tie a delete wins, and then the larger value,
     /// as in Cassandra, so that the result does not depend on the coordinator. The writer breaks any remaining tie.
-    pub fn rank(&self) -> (u64, &Value, Dot, WriteId) {
-        (self.0.stamp, &self.0.value, self.0.dot, self.0.write)
+    pub fn rank(&self) -> (u64, u16, &Value, Dot, WriteId) {
+        (self.0.stamp, self.0.value.leading_bytes(), &self.0.value, self.0.dot, self.0.write)
     }
 
     /// Whether this version was preloaded before the run began, rather than written by a client.
@@ -288,7 +285,11 @@ impl Version {
     /// Orders two versions from older to newer by [`Version::rank`]. A preloaded value is older than every write, even
     /// a write with timestamp 0.
     pub fn cmp_by_age(&self, other: &Version) -> std::cmp::Ordering {
-        other.is_initial().cmp(&self.is_initial()).then_with(|| self.rank().cmp(&other.rank()))
+        other
+            .is_initial()
+            .cmp(&self.is_initial())
+            .then(self.0.stamp.cmp(&other.0.stamp))
+            .then_with(|| self.rank().cmp(&other.rank()))
     }
 
     /// Size of the value in bytes.

@@ -26,6 +26,15 @@ pub enum Value {
 }
 
 impl Value {
+    /// The first bytes of a blob, which break a tie before its number does. Blobs are numbered in the order of their
+    /// writes, so the number alone would always let the later write win. Any other value sorts after all blobs.
+    pub const fn leading_bytes(&self) -> u16 {
+        match self {
+            Value::Blob(number) => (crate::kernel::rng::derive(0, *number) % 1_000) as u16,
+            Value::Text(_) | Value::Set(_) | Value::Counter(_) | Value::Tombstone => u16::MAX,
+        }
+    }
+
     /// The value's size in bytes: 4 for each item of a plain set, 12 for each tag of an observed-remove set, and 20 for
     /// each writer of a counter. Returns `None` for blobs and texts, whose size the workload defines.
     pub fn bytes(&self) -> Option<u32> {

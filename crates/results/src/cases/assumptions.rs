@@ -60,7 +60,8 @@ impl CaseAssumptions {
             let action = &step.action;
             changes_membership |= action.disturbs() && !action.is_fault();
             loses_nodes |= action.is_outage();
-            loses_unflushed_writes |= matches!(action, Action::Crash(crash) if crash.disk == DiskFate::TailLost);
+            loses_unflushed_writes |=
+                matches!(action, Action::Crash(crash) if crash.written_disk == Some(DiskFate::TailLost));
         }
 
         Ok(CaseAssumptions {

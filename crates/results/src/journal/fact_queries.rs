@@ -25,11 +25,11 @@ fn encode_fact(fact: &Fact) -> Query {
         Fact::ValueForBound(query) => (query.clone(), None),
         Fact::IsImprecise(query) => (query.clone(), Some(ROUGH_NODE)),
         Fact::Reads(query) => (query.clone(), Some(READS_NODE)),
-        // No such journal has this fact, so its query must match none.
-        Fact::LimitOpportunity(query) => {
+        // No such journal has these facts, so their query must match none.
+        Fact::LimitOpportunity(_) | Fact::Doubts(_) | Fact::Ceiling(_) => {
             return Query {
                 narrow: QueryFilter { step: Some(STEP.into()), window: Some(STEP.into()), ..QueryFilter::default() },
-                ..query.clone()
+                metric: Metric::RunEvents,
             };
         }
         Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {

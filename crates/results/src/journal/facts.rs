@@ -3,6 +3,7 @@
 
 use dynamo_sim_campaign::runs::{Backlog, Fact, FactValue, LateWrite, LimitOpportunity, Need};
 use dynamo_sim_core::check::Opportunities;
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::measure::MetricValue;
 use dynamo_sim_data::{Packer, Unpacker};
 use serde_json::{Value as Json, json};
@@ -24,7 +25,8 @@ pub(super) fn encode(value: &FactValue) -> Json {
         FactValue::Backlog(Backlog::Grew(requests)) => pack_value(MetricValue::Number(requests)),
         FactValue::IsImprecise(is_rough) => is_rough.into(),
         FactValue::ValueForBound(value) => pack_value(value),
-        FactValue::Reads(reads) => reads.into(),
+        FactValue::Reads(count) | FactValue::Ceiling(count) => count.into(),
+        FactValue::Doubts(doubts) => doubts.iter().map(NoticeKind::name).collect(),
         FactValue::LimitOpportunity(LimitOpportunity::Given) => true.into(),
         FactValue::LimitOpportunity(LimitOpportunity::Prevented(need)) => json!({ "prevented": need.key() }),
         FactValue::LimitOpportunity(LimitOpportunity::Missing(need)) => json!({ "missing": need.key() }),
@@ -51,6 +53,11 @@ pub(super) fn decode(fact: &Fact, json: &Json) -> Option<FactValue> {
         Fact::IsImprecise(_) => FactValue::IsImprecise(json.as_bool()?),
         Fact::ValueForBound(_) => FactValue::ValueForBound(packed()?),
         Fact::Reads(_) => FactValue::Reads(json.as_u64()?),
+        Fact::Ceiling(_) => FactValue::Ceiling(json.as_u64()?),
+        Fact::Doubts(_) => {
+            let kinds = json.as_array()?.iter().map(|name| NoticeKind::from_name(name.as_str()?));
+            FactValue::Doubts(kinds.collect::<Option<_>>()?)
+        }
         Fact::LimitOpportunity(_) => {
             let need = |field: &str| Need::ALL.into_iter().find(|need| json[field] == need.key());
             let lack =

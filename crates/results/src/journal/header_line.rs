@@ -127,6 +127,9 @@ pub(super) fn fact_name(fact: &Fact) -> String {
     match fact {
         Fact::Opportunities => "opportunities".into(),
         Fact::LateWrite => "late_write".into(),
+        Fact::Doubts(None) => "doubts".into(),
+        Fact::Doubts(Some(query)) => format!("doubts {}", query_name(query)),
+        Fact::Ceiling(query) => format!("ceiling {}", query_name(query)),
         Fact::Backlog => "backlog".into(),
         Fact::IsImprecise(query) => format!("is_rough {}", query_name(query)),
         Fact::ValueForBound(query) => format!("for_bound {}", query_name(query)),

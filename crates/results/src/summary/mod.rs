@@ -22,7 +22,7 @@ use dynamo_sim_campaign::harms::{
 use dynamo_sim_campaign::runs::{FaultSpan, NoticeKinds, UnfinishedTime};
 use dynamo_sim_campaign::verdicts::{Decision, Omission};
 use dynamo_sim_core::check::{Property, REGION_PREFIX, Verdict};
-use dynamo_sim_core::cluster::Notice;
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_core::measure::{Metric, Unit, plain};
 use dynamo_sim_core::protocol::Quorum;
@@ -697,9 +697,12 @@ impl SweepSummary {
         let is_single = self.settings.len() == 1;
         self.add_notices(notices.iter().map(|(text, names)| {
             if is_single {
-                text.clone().into()
+                Notice::new(NoticeKind::WrongGuarantee, text)
             } else {
-                format!("{text} ({})", truncated_list(names.iter().map(String::as_str), 2)).into()
+                Notice::new(
+                    NoticeKind::WrongGuarantee,
+                    format!("{text} ({})", truncated_list(names.iter().map(String::as_str), 2)),
+                )
             }
         }));
         !notices.is_empty()

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_core::cluster::{Action, Candidates, Class, Domains, Fault, FaultStream, Occurrence, Step, chaos as to};
+use dynamo_sim_core::cluster::{
+    Action, Candidates, Class, Domains, Fault, FaultStream, Notice, NoticeKind, Occurrence, Step, chaos as to,
+};
 use dynamo_sim_core::kernel::{Dist, GroupId, NodeId, SimTime, Span};
 use dynamo_sim_core::network::Degrade;
 use dynamo_sim_core::protocol::{DiskFate, StampClock};
@@ -90,10 +92,13 @@ impl Builder<'_> {
             return Vec::new();
         };
         if faults.skipped > 0 {
-            self.notices.push(format!(
-                "chaos.down_at_once: skipped {} of the crashes, pauses and wipes generated with seed {} because \
+            self.notices.push(Notice::new(
+                NoticeKind::FieldEffect,
+                format!(
+                    "chaos.down_at_once: skipped {} of the crashes, pauses and wipes generated with seed {} because \
                  they overlapped other faults; raise this limit above {} to allow more overlap",
-                faults.skipped, self.seed, config.down_at_once
+                    faults.skipped, self.seed, config.down_at_once
+                ),
             ));
         }
         if let (Some(skew), Some(skew_spec)) = (&config.skew, chaos.skew.as_on()) {

@@ -11,7 +11,7 @@ impl Builder<'_> {
     /// Builds a step's expectation. For an operation, the expected outcome defaults to `ok`.
     pub(super) fn build_expectation(&mut self, path: &str, step: &from::Step, expect: &from::StepExpect) -> StepExpect {
         StepExpect {
-            outcome: expect.outcome.or(step.action.is_operation().then_some(Outcome::Ok)),
+            outcome: expect.outcome.or((!matches!(step.action, from::Action::Inspect(_))).then_some(Outcome::Ok)),
             values: expect.values.as_ref().map(|values| self.intern_literals(values)),
             versions: expect
                 .versions

@@ -254,7 +254,7 @@ impl FailureScriptWriter {
         }
         if !nodes.is_empty() {
             let disk = if loses_disk { DiskFate::Lost } else { DiskFate::Kept };
-            let crash = Action::Crash(Crash { nodes: Selector(nodes), disk, announced: false, silent: false });
+            let crash = Action::Crash(Crash::new(Selector(nodes), disk));
             self.steps.push((cause, Step { for_: (!is_permanent).then(|| until - at), ..Step::at(at, crash) }));
         }
     }
@@ -324,7 +324,7 @@ mod tests {
             match &step.action {
                 Action::Crash(crash) => {
                     let duration = step.for_.map_or(String::new(), |duration| format!(" for {duration}"));
-                    format!("{at} crash {} {:?}{duration}", crash.nodes.0[0], crash.disk)
+                    format!("{at} crash {} {:?}{duration}", crash.nodes.0[0], crash.disk())
                 }
                 Action::Replace(Replace { node, with, via: Some(via) }) => format!("{at} {node} to {with} via {via}"),
                 other => panic!("{other:?}"),

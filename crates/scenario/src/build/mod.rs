@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 
 pub use chaos::suppresses_faults;
 pub use distributions::representative_dist;
-use dynamo_sim_core::cluster::{Action, Fault, KnownKeys, Literal, Notice, NoticeSubject, RunConfig, Step};
+use dynamo_sim_core::cluster::{Action, Fault, KnownKeys, Literal, Notice, NoticeKind, NoticeSubject, RunConfig, Step};
 use dynamo_sim_core::kernel::{ActorId, NodeId, SessionId, SimTime};
 use dynamo_sim_core::node::INCARNATIONS_MAX;
 use dynamo_sim_core::protocol::{DiskFate, QuorumSettings};
@@ -36,7 +36,7 @@ pub use failures::{ExpandedFailures, Failure, FailureClass, YEAR, domain_members
 pub(super) use network::slowest_delay;
 pub use operations::DEFAULT_CLIENT_TIMEOUT;
 pub use roles::{current_roles, key_position};
-pub use sample::{has_keys_with_too_few_writes, mean_value_size};
+pub use sample::{DEFAULT_STREAM_RATE, has_keys_with_too_few_writes, mean_value_size};
 
 use super::files::Files;
 use super::name_table::{NameTable, step_indices};
@@ -153,6 +153,7 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         records_tail: false,
         remembered_events: dynamo_sim_core::staleness::DEFAULT_CAPACITY,
         sample: 1,
+        written_steps: spec.script.len() as u32,
         context_hash: Default::default(),
         bulk: None,
         settle: spec.settle,
@@ -172,12 +173,7 @@ fn build(mut builder: Builder<'_>, template: Option<&RunConfig>) -> Result<Built
         measure: spec.measure.clone(),
         precomputed: template.map_or_else(Default::default, |template| template.precomputed.clone()),
     };
-    Ok(BuiltRun {
-        config,
-        world: builder.name_table,
-        script_steps,
-        notices: builder.notices.into_iter().map(Notice::from).collect(),
-    })
+    Ok(BuiltRun { config, world: builder.name_table, script_steps, notices: builder.notices })
 }
 
 /// Builds only the run configuration. All errors are joined into one, with a line for each.
@@ -197,14 +193,16 @@ pub fn ring_layout(spec: &Spec, seed: u64, files: &Files) -> Option<Layout> {
 fn build_with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<BuiltRun, Vec<String>> {
     let expanded = failures::expand_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
     let mut built = build_without_sampling(&expanded.spec, seed, files)?;
+    built.config.written_steps = spec.script.len() as u32;
     let mut counts = BTreeMap::new();
     for (step, class) in built.config.steps[spec.script.len()..].iter_mut().zip(expanded.causes) {
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
     }
     if spec.duration.is_none() {
-        built
-            .notices
-            .push(Notice::from(NO_FAILURES_WITHOUT_DURATION).with_subject(NoticeSubject::FailuresWithoutDuration));
+        built.notices.push(
+            Notice::new(NoticeKind::IdleField, NO_FAILURES_WITHOUT_DURATION)
+                .with_subject(NoticeSubject::FailuresWithoutDuration),
+        );
     }
     Ok(built)
 }
@@ -281,7 +279,7 @@ struct Builder<'a> {
     /// The number of random selectors resolved so far.
     random_selector_count: u64,
     errors: Vec<String>,
-    notices: Vec<String>,
+    notices: Vec<Notice>,
 }
 
 impl<'a> Builder<'a> {

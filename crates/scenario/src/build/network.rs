@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::kernel::{Dist, Span};
 use dynamo_sim_core::network::{ClientSite, Config, Delay, EndpointSet, LONGEST, LinkRule, NodePlace, Topology};
 use dynamo_sim_core::protocol::WriteCoordinator;
@@ -118,15 +119,18 @@ impl Builder<'_> {
         };
         if let Some(best @ &[from, via, to]) = detours.iter().max_by_key(|detour| gain(detour)) {
             let direct = topology.mean_ns(from, to);
-            notices.push(format!(
-                "network: {} of the links between regions would be faster via a third region, especially {} to {} \
+            notices.push(Notice::new(
+                NoticeKind::FieldEffect,
+                format!(
+                    "network: {} of the links between regions would be faster via a third region, especially {} to {} \
                  (the direct link takes {}, and the route via {} takes {}); messages still use the direct link",
-                detours.len(),
-                name(from),
-                name(to),
-                format_ns(direct),
-                name(via),
-                format_ns(direct - gain(best)),
+                    detours.len(),
+                    name(from),
+                    name(to),
+                    format_ns(direct),
+                    name(via),
+                    format_ns(direct - gain(best)),
+                ),
             ));
         }
         let regions: BTreeSet<u32> = network.nodes.iter().map(|place| place.region).collect();
@@ -134,25 +138,25 @@ impl Builder<'_> {
         let round_trips = pairs.map(|(from, to)| (topology.mean_ns(from, to) + topology.mean_ns(to, from), from, to));
         let longest = round_trips.filter(|rtt| rtt.0 < LONGEST).max();
         if let Some((rtt, ..)) = longest.filter(|rtt| rtt.0 >= MIN_REMOTE_RTT_NS && self.forwards_writes_needlessly()) {
-            notices.push(format!(
+            notices.push(Notice::new(NoticeKind::FieldEffect, format!(
                 "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (round \
                  trip up to {}) even though W can be met locally; \"contacted\" never forwards writes, but more reads \
                  may be stale",
                 format_ns(rtt)
-            ));
+            )));
         }
         if let Some(timeout) = self.spec.cluster.coordination.peer_timeout.0
             && let Some((rtt, from, to)) = longest
             && timeout.0 <= rtt
         {
-            notices.push(format!(
+            notices.push(Notice::new(NoticeKind::FieldEffect, format!(
                 "cluster.coordination.peer_timeout: {timeout} is shorter than the round trip from {} to {} ({}), so remote \
                  replicas will time out (try {})",
                 name(from),
                 name(to),
                 format_ns(rtt),
                 format_ns((rtt + rtt / 2).next_multiple_of(50_000_000)),
-            ));
+            )));
         }
         self.notices.extend(notices);
     }

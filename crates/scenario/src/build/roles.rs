@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::kernel::NodeId;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_core::network::EndpointSet;
@@ -96,7 +97,8 @@ impl Builder<'_> {
                 Err(reason) => self.record_error(&format!("roles.places.{name}"), reason),
             }
         }
-        self.notices.extend(self.role_mapping_notice(roles, &mapping));
+        self.notices
+            .extend(self.role_mapping_notice(roles, &mapping).map(|text| Notice::new(NoticeKind::FieldEffect, text)));
         Some(mapping)
     }
 

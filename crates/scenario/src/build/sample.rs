@@ -9,7 +9,7 @@ mod strata;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::{Action, InitialValue, Notice, NoticeSubject, RunConfig, StreamingConfig};
+use dynamo_sim_core::cluster::{Action, InitialValue, Notice, NoticeKind, NoticeSubject, RunConfig, StreamingConfig};
 use dynamo_sim_core::kernel::{KeyId, Span};
 use dynamo_sim_core::protocol::{Detector, Fanout, Hedge};
 use dynamo_sim_core::workload::config as to;
@@ -23,6 +23,8 @@ use crate::spec::{Action as Step, Arrival, ClientGroup, KeyChoice, Mechanism, Sp
 
 /// The approximate bytes that a key and its version add to a value in a stream.
 const KEY_OVERHEAD_BYTES: f64 = 32.0;
+/// The rate of a stream that the scenario does not limit, in bytes per second: Cassandra's default throttle.
+pub const DEFAULT_STREAM_RATE: f64 = 24.0 * 1024.0 * 1024.0;
 /// The number of keys per batch. Batches are small because the last batch of a stream does not wait for the throttle.
 const BATCH_KEYS: f64 = 4.0;
 
@@ -108,9 +110,13 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
         apply_key_weights(spec, config, KeySample::from_spec(spec, files, sample));
         use_fixed_hedge_delays(config);
         if has_keys_with_too_few_writes(config) {
-            built.notices.push(Notice::from(TOO_FEW_WRITES).with_subject(NoticeSubject::SampleSize));
+            built
+                .notices
+                .push(Notice::new(NoticeKind::SampleSize, TOO_FEW_WRITES).with_subject(NoticeSubject::SampleSize));
         }
-        built.notices.extend(too_few_detector_requests_notice(config).map(Notice::from));
+        built
+            .notices
+            .extend(too_few_detector_requests_notice(config).map(|text| Notice::new(NoticeKind::Approximation, text)));
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
         scale_streaming_rate(spec, config, &mut built.notices)?;
@@ -196,19 +202,14 @@ fn scale_streaming_rate(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<N
         StreamingConfig { weight, rate: None, disk: spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64) };
     let transfer = &mut config.node.transfer;
     streaming.rate = transfer.throttle.into_iter().chain(streaming.max_rate(config.network.bandwidth)).reduce(f64::min);
+    if streaming.rate.is_none() {
+        streaming.rate = Some(DEFAULT_STREAM_RATE);
+        let message = "not set, so each node is assumed to stream at Cassandra's default of 24 MiB/s";
+        notices.push(Notice::for_field(NoticeKind::Approximation, "cluster.transfer.throttle", message));
+    }
     let batch = BATCH_KEYS * bytes / config.keys.preloaded().max(1) as f64;
     transfer.batch = (transfer.batch as f64 / weight).max(batch).max(1.0) as u64;
     transfer.throttle = streaming.rate.map(|rate| rate / weight);
-    if streaming.rate.is_none() {
-        notices.push("cluster.transfer.throttle: not set, so any amount of data is transferred instantly".into());
-    }
-    if config.network.links.iter().any(|link| link.bandwidth.is_some()) {
-        notices.push(
-            "network.links: per-link bandwidth limits are ignored when estimating the time to stream \
-             the full data set"
-                .into(),
-        );
-    }
     config.bulk = Some(streaming);
     config.node.moves_bulk = true;
     Ok(())

@@ -134,7 +134,7 @@ impl Builder<'_> {
         match action {
             from::Action::Crash(crash) => to::Fault::Crash {
                 nodes: self.resolve_nodes(&path, &crash.nodes),
-                disk: crash.disk,
+                disk: crash.disk(),
                 announced: crash.announced,
                 silent: crash.silent,
             },

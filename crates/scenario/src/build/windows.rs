@@ -1,6 +1,6 @@
 //! Builds windows: named time intervals to measure in (`docs/reference/expectations.md`).
 
-use dynamo_sim_core::cluster::{Action, Step, Window, WindowSpan};
+use dynamo_sim_core::cluster::{Action, Notice, NoticeKind, Step, Window, WindowSpan};
 use dynamo_sim_core::kernel::SimTime;
 
 use super::Builder;
@@ -40,10 +40,10 @@ impl Builder<'_> {
                 continue;
             }
             if windows.len() >= MAX_WINDOWS {
-                self.notices.push(format!(
+                self.notices.push(Notice::new(NoticeKind::Approximation, format!(
                     "reached the limit of {MAX_WINDOWS} windows, so step `{name}` and later steps are not measured in \
                      windows of their own"
-                ));
+                )));
                 break;
             }
             windows.push(window(name, WindowSpan::Step(index as u32)));

@@ -39,6 +39,17 @@ pub(crate) fn convert(tree: &mut Node) {
             set_default(tree, path, value);
         }
     }
+    keep_disks_of_silent_crashes(tree);
+}
+
+/// In version 1, a silent crash keeps the writes that were not flushed.
+fn keep_disks_of_silent_crashes(tree: &mut Node) {
+    let Some(Node { value: Value::List(steps), .. }) = tree.get_mut("script") else { return };
+    for crash in steps.iter_mut().filter_map(|step| step.get_mut("crash")) {
+        if crash.get("silent").is_some_and(|silent| silent.value == Value::Bool(true)) {
+            set_default(crash, "disk", "kept");
+        }
+    }
 }
 
 /// Like [`convert`], for a generated scenario without axes.

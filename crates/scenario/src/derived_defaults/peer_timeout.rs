@@ -73,13 +73,14 @@ pub(crate) fn add_notice(settings: &[Setting], cx: &mut Errors) {
     let derived = coordinations.filter(|coordination| coordination.derives_peer_timeout);
     let timeouts = derived.filter_map(|coordination| coordination.peer_timeout.0);
     match timeouts.clone().min().zip(timeouts.max()) {
-        Some((min, max)) if min < max => {
-            cx.notice(format!("{PATH}: the default varies between settings, from {min} to {max}"))
-        }
+        Some((min, max)) if min < max => cx.notice(
+            NoticeKind::FieldEffect,
+            format!("{PATH}: the default varies between settings, from {min} to {max}"),
+        ),
         Some((_, timeout)) if timeout != Coordination::MIN_PEER_TIMEOUT => {
-            cx.notice_of_kind(
+            cx.notice(
                 NoticeKind::DerivedDefault,
-                &format!("{PATH} defaults to {timeout}, based on the delays between nodes"),
+                format!("{PATH} defaults to {timeout}, based on the delays between nodes"),
             );
         }
         _ => {}

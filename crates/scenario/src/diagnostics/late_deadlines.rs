@@ -1,5 +1,7 @@
 //! Warns if propagated deadlines come only after the clients have given up.
 
+use dynamo_sim_core::cluster::NoticeKind;
+
 use crate::errors::Errors;
 use crate::overrides::paths;
 use crate::spec::{ClientGroup, Routing, Spec};
@@ -25,7 +27,7 @@ pub(crate) fn warn(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let gets = late_operations(coordination.timeout.0, ClientGroup::reads);
     let puts = late_operations(coordination.write_timeout(), ClientGroup::writes);
     let Some(patience) = gets.into_iter().chain(puts).min() else { return };
-    cx.notice(format!(
+    cx.notice(NoticeKind::FieldEffect, format!(
         "{PATH}: clients give up after {patience}, before the coordinator's deadline, so replicas still do work that \
          nobody waits for; use --set cluster.coordination.timeout={patience}"
     ));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::measure::humanize::truncated_list;
 
 use crate::errors::{Errors, SourceMap};
@@ -32,7 +33,7 @@ fn list_items(list: &Node) -> &[Node] {
 pub(crate) fn warn_null_values(tree: &Node, cx: &mut Errors) {
     for (name, _, list) in axes(tree) {
         if list_items(list).iter().any(|item| item.value == Value::Null && matches!(item.origin, Origin::File { .. })) {
-            cx.notice(format!(
+            cx.notice(NoticeKind::Input, format!(
                 r#"sweep.axes.{name}: `null` values are ignored; to add a setting that omits the field, use `points` with {{ "label": "without", "set": {{ PATH: null }} }}"#
             ));
         }
@@ -47,7 +48,7 @@ pub(crate) fn warn_unused_seed(tree: &Node, sweep: &Sweep, bases: &SourceMap, cx
         (sweep.seeds, file_at("seed"), file_at("sweep.seeds"))
         && seed_file < range_file
     {
-        cx.notice(r#"seed has no effect because a base file sets a range in `sweep.seeds`; add "sweep": { "seeds": 1 } to run this seed"#);
+        cx.notice(NoticeKind::IdleField, r#"seed has no effect because a base file sets a range in `sweep.seeds`; add "sweep": { "seeds": 1 } to run this seed"#);
     }
 }
 
@@ -146,7 +147,7 @@ impl<'a> ShadowTracker<'a> {
             let (have, them) = if paths.len() == 1 { ("has", "it") } else { ("have", "them") };
             // Results must not contain file system paths.
             let base = self.bases.files[file].0.rsplit(['/', '\\']).next().unwrap_or_default();
-            cx.notice(format!(
+            cx.notice(NoticeKind::IdleField, format!(
                 r#"{} {have} no effect because the axis `{axis}` in {base} overrides {them} in every run; add "sweep": null to remove the inherited axes"#,
                 truncated_list(paths, MAX_LISTED_PATHS)
             ));

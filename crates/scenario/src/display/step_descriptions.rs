@@ -92,7 +92,7 @@ fn describe_crash(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, Stri
             "power failure"
         });
     }
-    match crash.disk {
+    match crash.disk() {
         DiskFate::Kept => {}
         DiskFate::TailLost => details.push("unflushed writes lost"),
         DiskFate::Lost => details.push("disk lost"),

@@ -13,6 +13,7 @@ mod trace_replay;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::files::{
     FileErrors, Parsed, heading, quantile_labels, round_trips, samples, sheet, table, trace, trace_timing,
@@ -94,7 +95,7 @@ impl Files {
 
         let Some(valid) = self.valid_sets.iter().rfind(|valid| valid.source == *given) else { return };
         if let Some(notice) = valid.unused_nodes_notice(&names, n) {
-            cx.notice(format!("{}: {notice}", Placement::REPLICAS_PATH));
+            cx.notice(NoticeKind::FieldEffect, format!("{}: {notice}", Placement::REPLICAS_PATH));
         }
         spec.cluster.placement.replicas = ReplicaSource::Sets(Arc::clone(&valid.sets));
     }
@@ -187,7 +188,7 @@ impl Files {
             let diagnostics =
                 TimedTrace::new_cached(trace, group).adapt_group(group, has_explicit_count, spec.duration);
             for notice in diagnostics.notices {
-                reader.cx.notice(notice);
+                reader.cx.notice(NoticeKind::Input, notice);
             }
             for (path, reason) in diagnostics.errors {
                 reader.cx.error_in(tree, &path, reason);
@@ -276,7 +277,7 @@ impl FileLoader<'_> {
 
     fn report_notices(&mut self, path: &str, file: &str, notices: impl IntoIterator<Item = String>) {
         for notice in notices {
-            self.cx.notice(format!("{path}: {file}: {notice}"));
+            self.cx.notice(NoticeKind::Input, format!("{path}: {file}: {notice}"));
         }
     }
 

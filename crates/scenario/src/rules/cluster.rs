@@ -1,5 +1,6 @@
 //! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize;
 use dynamo_sim_core::measure::humanize::pluralize;
@@ -232,6 +233,7 @@ fn check_hints(rules: &mut RuleChecker<'_>) {
         && cluster.placement.spread != Spread::Partitions
     {
         rules.notice(
+            NoticeKind::FieldEffect,
             "cluster.hints",
             format!(
                 "no hints are stored: with N = {holders}, every node is a replica of every key, so no node can act \
@@ -381,7 +383,7 @@ fn check_periods_and_limits(rules: &mut RuleChecker<'_>) {
     let zero = DistSpec::Constant(Span::ZERO);
     let has_activity = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
     if cluster.storage.read == zero && cluster.storage.write == zero && has_activity {
-        rules.cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Assumption, "disk latency is not modelled");
+        rules.cx.notice(dynamo_sim_core::cluster::NoticeKind::Assumption, "disk latency is not modelled");
     }
 }
 
@@ -422,6 +424,7 @@ fn warn_undetected_outage(rules: &mut RuleChecker<'_>, form: &str) {
     let has_operations = !spec.clients.is_empty() || spec.script.iter().any(|step| step.action.operation().is_some());
     if has_silent_outage && !has_operations {
         rules.notice(
+            NoticeKind::FieldEffect,
             "cluster.detector",
             format!(
                 "an outage may go undetected, because `{form}` suspects a node only when requests to it go \
@@ -549,6 +552,7 @@ fn check_distribution<T: Quantity>(rules: &mut RuleChecker<'_>, path: &str, dist
         DistSpec::Mixture(parts) => check_finite_weights(rules, path, parts.iter().map(|part| part.weight)),
         DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
             rules.notice(
+                NoticeKind::Approximation,
                 path,
                 "this gamma distribution is so narrow that it is approximated by a normal distribution with the \
                  same mean and variance",
@@ -559,11 +563,15 @@ fn check_distribution<T: Quantity>(rules: &mut RuleChecker<'_>, path: &str, dist
             if let Some(node) = path_lookup::get(rules.tree, &as_percentiles) {
                 warn_default_max::<T>(&as_percentiles, node, rules.cx);
             } else if let Some(warning) = quantiles.points.as_deref().and_then(sparse_quantiles_warning) {
-                rules.notice(path, warning);
+                rules.notice(NoticeKind::Approximation, path, warning);
             }
         }
         DistSpec::Pareto(pareto) if pareto.shape <= 1.0 => {
-            rules.notice(path, format!("the mean is infinite because shape {} is at most 1", pareto.shape));
+            rules.notice(
+                NoticeKind::FieldEffect,
+                path,
+                format!("the mean is infinite because shape {} is at most 1", pareto.shape),
+            );
         }
         _ => {}
     }

@@ -101,6 +101,7 @@ fn check_replicate_step(rules: &mut RuleChecker<'_>, path: &str, change: &Replic
             .map(|requirement| requirement.responses.count);
         if let Some(count) = counts.max().filter(|count| *count > n) {
             rules.notice(
+                NoticeKind::FieldEffect,
                 path,
                 format!(
                     "operations that require {count} responses will fail after this step; levels such as \"quorum\" \
@@ -127,11 +128,16 @@ fn check_per_region(rules: &mut RuleChecker<'_>) -> bool {
         if holders > 0
             && matches!(&replication.per_region, Some(PerRegion::Named(named)) if named.get(region).is_none())
         {
-            rules.notice(PATH, format!("region {region:?} is not listed, so it holds no replicas"));
+            rules.notice(
+                NoticeKind::FieldEffect,
+                PATH,
+                format!("region {region:?} is not listed, so it holds no replicas"),
+            );
         }
         if holders < copies.into() {
             let nodes = pluralize(holders, "node");
             rules.notice(
+                NoticeKind::FieldEffect,
                 PATH,
                 format!(
                     "region {region:?} has only {nodes}, fewer than its replication factor; consistency levels still \
@@ -215,6 +221,7 @@ fn check_level_choice(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     }
     if rules.spec.sample.is_some_and(|sample| sample > 1) {
         rules.notice(
+            NoticeKind::Approximation,
             &path,
             "with `sample`, this policy sees only some of the requests; multiply any rate that it measures by `sample`",
         );
@@ -243,7 +250,7 @@ fn check_quorum_requirements(rules: &mut RuleChecker<'_>) {
         && paths::get(rules.tree, WRITE_COORDINATOR).is_none()
     {
         let text = format!("{WRITE_COORDINATOR} defaults to \"contacted\" when writes use a local consistency level");
-        rules.cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
+        rules.cx.notice(NoticeKind::DerivedDefault, text);
     }
     if requirements.iter().any(|requirement| requirement.responses.level.is_some())
         && !requirements.intersect(&requirements.reads, &requirements.writes)
@@ -281,12 +288,14 @@ fn check_driver(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
     let coordinates_writes = cluster.versioning.keeps_one_version();
     if coordinates_writes && polling.among == Reach::Near {
         rules.notice(
+            NoticeKind::FieldEffect,
             &format!("{path}.routing"),
             "`among` has no effect: it selects coordinator nodes, but these clients coordinate their own requests",
         );
     }
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
         rules.notice(
+            NoticeKind::FieldEffect,
             &format!("{path}.routing"),
             "these clients coordinate their own writes and cannot store hints, so their writes create no hints",
         );
@@ -351,7 +360,7 @@ fn warn_fault_before_hedge_warmup(rules: &mut RuleChecker<'_>) {
             "the fault starts before coordinators first compute the `cluster.reads.hedge` delay (at {every}), so \
              reads wait longer than in a warmed-up cluster; start the fault later"
         );
-        rules.notice(&format!("{}.at", rules.step_paths[index]), message);
+        rules.notice(NoticeKind::FieldEffect, &format!("{}.at", rules.step_paths[index]), message);
     }
 }
 
@@ -411,6 +420,7 @@ fn warn_unused_quorum_override(rules: &mut RuleChecker<'_>) {
         if is_unused && (is_axis || is_set()) {
             let group_path = format!("clients.{}.{field}", groups[0]);
             rules.notice(
+                NoticeKind::FieldEffect,
                 &path,
                 format!("every client group overrides this with its own `{field}`; set {group_path} instead"),
             );

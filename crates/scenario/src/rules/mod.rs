@@ -15,7 +15,7 @@ mod timeline;
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject};
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::truncated_list;
 use dynamo_sim_data::suggestion;
@@ -89,18 +89,17 @@ impl RuleChecker<'_> {
     }
 
     /// Records a notice about a path.
-    fn notice(&mut self, path: &str, message: impl AsRef<str>) {
-        self.cx.notice_of_kind(NoticeKind::Other, &format!("{path}: {}", message.as_ref()));
+    fn notice(&mut self, kind: NoticeKind, path: &str, message: impl AsRef<str>) {
+        self.cx.add_notice(Notice::for_field(kind, path, message.as_ref()));
     }
 
     /// Records a notice that a field is set but has no effect.
     fn warn_unused_field(&mut self, path: &str, message: impl AsRef<str>) {
-        let notice = Notice::new(NoticeKind::IdleField, format!("{path}: {}", message.as_ref()));
-        self.cx.add_notice(notice.with_subject(NoticeSubject::Field(path.into())));
+        self.notice(NoticeKind::IdleField, path, message);
     }
 
     fn warn_partial_quorum(&mut self, path: &str, message: String) {
-        self.cx.notice_of_kind(NoticeKind::PartialQuorum, &format!("{path}: {message}"));
+        self.notice(NoticeKind::PartialQuorum, path, message);
     }
 
     /// Reports an error if a count is 0.

@@ -1,5 +1,6 @@
 //! Validates clients and their operations (quorums, weights, keys and total count), and the parameters of chaos.
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::protocol::{Fanout, ReadOrder};
@@ -51,7 +52,7 @@ fn check_client_group(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
             "weights are relative, so the only non-zero weight ({only}) accounts for 100% of operations; add \
                  weights for the other operations"
         );
-        rules.notice(&format!("{path}.mix"), &text);
+        rules.notice(NoticeKind::FieldEffect, &format!("{path}.mix"), &text);
     }
     if group.keys.count() == Some(0) {
         rules.fail(format!("{path}.keys"), "the number of keys must be at least 1, got 0");
@@ -121,7 +122,7 @@ fn warn_shared_coordinator(rules: &mut RuleChecker<'_>, group: &ClientGroup) {
              better than independent clients would; to model those, put each session in its own group",
             group.count
         );
-        rules.notice(&format!("clients.{}.routing", group.name), text);
+        rules.notice(NoticeKind::Approximation, &format!("clients.{}.routing", group.name), text);
     }
 }
 

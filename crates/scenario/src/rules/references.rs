@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_data::suggestion;
 
 use super::RuleChecker;
@@ -182,6 +183,7 @@ fn check_operation(rules: &mut RuleChecker<'_>, action_path: &str, index: usize)
     } else if let Some(other) = rules.spec.foreign_context_key(&rules.spec.script[index]) {
         let risk = "so it may overwrite versions that no client has read";
         rules.notice(
+            NoticeKind::FieldEffect,
             &path,
             format!("this write to {key:?} uses the causal context of a different key, {other:?}, {risk}"),
         );
@@ -231,6 +233,7 @@ fn check_fault_groups(rules: &mut RuleChecker<'_>, action_path: &str, between: &
             let names = ungrouped.iter().take(8).copied().collect::<Vec<_>>().join(", ");
             let ellipsis = if ungrouped.len() > 8 { " …" } else { "" };
             rules.notice(
+                NoticeKind::FieldEffect,
                 action_path,
                 format!(
                     "these nodes are not on any side of the partition, so they can still reach every node: \
@@ -304,10 +307,10 @@ fn check_chaos(rules: &mut RuleChecker<'_>) {
     if expects_faults && !is_written("chaos.present") && rules.spec.fault_search.is_none() {
         let subject = if let [class] = classes[..] { format!("`{class}`") } else { "each fault class".into() };
         let message = format!("{subject} occurs in only half of the runs; set chaos.present=1 to have it in every run");
-        rules.notice("chaos", message);
+        rules.notice(NoticeKind::FieldEffect, "chaos", message);
     }
     if let Some(notice) = crate::spec::Chaos::implicit_classes_notice(rules.tree) {
-        rules.notice("chaos", notice);
+        rules.notice(NoticeKind::FieldEffect, "chaos", notice);
     }
     for scope in chaos.crash.as_on().iter().flat_map(|crash| crash.scope.as_slice()) {
         let domain = match scope {
@@ -315,7 +318,11 @@ fn check_chaos(rules: &mut RuleChecker<'_>) {
             CrashScope::Region if rules.name_table.regions.len() < 2 => "region",
             _ => continue,
         };
-        rules.notice("chaos.crash.scope", format!("the cluster has one {domain}, so its crash takes down all nodes"));
+        rules.notice(
+            NoticeKind::FieldEffect,
+            "chaos.crash.scope",
+            format!("the cluster has one {domain}, so its crash takes down all nodes"),
+        );
     }
     for (class, among, _) in chaos.classes() {
         rules.check_selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link" | "skew"));

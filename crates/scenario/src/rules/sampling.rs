@@ -1,5 +1,6 @@
 //! Validates `sample`. Without it, warns that scripted membership changes do not move the full `cluster.data`.
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::protocol::HintsInFlight;
 
 use super::RuleChecker;
@@ -12,6 +13,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let Some(sample) = spec.sample else {
         if spec.cluster.data.is_some() && spec.script.iter().any(changes_membership) {
             rules.notice(
+                NoticeKind::UntimedTransfer,
                 "cluster.data",
                 "ignored by membership changes, which stream only the keys that clients use; to model the full data \
                  size, set `sample` to the number of real keys per simulated key",
@@ -20,6 +22,13 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         return;
     };
     rules.require_positive("sample", sample);
+    if spec.script.iter().any(changes_membership) && spec.network.links.iter().any(|link| link.bandwidth.is_some()) {
+        rules.notice(
+            NoticeKind::UntimedTransfer,
+            "network.links",
+            "per-link bandwidth limits are ignored when estimating the time to stream the full data set",
+        );
+    }
     if sample <= 1 {
         return;
     }
@@ -42,6 +51,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         && spec.script.iter().any(|step| step.action.is_fault())
     {
         rules.notice(
+            NoticeKind::UnthrottledHints,
             "cluster.hints.throttle",
             "not set, so hint delivery ends too soon, because `sample` simulates only some hints; set the real limit",
         );

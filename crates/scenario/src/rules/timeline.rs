@@ -2,6 +2,7 @@
 
 mod ineffective_steps;
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_core::protocol::AdminCommandPolicy;
@@ -84,7 +85,7 @@ fn check_step_times(rules: &mut RuleChecker<'_>) {
                  same rack in `cluster.nodes`",
                 new.name, new.rack, old.name, old.rack, old.name
             );
-            rules.notice(&format!("{path}.replace.with"), message);
+            rules.notice(NoticeKind::FieldEffect, &format!("{path}.replace.with"), message);
         }
         rules.require_nonzero(format!("{path}.for"), step.for_.unwrap_or(Span::MAX));
         if let Some(repeat) = &step.repeat {

@@ -3,6 +3,7 @@
 use dynamo_sim_core::check::{Comparison, SeedAggregation};
 // The schema takes its name from the type.
 pub use dynamo_sim_core::cluster::MeasurementConfig as Measure;
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use serde_json::{Value as Json, json};
 
@@ -78,6 +79,8 @@ object! {
         must: Option<Must>,
         /// The id of the claim that this result supports.
         claim: Option<String>,
+        /// The names of the notices despite which this expectation may pass.
+        accept: OneOrMany<AcceptedDoubt> = [],
     }
     exactly_one ["metric", "property"];
     at_most_one ["client", "region"];
@@ -94,6 +97,25 @@ impl Expectation {
     pub fn bounds_mut(&mut self) -> [&mut Option<Bounds>; 6] {
         let Expectation { at_least, at_most, above, below, equals, close_to, .. } = self;
         [at_least, at_most, above, below, equals, close_to]
+    }
+}
+
+/// A kind of notice that would otherwise put expectations in doubt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AcceptedDoubt(pub NoticeKind);
+
+impl Decode for AcceptedDoubt {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        let names: Vec<_> = NoticeKind::DOUBTS.iter().map(|kind| (kind.name(), AcceptedDoubt(*kind))).collect();
+        decode_word(node, &names, cx)
+    }
+
+    fn encode(&self) -> Json {
+        json!(self.0.name())
+    }
+
+    fn schema(_: &mut Definitions) -> Json {
+        json!({ "enum": NoticeKind::DOUBTS.iter().map(|kind| kind.name()).collect::<Vec<_>>() })
     }
 }
 

@@ -203,7 +203,7 @@ impl Failures {
     /// Returns one placeholder action, without any nodes, for each kind of action that the failures may cause. This
     /// lets a test for actions in the script, such as "is there a crash?", cover `failures` too.
     pub fn placeholder_actions(&self) -> impl Iterator<Item = Action> {
-        let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false, silent: false });
+        let crash = |disk| Action::Crash(Crash::new(Selector(Vec::new()), disk));
         let mut actions = Vec::new();
         if self.loses_disks() {
             actions.push(crash(DiskFate::Lost));

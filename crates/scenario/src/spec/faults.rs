@@ -18,14 +18,34 @@ object! {
     pub struct Crash {
         /// The nodes.
         nodes: Selector,
-        /// Whether the disk keeps everything, loses what was not flushed, or loses everything.
-        disk: DiskFate = "kept",
+        /// Whether the disk keeps everything, loses what was not flushed, or loses everything. Default:
+        /// `"tail_lost"` if `silent`, and otherwise `"kept"`.
+        written_disk "disk": Option<DiskFate>,
         /// Whether the processes shut down cleanly, flushing their buffers and notifying their peers.
         announced: bool = false,
         /// Whether the machines lose power. Connections are then not refused, so requests wait until they time out.
         silent: bool = false,
     }
     check check_crash;
+}
+
+impl Crash {
+    /// Creates a crash that is neither announced nor silent.
+    pub fn new(nodes: Selector, disk: DiskFate) -> Crash {
+        Crash { nodes, written_disk: None, announced: false, silent: false }.with_disk(disk)
+    }
+
+    /// Sets what happens to the disk, and omits the field if that is the default.
+    #[must_use]
+    pub fn with_disk(self, disk: DiskFate) -> Crash {
+        let default = Crash { written_disk: None, ..self };
+        if default.disk() == disk { default } else { Crash { written_disk: Some(disk), ..default } }
+    }
+
+    /// Returns what happens to the disk. A machine that loses power loses the writes that it had not flushed.
+    pub fn disk(&self) -> DiskFate {
+        self.written_disk.unwrap_or(if self.silent { DiskFate::TailLost } else { DiskFate::Kept })
+    }
 }
 
 fn check_crash(crash: &Crash, node: &Node, cx: &mut Errors) {

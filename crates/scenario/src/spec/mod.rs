@@ -66,7 +66,8 @@ object! {
     pub struct Spec {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
-        /// The format version. Version 1 has other defaults for `versioning`, `peer_timeout`, read repair's `wait` and `untested`.
+        /// The format version. Version 1 has other defaults for `versioning`, `peer_timeout`, read repair's `wait`,
+        /// `untested` and `crash.disk`.
         version: Version,
         /// A base file to inherit from. Objects are merged, and lists are replaced.
         extends: Option<String>,
@@ -122,8 +123,10 @@ object! {
         show: Option<show::Show>,
         /// Expectations (assertions).
         expect: Vec<Expectation> = [],
-        /// The verdict on a named property that the workload cannot test.
+        /// The verdict on an expectation that is in doubt or not tested. `"passes"` accepts every doubt.
         untested: UntestedVerdict = "inconclusive",
+        /// The names of the notices despite which all expectations may pass.
+        accept: OneOrMany<AcceptedDoubt> = [],
         /// The seeds and the fields to sweep over.
         sweep: Sweep = {},
         /// Written by `import`: the address of the machine that each node represents. Results omit it.
@@ -217,7 +220,7 @@ impl Decode for Version {
     }
 }
 
-/// The verdict on a named property that the workload cannot test.
+/// The verdict on an expectation that is in doubt or not tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UntestedVerdict {
     /// The exit status stays 0.

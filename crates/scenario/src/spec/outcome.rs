@@ -15,7 +15,7 @@ use crate::values::names::{Name, parse_name};
 object! {
     /// The expected result of a step.
     pub struct StepExpect {
-        /// How the operation ends. Default: `ok`.
+        /// How the operation or command ends. Default: `ok`.
         outcome: Option<Outcome>,
         /// The values that a `get` returns, in any order; `[]` means not found.
         values: Option<Vec<ItemValue>>,
@@ -114,11 +114,17 @@ impl Decode for LatencyBound {
 /// Reports expectations that do not apply to this kind of action.
 pub(super) fn check_expect(expect: &StepExpect, action: &Action, node: &Node, cx: &mut Errors) {
     let is_operation = action.is_operation();
+    let is_command_outcome = action.is_command() && matches!(expect.outcome, Some(Outcome::Ok | Outcome::Refused));
     let is_get = matches!(action, Action::Get(_));
     let inspects_key = matches!(action, Action::Inspect(inspect) if inspect.key.is_some());
     let inspects_node = matches!(action, Action::Inspect(inspect) if inspect.node.is_some());
     let table = [
-        ("outcome", expect.outcome.is_some(), is_operation, "operations"),
+        (
+            "outcome",
+            expect.outcome.is_some(),
+            is_operation || is_command_outcome,
+            "operations, and as \"ok\" or \"refused\" to commands",
+        ),
         ("values", expect.values.is_some(), is_get, "`get`"),
         ("versions", expect.versions.is_some(), is_get, "`get`"),
         ("context", expect.context.is_some(), is_operation, "operations"),

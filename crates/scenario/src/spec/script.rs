@@ -47,7 +47,7 @@ object! {
         picks: Option<Picks>,
         /// Other dead members, without which ScyllaDB is to remove or replace a dead node.
         ignore_dead_nodes: Option<Vec<Name>>,
-        /// The expected result of an operation or an `inspect`.
+        /// The expected result of an operation, a command or an `inspect`.
         expect: Option<StepExpect>,
     }
     exactly_one ["at", "after"];
@@ -362,7 +362,7 @@ impl Action {
     /// Returns whether the action destroys data that has been flushed to disk.
     pub(crate) fn destroys_data(&self) -> bool {
         self.is_fault_that(|facts| facts.loses_data)
-            || matches!(self, Action::Crash(Crash { disk: DiskFate::Lost, .. }))
+            || matches!(self, Action::Crash(Crash { written_disk: Some(DiskFate::Lost), .. }))
     }
 }
 
@@ -399,8 +399,12 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     let removes_node = matches!(action, Action::Leave(_) | Action::Replace(_));
     let ignores_nodes = step.ignore_dead_nodes.is_some();
     reject_if("ignore_dead_nodes", ignores_nodes && !removes_node, "applies only to `leave` and `replace`");
-    let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));
-    reject_if("expect", step.expect.is_some() && !may_expect, "applies only to client operations and inspect steps");
+    let may_expect = action.is_operation() || action.is_command() || matches!(action, Action::Inspect(_));
+    reject_if(
+        "expect",
+        step.expect.is_some() && !may_expect,
+        "applies only to client operations, commands such as `join`, and inspect steps",
+    );
     if step.plus.is_some() && step.after.is_none() {
         cx.within("plus", |cx| cx.error(origin("plus"), "requires `after`"));
     }
@@ -633,4 +637,11 @@ object! {
         node: Option<Name>,
     }
     exactly_one ["key", "node"];
+}
+
+impl Action {
+    /// Returns whether the action is a command that the cluster may refuse.
+    pub(super) fn is_command(&self) -> bool {
+        matches!(self, Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Replicate(_))
+    }
 }

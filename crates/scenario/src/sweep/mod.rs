@@ -6,6 +6,7 @@ pub(super) mod file_axes;
 use std::sync::Arc;
 
 pub use combinations::axis_labels;
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_data::text::escape_control_chars;
 use serde_json::Value as Json;
@@ -113,7 +114,7 @@ pub(super) fn rename_clashing_axes(
             continue;
         }
         let new = disambiguate_name(&old, |name| base.sweep.axes.iter().any(|axis| axis.name.0 == name));
-        cx.notice(format!(
+        cx.notice(NoticeKind::Input, format!(
             "sweep.axes.{old}: {old:?} is already a result column, so this axis is renamed to {new:?} in the results"
         ));
         base.sweep.axes[index].name.0.clone_from(&new);
@@ -198,7 +199,7 @@ pub(crate) fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
                 _ => continue,
             };
             let text = format!("{path}: an axis cannot vary `{field}` because it is shared by all settings; {hint}");
-            cx.notice_of_kind(dynamo_sim_core::cluster::NoticeKind::Untested, &text);
+            cx.notice(dynamo_sim_core::cluster::NoticeKind::IgnoredAxis, text);
         }
         let points = points_of(axis);
         for (point_index, point) in points.iter().enumerate() {
@@ -276,7 +277,7 @@ pub(super) fn combination_with_rules(
             let mut field = target_path(&node, path, &tree, schema);
             if field != path && rules(axis).replaces_objects {
                 if has_other_fields(&tree, &field) {
-                    cx.notice(format!(
+                    cx.notice(NoticeKind::Input, format!(
                         "sweep.axes.{}: in version 1, a shorthand value replaces all of {path} and resets its other \
                          fields to their defaults; to keep them, use the path {field} or version 2",
                         axis.name
@@ -296,7 +297,7 @@ pub(super) fn combination_with_rules(
             let result = match kept_settings_at(&node, &field, &tree, schema) {
                 Some(kept) => match rules(axis).switches.reset_notice(path) {
                     Some(notice) => {
-                        cx.notice(format!("sweep.axes.{}: {notice}", axis.name));
+                        cx.notice(NoticeKind::Input, format!("sweep.axes.{}: {notice}", axis.name));
                         set(&mut tree, &field, node, schema)
                     }
                     None => paths::set_keeping_provenance(&mut tree, &field, kept, schema),

@@ -18,28 +18,30 @@ mod setting_verdicts;
 mod survey;
 mod totals;
 
-pub use harms::CheckHarmExt;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 pub use advice::{AffectedRuns, Effect, Judge, Problem};
 pub use candidates::Overrides;
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::harms::ForbiddenHarm;
-use dynamo_sim_campaign::runs::{Checks, Fact, RunResult};
-use dynamo_sim_core::check::{Guarantee, Property, Subject, ViolatedPrecondition};
+use dynamo_sim_campaign::runs::{Checks, DoubtSet, Fact, RunResult};
+use dynamo_sim_core::check::{Expectation, Guarantee, Property, Subject, ViolatedPrecondition};
 use dynamo_sim_core::cluster::{Notice, NoticeKind, RunConfig};
 use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::generate::Swarm;
+use dynamo_sim_scenario::generate::swarm::{FaultKind, Remedy};
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::axis_labels;
 use dynamo_sim_scenario::{Loaded, Node};
 pub use experiments::{Depth, Trial};
 pub use faults::UntriedFault;
-pub use harms::{CheckHarm, Fix};
+pub use harms::{CheckHarm, CheckHarmExt, Fix};
 use result::evaluate_seed;
 pub use result::{SIMULATOR_BUG, SeedResult, Sighting, Violation, is_cross_seed};
 pub use setting_verdicts::SettingVerdict;
 pub use survey::Survey;
+use totals::VerdictScope;
 pub use totals::{Failure, Outcome, Row, Seeds};
 
 pub const ADDED_FAULTS_NOTICE: &str =
@@ -64,7 +66,7 @@ pub struct Check<'a> {
     /// The campaign of the first seed, whose expectations are the ones evaluated across seeds.
     pub campaign: Campaign,
     /// Caveats to show with the result.
-    pub notices: Vec<String>,
+    pub notices: Vec<Notice>,
     run_checks: RunChecks,
 }
 
@@ -110,16 +112,16 @@ impl<'a> Check<'a> {
         let scenario_notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
         // The report already lists these among the omissions.
         let is_omission = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
-        let mut notices: Vec<_> =
-            scenario_notices.into_iter().filter(|notice| !is_omission(notice)).map(|notice| notice.text).collect();
-        notices.extend(swarm.unnamed_classes_notice());
+        let mut notices: Vec<_> = scenario_notices.into_iter().filter(|notice| !is_omission(notice)).collect();
+        notices.extend(swarm.unnamed_classes_notice().map(|text| Notice::new(NoticeKind::FieldEffect, text)));
         if swarm.has_added_chaos() {
-            notices.push(ADDED_FAULTS_NOTICE.into());
+            notices.push(Notice::new(NoticeKind::CheckAddition, ADDED_FAULTS_NOTICE));
         }
         if swarm.has_replaced_settle() {
             let settle = campaign.loaded.base.settle;
-            notices.push(format!(
-                "raised `settle` from 0s to {settle}, so that the cluster has time to recover from the faults"
+            notices.push(Notice::new(
+                NoticeKind::CheckAddition,
+                format!("raised `settle` from 0s to {settle}, so that the cluster has time to recover from the faults"),
             ));
         }
         Ok(Check { swarm, run_checks: RunChecks::new(&campaign), campaign, notices })
@@ -166,18 +168,58 @@ impl<'a> Check<'a> {
             (&self.campaign, &self.run_checks)
         };
         let checks = if is_audited { &run_checks.with_audit } else { &run_checks.without_audit };
+        let loses_disk = self.swarm.loses_disk(seed);
+        let no_guarantees = [false; Property::ALL.len()];
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
         for (setting, guaranteed) in campaign.loaded.settings.iter().zip(&run_checks.guaranteed) {
             let (config, _) =
                 campaign.config_for_spec(&self.swarm.resample(&setting.spec, seed), seed).map_err(seed_error)?;
             let mut outcome = simulate(&config, setting.number, checks);
+            let guaranteed = if loses_disk { &no_guarantees[..] } else { guaranteed };
             // Drop the measurements now, because those of all settings would not fit into memory.
             surveys.push(outcome.as_mut().ok().and_then(|run| Survey::extract(setting, guaranteed, &config, run)));
             runs.push((config, outcome));
         }
-        let results = evaluate_seed(campaign, checks, seed, runs).into_iter().zip(surveys);
-        Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
+        let mut results = evaluate_seed(campaign, &self.expectations_of_seed(campaign, seed), checks, seed, runs);
+        for (result, survey) in results.iter_mut().zip(surveys) {
+            result.survey = survey;
+            result.is_audited = is_audited;
+            if loses_disk {
+                result.mark_as_losing_disk(self.has_only_lost_disk_runs());
+            }
+        }
+        Ok(results)
+    }
+
+    /// Returns the expectations for which a seed's runs count.
+    fn expectations_of_seed<'c>(&self, campaign: &'c Campaign, seed: u64) -> Cow<'c, [Expectation]> {
+        if !self.swarm.loses_disk(seed) {
+            return Cow::Borrowed(&campaign.expectations);
+        }
+        self.swarm.lost_disk_expectations().iter().map(|index| campaign.expectations[*index].clone()).collect()
+    }
+
+    fn has_only_lost_disk_runs(&self) -> bool {
+        let (first, last) = self.campaign.seeds;
+        first == last && self.swarm.loses_disk(first)
+    }
+
+    /// Returns the doubts that arise from the faults of all runs together.
+    fn search_doubts(&self, seeds: &Seeds) -> DoubtSet {
+        let Some(Survey { faults, .. }) = &seeds.survey else { return DoubtSet::default() };
+        let mut kinds = Vec::new();
+        if self.swarm.expects_faults() && faults.runs.is_empty() {
+            kinds.push(NoticeKind::NoFaults);
+        }
+        // Selecting a single seed narrows the search.
+        let could_lose_disk = !self.swarm.lost_disk_expectations().is_empty()
+            && self.swarm.remedy(FaultKind::LostDisk) == Remedy::MoreSeeds
+            && seeds.seeds > 1;
+        if could_lose_disk && !faults.has(FaultKind::LostDisk) {
+            kinds.push(NoticeKind::NoLostDisk);
+        }
+        kinds.into_iter().collect()
     }
 
     /// Returns the configuration of a seed's run in the setting with this description.
@@ -192,7 +234,9 @@ impl<'a> Check<'a> {
     /// Returns the scenario of a seed's run in a setting, after applying `overrides`.
     pub fn spec(&self, seed: u64, setting: u32, overrides: &[(String, String)]) -> Option<Spec> {
         let labels = axis_labels(&self.campaign.loaded.settings.get(setting as usize)?.values);
-        Some(self.changed_scenario(seed, &labels, overrides)?.settings.first()?.spec.single(seed))
+        let loaded = self.changed_scenario(seed, &labels, overrides)?;
+        let spec = &loaded.settings.first()?.spec;
+        Some(if self.swarm.loses_disk(seed) { self.swarm.resample(spec, seed).single(seed) } else { spec.single(seed) })
     }
 
     fn changed_scenario(&self, seed: u64, setting: &[String], overrides: &[(String, String)]) -> Option<Loaded> {
@@ -247,10 +291,13 @@ impl<'a> Check<'a> {
         let user_expectations = self.campaign.expectations.len() - usize::from(self.swarm.has_added_properties());
         // The built-in profile generates a different scenario for each seed.
         let user_expectations = if self.swarm.is_built_in() { 0 } else { user_expectations };
-        seeds.finish(
-            &self.campaign,
+        let scope = VerdictScope {
             user_expectations,
-            self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE,
-        )
+            is_built_in: self.swarm.is_built_in(),
+            coverage_needed: self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE,
+            doubts: self.search_doubts(seeds),
+            only_evaluated: self.has_only_lost_disk_runs().then(|| self.swarm.lost_disk_expectations()),
+        };
+        seeds.finish(&self.campaign, &scope)
     }
 }

@@ -1,11 +1,10 @@
 //! Evaluates the runs of one seed of a check, and summarises each of them.
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use dynamo_sim_campaign::Campaign;
-use dynamo_sim_campaign::harms::ForbiddenHarm;
+use dynamo_sim_campaign::harms::{CheckHarmKindExt, ForbiddenHarm};
 use dynamo_sim_campaign::nines::refers_to_nines;
 use dynamo_sim_campaign::runs::{Checks, Fact, FactValue, RunRef, RunResult, RunSummaries, RunSummary};
 use dynamo_sim_campaign::verdicts::{
@@ -96,6 +95,10 @@ pub struct SeedResult {
     pub(super) opportunities: Vec<(Fact, FactValue)>,
     pub(super) survey: Option<Survey>,
     pub(super) sightings: BTreeMap<Property, Sighting>,
+    /// The name and text of each notice that puts expectations in doubt.
+    pub(super) doubts: Vec<(String, String)>,
+    /// Whether the check added a lost disk to this run, which then counts only for the expectations that asked for it.
+    pub(super) loses_disk: bool,
 }
 
 /// Returns whether an expectation is evaluated across seeds rather than per run.
@@ -109,11 +112,12 @@ pub fn is_cross_seed(expectation: &Expectation) -> bool {
 /// Evaluates the runs of one seed, one per setting. A run in which the simulator failed is given as its error message.
 pub(super) fn evaluate_seed(
     campaign: &Campaign,
+    expectations: &[Expectation],
     checks: &Arc<Checks>,
     seed: u64,
     runs: Vec<(RunConfig, Result<RunResult, String>)>,
 ) -> Vec<SeedResult> {
-    let Campaign { loaded, expectations, .. } = campaign;
+    let loaded = &campaign.loaded;
     let summarize = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
         Ok(run) => run.summary(),
         Err(error) => RunSummary::failed(setting.number, seed, checks, error.clone()),
@@ -157,6 +161,8 @@ pub(super) fn evaluate_seed(
                 opportunities: opportunity_facts(run),
                 survey: None,
                 sightings: sightings(run),
+                doubts: doubts(run),
+                loses_disk: false,
             };
             result.check_properties(&setting.spec, config, run, expectations);
             result.inconclusive.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
@@ -188,8 +194,15 @@ pub(super) fn evaluate_seed(
 }
 
 fn opportunity_facts(run: &RunResult) -> Vec<(Fact, FactValue)> {
-    let facts = run.facts.iter().filter(|(fact, _)| matches!(fact, Fact::Opportunities | Fact::LimitOpportunity(_)));
+    let facts = run.facts.iter().filter(|(fact, _)| {
+        matches!(fact, Fact::Opportunities | Fact::LimitOpportunity(_) | Fact::Doubts(_) | Fact::Ceiling(_))
+    });
     facts.map(|(fact, value)| (fact.clone(), *value)).collect()
+}
+
+fn doubts(run: &RunResult) -> Vec<(String, String)> {
+    let doubting = run.end.notices.iter().filter(|notice| notice.kind.doubt().is_some());
+    doubting.map(|notice| (notice.kind.name().into(), notice.text.clone())).collect()
 }
 
 fn sightings(run: &RunResult) -> BTreeMap<Property, Sighting> {
@@ -233,6 +246,17 @@ impl SeedResult {
             opportunities: Vec::new(),
             survey: None,
             sightings: BTreeMap::new(),
+            doubts: Vec::new(),
+            loses_disk: false,
+        }
+    }
+
+    /// Keeps a run with an added lost disk from counting for other expectations. `is_alone` means that the check has no
+    /// other runs.
+    pub(super) fn mark_as_losing_disk(&mut self, is_alone: bool) {
+        self.loses_disk = true;
+        if !is_alone {
+            self.opportunities.clear();
         }
     }
 

@@ -4,7 +4,7 @@ use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::nines::refers_to_nines;
 use dynamo_sim_campaign::runs::Status;
 use dynamo_sim_campaign::verdicts::{Decision, ExpectationDecision};
-use dynamo_sim_core::check::{Expectation, Runs, Subject};
+use dynamo_sim_core::check::{Expectation, Subject};
 use dynamo_sim_scenario::sweep::describe;
 
 use super::Seeds;
@@ -51,7 +51,7 @@ pub(super) fn setting_verdicts(
             name: describe(&setting.values),
             status,
             failing_runs: failures.len() as u64,
-            runs: seeds.seeds(number).into(),
+            runs: seeds.count(),
         });
     }
     verdicts

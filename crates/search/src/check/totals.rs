@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::nines::refers_to_nines;
-use dynamo_sim_campaign::runs::{Fact, FactValue, RunsWithFacts, Status};
+use dynamo_sim_campaign::runs::{DoubtSet, Fact, FactValue, RunsWithFacts, Status};
 use dynamo_sim_campaign::verdicts::{
     Checklist, CommandScope, Decision, ExpectationDecision, Handling, NO_FAULT_REASON, Omission, OpportunityCheck,
     handling_from_judgements, untested,
 };
 use dynamo_sim_core::check::{
-    Expectation, ExpectationResult, Property, PropertyResult, Query, Runs, Verdict, evaluate,
+    Expectation, ExpectationResult, Property, PropertyResult, Query, Runs, Subject, Verdict, evaluate,
 };
-use dynamo_sim_core::measure::MetricValue;
+use dynamo_sim_core::cluster::{Notice, NoticeKind};
+use dynamo_sim_core::measure::{Metric, MetricValue};
 use dynamo_sim_core::protocol::CoveragePoint;
 
 use super::result::{SeedResult, Sighting, Violation, is_cross_seed};
@@ -60,6 +61,10 @@ pub struct Seeds {
     pub last_seed: u64,
     pub runs: u64,
     pub audited_runs: u64,
+    /// Runs with an added lost disk, which count only for the expectations that asked for it.
+    pub lost_disk_runs: u64,
+    /// The first notice of each kind that puts expectations in doubt, by its name.
+    doubts: BTreeMap<String, String>,
     events: u64,
     /// The total simulated time of all runs.
     simulated_ms: f64,
@@ -86,12 +91,27 @@ pub struct Seeds {
 /// The values and findings of one run that expectations over several seeds need.
 type RunValues = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTreeMap<Property, PropertyResult>);
 
+/// What the verdict of a check rests on, besides its runs.
+pub(super) struct VerdictScope<'a> {
+    /// The number of expectations that the user wrote. They come first.
+    pub user_expectations: usize,
+    pub is_built_in: bool,
+    /// Whether an unreached coverage point fails the check.
+    pub coverage_needed: bool,
+    /// The doubts about the faults of all runs together.
+    pub doubts: DoubtSet,
+    /// The indices of the expectations that the runs count for, unless they count for all.
+    pub only_evaluated: Option<&'a [usize]>,
+}
+
 /// The overall verdict of a check.
 #[derive(Debug)]
 pub struct Outcome {
     pub verdict: Status,
     /// The decisions on expectations over several seeds.
     pub decisions: Vec<ExpectationDecision>,
+    /// The runs' notices that keep an expectation from passing.
+    pub doubts: Vec<Notice>,
     /// The verdict on each setting, if there are several.
     pub settings: Vec<SettingVerdict>,
     /// Coverage points that no run reached.
@@ -158,7 +178,14 @@ impl Seeds {
                 let merged = opportunities.entry(fact).or_insert(value);
                 *merged = untested::merge(*merged, value);
             }
-            self.run_values.entry(run.setting_number).or_default().push((run.values, run.facts, run.findings));
+            for (name, text) in run.doubts {
+                self.doubts.entry(name).or_insert(text);
+            }
+            if run.loses_disk {
+                self.lost_disk_runs += 1;
+            } else {
+                self.run_values.entry(run.setting_number).or_default().push((run.values, run.facts, run.findings));
+            }
             if !run.broken.is_empty() {
                 has_violation = true;
                 let SeedResult { seed, setting, setting_number: number, has_failed, digest, broken, .. } = run;
@@ -210,21 +237,30 @@ impl Seeds {
         format!("{:032x}", if self.runs == 1 { self.last_digest } else { self.hasher.digest128() })
     }
 
-    /// Evaluates the expectations over several seeds. With `coverage_needed`, an unreached coverage point fails the
-    /// check.
-    pub(super) fn finish(&self, campaign: &Campaign, user_expectations: usize, coverage_needed: bool) -> Outcome {
+    /// Evaluates the expectations over several seeds.
+    pub(super) fn finish(&self, campaign: &Campaign, scope: &VerdictScope<'_>) -> Outcome {
+        let VerdictScope { user_expectations, coverage_needed, .. } = *scope;
         let expectations = &campaign.expectations;
-        let cross_seed: Vec<Expectation> =
-            expectations.iter().filter(|expectation| is_cross_seed(expectation)).cloned().collect();
-        let mut judgements = evaluate(&cross_seed, self);
-        dynamo_sim_campaign::verdicts::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
-        let mut decisions = self.decisions(campaign, &cross_seed, judgements);
-        // Violations were already reported per run, so only report the expectations that no run tested.
-        let named: Vec<_> = expectations
+        let cross_seed: Vec<Expectation> = expectations
             .iter()
-            .filter(|expectation| !is_cross_seed(expectation) && untested::required_fact(expectation).is_some())
+            .filter(|expectation| is_cross_seed(expectation) && scope.only_evaluated.is_none())
             .cloned()
             .collect();
+        let mut judgements = evaluate(&cross_seed, self);
+        dynamo_sim_campaign::verdicts::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
+        let mut decisions = self.decisions(campaign, scope, &cross_seed, judgements);
+        // Violations were already reported per run, so only report the expectations that no run tested, or that
+        // are in doubt.
+        let is_per_run = |(index, expectation): &(usize, &Expectation)| {
+            let expects_violation = matches!(expectation.subject, Subject::Property { must_break: true, .. });
+            !scope.is_built_in
+                && scope.evaluates(*index)
+                && !is_cross_seed(expectation)
+                && !expects_violation
+                && !refers_to_nines(expectation)
+        };
+        let named: Vec<_> =
+            expectations.iter().enumerate().filter(is_per_run).map(|(_, expectation)| expectation.clone()).collect();
         let mut named_judgements = evaluate(&named, &MergedFindings(self));
         for judgement in &mut named_judgements {
             // Check reports label a property's expectation with the name of that property.
@@ -238,7 +274,7 @@ impl Seeds {
         }
         let is_reported =
             |entry: &ExpectationDecision| entry.decision != Decision::Violated && !entry.reason.is_empty();
-        decisions.extend(self.decisions(campaign, &named, named_judgements).into_iter().filter(is_reported));
+        decisions.extend(self.decisions(campaign, scope, &named, named_judgements).into_iter().filter(is_reported));
         decisions.extend(self.bounds_without_runs());
         let unreached: Vec<CoveragePoint> =
             self.coverage.iter().filter(|(_, (runs, _))| *runs == 0).map(|(point, _)| *point).collect();
@@ -252,24 +288,46 @@ impl Seeds {
         } else {
             Status::Passed
         };
-        let checklist = self.checklist(campaign, &expectations[..user_expectations]);
+        let checklist = self.checklist(campaign, scope);
         let status = checklist.status(status);
         let settings = setting_verdicts(self, campaign, &expectations[..user_expectations], &decisions);
-        Outcome { verdict: status, decisions, settings, unreached, coverage_needed, checklist }
+        Outcome {
+            verdict: status,
+            doubts: self.notices_behind(&decisions),
+            decisions,
+            settings,
+            unreached,
+            coverage_needed,
+            checklist,
+        }
+    }
+
+    fn notices_behind(&self, decisions: &[ExpectationDecision]) -> Vec<Notice> {
+        let kinds: DoubtSet = decisions.iter().filter_map(|decision| decision.doubt).collect();
+        kinds.iter().filter_map(|kind| Some(Notice::new(kind, self.doubts.get(kind.name())?))).collect()
     }
 
     fn decisions(
         &self,
         campaign: &Campaign,
+        scope: &VerdictScope<'_>,
         expectations: &[Expectation],
         mut judgements: Vec<ExpectationResult>,
     ) -> Vec<ExpectationDecision> {
-        let merged_fact = &|setting, fact: &Fact| self.opportunities.get(&setting)?.get(fact).copied();
+        let merged_fact = &|setting, fact: &Fact| match (fact, *self.opportunities.get(&setting)?.get(fact)?) {
+            (Fact::Doubts(query), FactValue::Doubts(of_runs)) => {
+                Some(FactValue::Doubts(of_runs.union(scope.doubts_about(query.as_ref()))))
+            }
+            (_, value) => Some(value),
+        };
         let opportunity_check = OpportunityCheck { loaded: &campaign.loaded, expectations, merged_fact };
+        let doubts: Vec<_> = judgements.iter().map(|judgement| opportunity_check.untested(judgement)?.kind).collect();
         opportunity_check.apply(&mut judgements);
         judgements
             .into_iter()
-            .map(|judgement| ExpectationDecision {
+            .zip(doubts)
+            .map(|(judgement, doubt)| ExpectationDecision {
+                doubt,
                 decision: opportunity_check.decision(&judgement),
                 text: judgement.text,
                 setting: judgement.setting,
@@ -302,13 +360,15 @@ impl Seeds {
                     text: bound.clone(),
                     setting,
                     reason: NO_FAULT_REASON.into(),
+                    doubt: None,
                 });
             }
         }
         decisions
     }
 
-    fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {
+    fn checklist(&self, campaign: &Campaign, scope: &VerdictScope<'_>) -> Checklist {
+        let expectations = &campaign.expectations[..scope.user_expectations];
         // Whether an expectation gets a verdict at all does not depend on the runs, so it is enough to evaluate it on a
         // single merged run.
         let default_handling = handling_from_judgements(&evaluate(expectations, &MergedFindings(self)));
@@ -318,6 +378,8 @@ impl Seeds {
                     "durability and availability estimates (nines) are computed from failure rates, not from \
                      runs; use `sweep` to check them",
                 )
+            } else if !scope.evaluates(index) {
+                Handling::Unsupported("this seed loses a disk, and counts only for lost writes")
             } else {
                 default_handling(index, setting)
             }
@@ -327,6 +389,19 @@ impl Seeds {
             expectations,
             &CommandScope { handling: &handling, steps_skip_reason: None, removed: &campaign.options.left_out },
         )
+    }
+}
+
+impl VerdictScope<'_> {
+    fn evaluates(&self, expectation: usize) -> bool {
+        self.only_evaluated.is_none_or(|indices| indices.contains(&expectation))
+    }
+
+    /// Returns the doubts about a metric, or else about properties.
+    fn doubts_about(&self, query: Option<&Query>) -> DoubtSet {
+        let may_need_lost_disk =
+            query.is_none_or(|query| matches!(query.metric, Metric::LostWrites | Metric::LostFraction));
+        self.doubts.iter().filter(|kind| *kind != NoticeKind::NoLostDisk || may_need_lost_disk).collect()
     }
 }
 

@@ -12,6 +12,8 @@ pub(super) struct Role {
     pub group: ClientGroup,
     /// The indices of the nodes that the role's requests may go to.
     pub contacts: Vec<usize>,
+    /// The regions whose sessions behave like this.
+    pub regions: Vec<String>,
 }
 
 /// The roles that write and read the key of an execution.
@@ -76,15 +78,18 @@ impl Role {
             group.levels.as_ref().and_then(|levels| levels.w.as_ref()),
             CandidateLevel(group.w, group.write_level),
         );
-        let mut roles = Vec::new();
-        for contacts in regions.into_iter().map(|region| contactable_nodes(group, region, names)) {
+        let mut roles: Vec<Role> = Vec::new();
+        for region in regions {
+            let contacts = contactable_nodes(group, region, names);
             for (&CandidateLevel(r, read_level), &CandidateLevel(w, write_level)) in
                 reads.iter().flat_map(|read| writes.iter().map(move |write| (read, write)))
             {
                 let group = ClientGroup { r, read_level, w, write_level, ..group.clone() };
-                let role = Role { group, contacts: contacts.clone() };
-                if !roles.contains(&role) {
-                    roles.push(role);
+                match roles.iter_mut().find(|role| role.group == group && role.contacts == contacts) {
+                    Some(role) => role.regions.extend(region.cloned()),
+                    None => {
+                        roles.push(Role { group, contacts: contacts.clone(), regions: Vec::from_iter(region.cloned()) })
+                    }
                 }
             }
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use dynamo_sim_campaign::runs::{Checks, Fact};
 use dynamo_sim_core::workload::OpKind;
 
+use super::cases::SearchCase;
 use super::execution::Execution;
 use super::goals::Goal;
 use super::job::GoalOutcome;
@@ -56,6 +57,7 @@ impl CheckSelection {
 /// The goals of a search, with their schedules and their outcomes so far.
 pub(super) struct GoalTracker<'a> {
     goals: &'a [Goal],
+    cases: &'a [SearchCase],
     /// Indexed by goal, then by case.
     schedules: Vec<Vec<Vec<Schedule>>>,
     /// The outcome of each goal; `None` while it is open.
@@ -69,7 +71,14 @@ pub(super) struct GoalTracker<'a> {
 impl<'a> GoalTracker<'a> {
     pub(super) fn new(scope: &'a Scope) -> GoalTracker<'a> {
         let goal_schedules = |goal: &Goal| {
-            scope.cases.iter().map(|case| schedules_for(goal.property, &case.clients, scope.traits)).collect()
+            let for_case = |case: &SearchCase| {
+                if case.clients.roles().into_iter().any(|role| goal.covers(role)) {
+                    schedules_for(goal.property, &case.clients, scope.traits)
+                } else {
+                    Vec::new()
+                }
+            };
+            scope.cases.iter().map(for_case).collect()
         };
         let schedules: Vec<Vec<Vec<Schedule>>> = scope.goals.iter().map(goal_schedules).collect();
         let outcomes = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| {
@@ -84,7 +93,7 @@ impl<'a> GoalTracker<'a> {
         let goals = &scope.goals[..];
         let outcomes = outcomes.collect();
         let (lookaheads, checks) = Default::default();
-        let mut tracker = GoalTracker { goals, schedules, outcomes, lookaheads, checks };
+        let mut tracker = GoalTracker { goals, cases: &scope.cases, schedules, outcomes, lookaheads, checks };
         tracker.refresh_caches();
         tracker
     }
@@ -112,7 +121,7 @@ impl<'a> GoalTracker<'a> {
         let goals = || self.open_goals().map(|(_, goal)| goal).filter(|goal| selection.includes(goal));
         Arc::new(Checks {
             properties: goals().map(|goal| goal.property).collect(),
-            queries: goals().filter_map(|goal| goal.metric.clone()).collect(),
+            queries: goals().flat_map(|goal| self.cases.iter().flat_map(|case| goal.queries(&case.clients))).collect(),
             facts: BTreeSet::from([Fact::LateWrite, Fact::Opportunities]),
             omits_notices: true,
             ..Checks::default()

@@ -2,10 +2,10 @@
 
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::harms::ForbiddenHarm;
-use dynamo_sim_campaign::runs::{RunFacts, RunResult};
 use dynamo_sim_campaign::verdicts::Handling;
-use dynamo_sim_core::check::{Expectation, Property, PropertyResult, Query, Subject};
-use dynamo_sim_scenario::spec::Spec;
+use dynamo_sim_core::check::{Expectation, Property, Query, Subject};
+use dynamo_sim_core::measure::Metric;
+use dynamo_sim_scenario::spec::{ClientGroup, Spec};
 
 /// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
 const CLIENT_VISIBLE_PROPERTIES: [Property; 12] = [
@@ -25,6 +25,8 @@ const CLIENT_VISIBLE_PROPERTIES: [Property; 12] = [
 
 const UNSUPPORTED_METRIC_REASON: &str = "exhaustive search checks only properties, and the bounds that stand for \
                                          one, such as `lost.writes = 0`; use `run` to check this expectation";
+
+const WINDOW_REASON: &str = "the executions of an exhaustive search have no windows; use `check` without --exhaustive";
 
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -80,13 +82,25 @@ impl Goal {
                     *handling = if assertion == Assertion::None { Handling::Missing } else { Handling::Evaluated };
                 }
                 Subject::Metric { .. } => {
-                    let goal = ForbiddenHarm::of(expectation, index).map(|harm| Goal {
+                    let harm = ForbiddenHarm::of(expectation, index);
+                    let has_window = harm
+                        .as_ref()
+                        .is_some_and(|harm| !matches!(harm.query.narrow.window.as_deref(), None | Some("all")));
+                    // Executions delete keys, but never remove items from sets.
+                    let only_removes = spec.clients.iter().all(|group| !group.deletes())
+                        && spec.clients.iter().any(ClientGroup::updates);
+                    let is_searchable = |harm: &ForbiddenHarm<'_>| {
+                        !(has_window || only_removes && harm.property == Property::NoResurrectedDeletes)
+                    };
+                    let goal = harm.filter(is_searchable).map(|harm| Goal {
                         property: harm.property,
                         metric: Some(harm.query.clone()),
                         assertion: Assertion::Named,
                     });
                     *handling = if goal.is_some() {
                         Handling::Evaluated
+                    } else if has_window {
+                        Handling::Unsupported(WINDOW_REASON)
                     } else {
                         Handling::Unsupported(UNSUPPORTED_METRIC_REASON)
                     };
@@ -115,6 +129,13 @@ impl Goal {
     /// Returns the name of the metric, or else of the property.
     pub fn name(&self) -> String {
         self.metric.as_ref().map_or(self.property.name().into(), ToString::to_string)
+    }
+
+    /// Returns whether the goal is to lose no acknowledged write, for which `check` may add a lost disk.
+    pub(super) fn is_about_lost_disks(&self) -> bool {
+        let counts_all_losses =
+            self.metric.as_ref().is_none_or(|query| matches!(query.metric, Metric::LostWrites | Metric::LostFraction));
+        self.assertion == Assertion::Named && self.property.is_about_lost_disks() && counts_all_losses
     }
 
     /// Returns whether a violation fails the check.
@@ -162,19 +183,5 @@ impl Goal {
             || matches!(self.property, HintsReachOwners | HintsAreHandedOver | BatchesDeleteWhatTheyCarried)
             || matches!(self.property, ExchangesRepair | SecondExchangeIsQuiet | GossipIsExchanged)
             || matches!(self.property, OwnershipKept | ReadyNodesAreWhole | RangesMoveWhole)
-    }
-
-    /// Returns the checker's description of a violation, if the run has one.
-    pub(super) fn find_violation(&self, run: &RunResult) -> Option<String> {
-        let example = match run.findings.get(&self.property) {
-            Some(PropertyResult::Violated { example, .. }) => Some(example.clone()),
-            _ => None,
-        };
-        let Some(query) = &self.metric else {
-            let is_exempt = self.assertion == Assertion::Guaranteed && run.late_write().exempts(self.property);
-            return if is_exempt { None } else { example };
-        };
-        let count = run.value(query)?.number().filter(|count| *count > 0.0)?;
-        Some(example.unwrap_or_else(|| format!("{query} is {count}")))
     }
 }

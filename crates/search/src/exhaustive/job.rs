@@ -8,6 +8,7 @@ use dynamo_sim_core::kernel::Span;
 use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::spec::Spec;
 
+use super::clients::Clients;
 use super::execution::{Choice, Execution, Phase};
 use super::goal_tracker::{CheckSelection, GoalTracker};
 use super::goals::Goal;
@@ -86,12 +87,12 @@ impl JobResult {
 }
 
 /// Returns the open goals that a run violates, with their indices.
-fn violated_goals<'a>(tracker: &'a GoalTracker<'_>, run: &RunResult) -> Vec<(usize, &'a Goal)> {
+fn violated_goals<'a>(tracker: &'a GoalTracker<'_>, run: &RunResult, clients: &Clients) -> Vec<(usize, &'a Goal)> {
     if run.values.is_empty() && !run.findings.values().any(|finding| matches!(finding, PropertyResult::Violated { .. }))
     {
         return Vec::new();
     }
-    tracker.open_goals().filter(|(_, goal)| goal.find_violation(run).is_some()).collect()
+    tracker.open_goals().filter(|(_, goal)| goal.find_violation(run, clients).is_some()).collect()
 }
 
 impl Job {
@@ -103,6 +104,7 @@ impl Job {
             execution.phases.len() == 1 || matches!(execution.last_phase().choices.last(), Some(Choice::Join(_)));
         let checks =
             |is_settled| tracker.checks(CheckSelection { is_settled, rings, mechanisms: self.checks_mechanisms });
+        let clients = &scope.cases[execution.case].clients;
         if ended_at.is_none() {
             let config = scope.build_config(&scope.build_spec(execution, Ending::Open))?;
             let key = config.keys.id(KEY).expect("a story has its key");
@@ -116,7 +118,7 @@ impl Job {
             result.traffic = observer.traffic;
             // This run ends without settling, so a violation must be confirmed by the longer run below. For example, a
             // write may look lost while its coordinator still holds a copy that will become a hint.
-            let is_violated = !violated_goals(tracker, &run).is_empty();
+            let is_violated = !violated_goals(tracker, &run, clients).is_empty();
             // Conversely, a hint may hold the last copy of a write that a late version has replaced everywhere else.
             let may_hide_loss = result.traffic.has_late_coordination
                 && scope.traits.may_hide_writes
@@ -133,10 +135,11 @@ impl Job {
         let plain = run_settled(scope.build_spec(&execution, Ending::Settled(at)))?;
         result.digest ^= plain.1.end.digest;
         result.opportunities = result.opportunities.union(plain.1.opportunities());
-        for (goal_index, goal) in violated_goals(tracker, &plain.1) {
+        for (goal_index, goal) in violated_goals(tracker, &plain.1, clients) {
             let key_in = |run: &RunResult| run.end.violations.get(goal.property.name()).map(|site| site.keys.clone());
-            let has_same_violation =
-                |(_, run): &(Spec, RunResult)| goal.find_violation(run).is_some() && key_in(run) == key_in(&plain.1);
+            let has_same_violation = |(_, run): &(Spec, RunResult)| {
+                goal.find_violation(run, clients).is_some() && key_in(run) == key_in(&plain.1)
+            };
             let mut with_control = None;
             if execution.faults > 0 {
                 with_control =
@@ -146,7 +149,7 @@ impl Job {
             let chained = run_settled(scope.chain_steps(&execution, &at_fixed_times.0)).ok().filter(has_same_violation);
             let (spec, run) = chained.as_ref().unwrap_or(at_fixed_times);
             let execution = execution.clone();
-            let example = goal.find_violation(run).unwrap_or_default();
+            let example = goal.find_violation(run, clients).unwrap_or_default();
             result
                 .violations
                 .push((goal_index, GoalOutcome::Violated { execution, spec: Box::new(spec.clone()), example }));

@@ -17,7 +17,7 @@ use dynamo_sim_scenario::build::{build_run_config, config_from_template};
 use dynamo_sim_scenario::files::Files;
 use dynamo_sim_scenario::generate::{CRASH_DISK_WEIGHTS, ExecutionTemplate, FaultKind, Swarm};
 use dynamo_sim_scenario::source::{Edited, Source};
-use dynamo_sim_scenario::spec::{Chaos, ClientGroup, Mechanism, Spec, Versioning};
+use dynamo_sim_scenario::spec::{Chaos, ChaosWipe, ClientGroup, Mechanism, Name, Select, Selector, Spec, Versioning};
 use dynamo_sim_scenario::{Draft, NameTable, Setting, defaults, load};
 
 use super::cases::{CaseBuilder, SearchCase};
@@ -31,6 +31,17 @@ use super::timing::{MAX_EXPIRY_WAIT, Timing};
 /// The default clients for a scenario that has none.
 const DEFAULT_CLIENTS: &str =
     r#"[{ "count": 2, "arrival": "closed", "mix": { "get": 1, "put": 1, "update": 1, "delete": 1 } }]"#;
+
+/// The goals of a setting that one search covers. An added lost disk counts only against the goals that asked for it, so
+/// those are searched separately.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum GoalSelection<'a> {
+    All,
+    /// The goals that ask for no lost disk.
+    WithoutLostDisk,
+    /// The other goals, with the loss of this node's disk.
+    LostDiskOf(&'a str),
+}
 
 /// The search space of one setting.
 pub struct Scope {
@@ -58,6 +69,8 @@ pub struct Scope {
     pub handlings: Vec<Handling>,
     /// Descriptions of the behaviours of this cluster and its clients that no execution covers.
     pub uncovered: Vec<&'static str>,
+    /// Whether another search of this setting has a lost disk.
+    pub has_lost_disk_elsewhere: bool,
 }
 
 /// The features of a cluster that determine which of its executions can differ.
@@ -116,8 +129,21 @@ impl Scope {
         swarm: &Swarm<'_>,
         (setting, draft): (&Setting, Draft<'_>),
         source: &dyn Source,
+        selection: GoalSelection<'_>,
     ) -> Result<Scope, InputError> {
-        let user_spec = with_random_faults(&setting.spec, &draft, inherited_workload(source))?;
+        let mut user_spec = with_random_faults(&setting.spec, &draft, inherited_workload(source))?;
+        let (mut goals, handlings) =
+            Goal::for_setting(campaign, setting.number, &user_spec, swarm.has_added_properties());
+        match selection {
+            GoalSelection::All => {}
+            GoalSelection::WithoutLostDisk => goals.retain(|goal| !goal.is_about_lost_disks()),
+            GoalSelection::LostDiskOf(node) => {
+                goals.retain(Goal::is_about_lost_disks);
+                let wipe = ChaosWipe { among: Selector(vec![Select::Node(Name(node.into()))]), ..defaults() };
+                user_spec.chaos.get_or_insert_with(defaults).wipe = Mechanism::On(wipe);
+            }
+        }
+
         let names = NameTable::of(&user_spec);
         let timing = Timing::new(&user_spec, &campaign.loaded.files);
         let file = ExecutionTemplate::new(&draft, &user_spec, timing.hop_delay, timing.late_response_delay * 4);
@@ -134,7 +160,7 @@ impl Scope {
             CaseBuilder { spec: &spec, config: &template, faults: &faults, joiner: joiners.first().copied() };
         let (cases, has_more_keys) = case_builder.build_cases(&Clients::combinations(&user_spec, &names))?;
         template.precomputed = Arc::new(Precomputed::of(&template).with_ring(&template));
-        let (goals, handlings) = Goal::for_setting(campaign, setting.number, &user_spec, swarm.has_added_properties());
+
         let threats = user_spec.threats();
         let needs_longer_settle = goals
             .iter()
@@ -162,6 +188,7 @@ impl Scope {
         let scope = Scope {
             file, spec, files, template, template_names, names, timing, settle, cases, faults, traits, goals, needs_longer_settle, inherits_clients, handlings,
             uncovered,
+            has_lost_disk_elsewhere: selection == GoalSelection::WithoutLostDisk,
         };
         Ok(scope)
     }

@@ -117,7 +117,8 @@ impl Scope {
 
     /// Renders a scenario file that fails while the execution violates `goal`, and passes once the cluster is fixed.
     pub fn render_file(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
-        let name = goal.name();
+        // The clients of an execution belong to no group or region.
+        let name = goal.metric.as_ref().map_or(goal.name(), |query| query.metric.to_string());
         // A file may name a property that cannot hold only if it expects the violation.
         let must_break = goal.must_break() || matches!(spec.guarantee(goal.property), Guarantee::CannotHold(_));
         let expectation = match goal.metric {
@@ -395,7 +396,7 @@ impl ScriptBuilder<'_> {
             at = scope.timing.after_read(read_end);
         }
         let nodes = self.selector(choice.node());
-        let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
+        let crash = |nodes, disk| Action::Crash(Crash::new(nodes, disk));
         let until = |end: Option<&Phase>| {
             let end = end?;
             let end_time = if end.operation.is_some() { scope.timing.after_read(end.read_ended_at?) } else { end.at };

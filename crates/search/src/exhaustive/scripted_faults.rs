@@ -47,7 +47,7 @@ fn enable_crash(crash: &Crash, chaos: &mut Chaos) {
         Mechanism::Off => ChaosCrash { disk: DiskWeights { kept: 0.0, tail_lost: 0.0, lost: 0.0 }, ..defaults() },
     };
     // A clean shutdown flushes its writes.
-    let weight = match crash.disk {
+    let weight = match crash.disk() {
         DiskFate::TailLost if !crash.announced => &mut class.disk.tail_lost,
         DiskFate::Kept | DiskFate::TailLost => &mut class.disk.kept,
         DiskFate::Lost => &mut class.disk.lost,

@@ -114,9 +114,9 @@ fn fault_actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action
     let nodes =
         |nodes: &[NodeId]| to_selector(config, &EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() });
     vec![match fault {
-        Fault::Crash { nodes: ids, disk, announced, silent } => {
-            Action::Crash(Crash { nodes: nodes(ids), disk: *disk, announced: *announced, silent: *silent })
-        }
+        Fault::Crash { nodes: ids, disk, announced, silent } => Action::Crash(
+            Crash { nodes: nodes(ids), written_disk: None, announced: *announced, silent: *silent }.with_disk(*disk),
+        ),
         Fault::Wipe { nodes: ids, what } => {
             let fraction = match what {
                 WipeScope::All => None,

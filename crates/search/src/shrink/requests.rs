@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use dynamo_sim_core::cluster::{InitialValue, MessageOverride, RunConfig};
 use dynamo_sim_core::kernel::{KeyId, NodeId, OpId, SessionId, Span};
 use dynamo_sim_core::network::{ClientSite, Leg};
+use dynamo_sim_core::protocol::StampClock;
 use dynamo_sim_core::version::{Scheme, Value};
 use dynamo_sim_core::workload::{Data, OpKind, Routing};
 use dynamo_sim_scenario::build::{BuiltRun, DEFAULT_CLIENT_TIMEOUT};
@@ -333,10 +334,20 @@ fn item_name(config: &RunConfig, item: u32) -> String {
     config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("i{item}"))
 }
 
+fn has_frequent_ties(config: &RunConfig) -> bool {
+    let versioning = &config.node.versioning;
+    versioning.scheme == Scheme::LastWriteWins
+        && (versioning.tick > Span::from_us(1).0 || versioning.stamp == StampClock::Lamport)
+}
+
 /// Converts a stored value into its script representation.
 fn to_script_value(config: &RunConfig, value: &Value) -> ItemValue {
     match value {
         Value::Tombstone => OneOrMany::One("deleted".into()),
+        // Texts sort alphabetically, so this prefix keeps the winner of a tie.
+        Value::Blob(number) if has_frequent_ties(config) => {
+            OneOrMany::One(format!("v{:03}-{number}", value.leading_bytes()))
+        }
         Value::Blob(number) => OneOrMany::One(format!("v{number}")),
         Value::Text(text) => OneOrMany::One(config.texts[*text as usize].clone()),
         Value::Set(_) => OneOrMany::Many(value.items().iter().map(|item| item_name(config, *item)).collect()),

@@ -1,19 +1,17 @@
 //! The default, one-screen output of `check`: the verdict, harms seen by clients, and what was not tried.
 
-use dynamo_sim_campaign::StatusExt;
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
-use dynamo_sim_core::check::Verdict;
-use dynamo_sim_search::check::CheckHarmExt;
 use std::collections::BTreeSet;
 
-use dynamo_sim_campaign::Status;
-use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind, ForbiddenHarm};
+use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind, CheckHarmKindExt, ForbiddenHarm};
 use dynamo_sim_campaign::nines::refers_to_nines;
 use dynamo_sim_campaign::verdicts::{Decision, ExpectationDecision};
-use dynamo_sim_core::check::{Expectation, Property, Subject};
+use dynamo_sim_campaign::{Status, StatusExt};
+use dynamo_sim_core::check::{Expectation, Property, Subject, Verdict};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
 use dynamo_sim_scenario::generate::{FaultKind, Remedy};
-use dynamo_sim_search::check::{CheckHarm, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation};
+use dynamo_sim_search::check::{
+    CheckHarm, CheckHarmExt, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation,
+};
 
 use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};
 use crate::check_format::{coverage_line, totals_line, truncate_example};
@@ -163,9 +161,20 @@ impl Report<'_> {
 
     /// Returns sentences about what the verdict does not cover.
     pub fn caveats(&self) -> Vec<String> {
-        let omissions = omissions::describe_omissions(self.outcome.omissions());
-        let caveats = self.asserted_properties_caveat().into_iter().chain(omissions).chain(self.scope_caveats());
-        caveats.chain(self.untested_durability_caveat()).collect()
+        [self.doubts(), self.notes()].concat()
+    }
+
+    /// Returns the caveats that keep an expectation from passing.
+    fn doubts(&self) -> Vec<String> {
+        let (mut doubts, _) = omissions::describe_omissions_by_effect(self.outcome.omissions());
+        doubts.extend(self.outcome.doubts.iter().map(|notice| notice.text.clone()));
+        doubts
+    }
+
+    fn notes(&self) -> Vec<String> {
+        let (_, omissions) = omissions::describe_omissions_by_effect(self.outcome.omissions());
+        let notes = self.asserted_properties_caveat().into_iter().chain(omissions).chain(self.scope_caveats());
+        notes.chain(self.lost_disk_note()).collect()
     }
 
     /// Says which client-visible properties a pass covers if the configuration selected them, since a weak
@@ -192,14 +201,25 @@ impl Report<'_> {
         Some(Vec::from_iter(sentences.map(|(label, names)| format!("{label}: {}.", names.join(", ")))).join(" "))
     }
 
-    /// Warns that durability is untested if no disk was lost: in that case even a single replica loses no writes.
-    fn untested_durability_caveat(&self) -> Option<String> {
-        let untried = self.untried_faults.iter().find(|fault| fault.key == FaultKind::LostDisk.key())?;
+    /// Says how a pass covers lost disks. Without one, even a single replica loses no writes.
+    fn lost_disk_note(&self) -> Option<String> {
+        let expectations = &self.expectations[..self.user_expectation_count];
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_untested() && !self.is_built_in;
-        if !has_passed || !self.expectations.iter().take(self.user_expectation_count).any(is_about_lost_writes) {
+        if !has_passed || !expectations.iter().any(is_about_lost_writes) {
             return None;
         }
-        Some(format!("No disk was lost, so durability is not tested ({}).", super::describe_remedy(&untried.remedy)))
+
+        if let Some(untried) = self.untried_faults.iter().find(|fault| fault.key == FaultKind::LostDisk.key()) {
+            return Some(format!(
+                "No disk was lost, so the pass does not cover that ({}).",
+                super::describe_remedy(&untried.remedy)
+            ));
+        }
+        let Seeds { lost_disk_runs, runs, .. } = *self.seeds;
+        if lost_disk_runs == 0 || lost_disk_runs == runs || expectations.iter().all(is_about_lost_writes) {
+            return None;
+        }
+        Some(format!("{} of the runs test only whether writes survive a lost disk.", with_commas(lost_disk_runs)))
     }
 
     /// Returns one entry for each kind of harm: the entry of the setting in which that harm is worst.
@@ -225,7 +245,8 @@ impl Report<'_> {
     fn short_verdict_lines(&self) -> Vec<String> {
         let mut lines = wrap_with_label("", &self.verdict_with_symbol());
         let violations = self.seeds.violations();
-        lines.extend(self.caveats().iter().flat_map(|text| wrap_with_label("  ! ", text)));
+        lines.extend(self.doubts().iter().flat_map(|text| wrap_with_label("  ! ", text)));
+        lines.extend(self.notes().iter().flat_map(|text| wrap_with_label("  note ", text)));
         lines.extend(self.unguaranteed_lines());
         for (index, (name, runs)) in violations.iter().take(MAX_SHOWN_VIOLATIONS).enumerate() {
             let failure = runs[0].0;
@@ -320,7 +341,7 @@ impl Report<'_> {
             let name = if self.user_expectation_count == 1 { "it" } else { name };
             let advice = if index + 1 == shown.len() { ". Try --exhaustive" } else { "" };
             let text = format!("this configuration does not guarantee {name}: {reason}{advice}");
-            lines.extend(wrap_with_label("  ! ", &text));
+            lines.extend(wrap_with_label("  note ", &text));
         }
         lines
     }
@@ -329,10 +350,12 @@ impl Report<'_> {
     fn single_pass_sentence(&self, runs: &str) -> String {
         let expectation = self.expectations.iter().find(|expectation| !refers_to_nines(expectation));
         let property = self.named_properties().pop_first();
-        match (expectation.and_then(|expectation| ForbiddenHarm::of(expectation, 0)?.counted_kind()), property) {
-            (Some(harm), _) => format!("No {} in {runs}.", harm.words()),
-            (None, Some(property)) => format!("{} was not violated in {runs}.", property.name()),
-            (None, None) => format!("Passed: the expectation was met in {runs}."),
+        let harm = expectation.and_then(|expectation| ForbiddenHarm::of(expectation, 0));
+        let is_unscoped = harm.as_ref().is_some_and(ForbiddenHarm::is_unscoped);
+        match (harm.and_then(|harm| harm.counted_kind()), property) {
+            (Some(harm), _) if is_unscoped => format!("No {} in {runs}.", harm.words()),
+            (_, Some(property)) => format!("{} was not violated in {runs}.", property.name()),
+            (_, None) => format!("Passed: the expectation was met in {runs}."),
         }
     }
 

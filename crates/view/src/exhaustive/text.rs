@@ -163,7 +163,10 @@ impl Report {
         let verdict = self.verdict_sentence();
         let violations = self.violations();
         let mut lines = wrap_with_label("", &format!("{} {verdict}", status_symbol(self.status())));
-        lines.extend(self.caveats().iter().flat_map(|text| wrap_with_label("  ! ", text)));
+        let (doubts, _) = omissions::describe_omissions_by_effect(self.omissions());
+        for text in self.caveats() {
+            lines.extend(wrap_with_label(if doubts.contains(&text) { "  ! " } else { "  note " }, &text));
+        }
         let should_narrate = |finding: &&&StoryFinding| {
             has_details || finding.status == Status::Violated || finding.is_named && violations.len() == 1
         };

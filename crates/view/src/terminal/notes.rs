@@ -8,12 +8,15 @@ use super::{RESET, Verbosity, YELLOW, write_notices, write_paragraph};
 use crate::caveats::Caveats;
 use crate::omissions::describe_omissions;
 
-/// Writes all warnings, most severe first, and then the notes. The short output has only the notes on how the scenario
-/// was interpreted.
+/// Writes the doubts, and then the notes. Of the minor notes, the short output has only those on how the scenario was
+/// interpreted.
 pub(super) fn write(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
     let prefix = format!("  {YELLOW}!{RESET} ");
-    for text in caveats.significant() {
+    for text in &caveats.critical {
         write_paragraph(out, &prefix, 4, text, width, "");
+    }
+    for text in caveats.notes() {
+        write_paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, text, width, "");
     }
     let is_shown =
         |kind| verbosity == Verbosity::Details || matches!(kind, NoticeKind::Remark | NoticeKind::DerivedDefault);

@@ -114,7 +114,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
         }
     }
     for requirement in &mut requirements {
-        let rule = |setting| OpportunityRule::new(&expectations[requirement.bound.expectation], setting);
+        let rule = |setting| OpportunityRule::new(loaded, &expectations[requirement.bound.expectation], setting);
         requirement.opportunity_rules = loaded.settings.iter().map(rule).collect();
     }
     if caveats_affect_verdict(loaded) {
@@ -186,7 +186,7 @@ impl Requirement {
     /// Returns the verdict on a run that could not have violated the bound, or `None` if it could.
     pub(in crate::advice) fn untested(&self, run: &RunSummary) -> Option<Untested> {
         let rule = self.opportunity_rules.get(run.setting as usize)?.as_ref()?;
-        rule.untested(run.fact(&rule.fact)?)
+        rule.untested(&|fact| run.fact(fact))
     }
 
     pub(super) fn zero_guarantees(&self) -> Vec<Property> {

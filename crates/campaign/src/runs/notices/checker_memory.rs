@@ -10,7 +10,7 @@ pub(crate) fn undercount_notice(measured: &RunMetrics) -> Option<Notice> {
     let text = "violations of session guarantees may be undercounted: some reads missed writes that are too old for \
     the checker to track";
     if measured.tally(0, None).stale_age.max() >= measured.judged()?.remembers_sessions_for?.0 {
-        Some(Notice::new(NoticeKind::ForgottenSessions, text.into()))
+        Some(Notice::new(NoticeKind::ForgottenSessions, text))
     } else {
         None
     }

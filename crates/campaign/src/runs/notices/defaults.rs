@@ -1,16 +1,21 @@
 //! Notices about default values that cause a harm which the scenario's author probably did not intend.
 
-use dynamo_sim_core::cluster::{Action, Fault, RunConfig};
+use dynamo_sim_core::cluster::{Action, Fault, Notice, NoticeKind, NoticeSubject, RunConfig};
 use dynamo_sim_core::measure::{FailureReason, LossCause, Metric, MetricOp, RunMetrics, Scope};
 use dynamo_sim_core::network::LinkRule;
 use dynamo_sim_core::workload::{OperationKind, Routing};
 
 /// Returns one notice for each default that caused a harm.
-pub(super) fn harmful_default_notices(config: &RunConfig, measured: &RunMetrics) -> impl Iterator<Item = String> {
-    [packet_loss_notice, client_loss_notice, default_mix_notice, rolling_crash_notice]
-        .map(|check| check(config, measured))
-        .into_iter()
-        .flatten()
+pub(super) fn harmful_default_notices(config: &RunConfig, measured: &RunMetrics) -> impl Iterator<Item = Notice> {
+    let texts = [
+        ("network.connections", packet_loss_notice(config, measured)),
+        ("network.links", client_loss_notice(config, measured)),
+        ("mix", default_mix_notice(config, measured)),
+        ("crash.announced", rolling_crash_notice(config, measured)),
+    ];
+    texts.into_iter().filter_map(|(field, text)| {
+        Some(Notice::new(NoticeKind::HarmfulDefault, text?).with_subject(NoticeSubject::Field(field.into())))
+    })
 }
 
 /// Warns about unrecovered packet loss. Real stores use TCP, so users do not expect a lost packet to fail an operation.

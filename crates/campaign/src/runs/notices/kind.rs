@@ -7,18 +7,30 @@ use dynamo_sim_data::encoding::Named;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
-/// list.
+/// Returns a key that is equal for notices that report the same thing, perhaps with other numbers or windows.
 pub fn dedup_key(notice: &Notice) -> String {
-    if let Some(resource) = busy_resource(notice) {
-        let is_overall = notice.kind == NoticeKind::Saturated;
-        return format!("{resource}:{is_overall}");
-    }
-    match notice.kind {
-        NoticeKind::Unrecovered => "unrecovered".into(),
-        NoticeKind::IneffectiveFaults | NoticeKind::FewIneffectiveFaults => String::new(),
-        _ => notice.text.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
-    }
+    let topic = match &notice.subject {
+        _ if NoticeKind::LEGACY.contains(&notice.kind) => &without_numbers(&notice.text),
+        Some(
+            NoticeSubject::BusyResource(name)
+            | NoticeSubject::SaturatedResource { resource: name, .. }
+            | NoticeSubject::Field(name)
+            | NoticeSubject::Gap(name)
+            | NoticeSubject::Property { name, .. }
+            | NoticeSubject::Step { name, .. }
+            | NoticeSubject::Clients { name, .. },
+        ) => name,
+        Some(NoticeSubject::OfferedLoad | NoticeSubject::SampleSize | NoticeSubject::FailuresWithoutDuration)
+        | None => "",
+    };
+    let kind =
+        if notice.kind == NoticeKind::FewIneffectiveFaults { NoticeKind::IneffectiveFaults } else { notice.kind };
+    format!("{}:{topic}", kind.name())
+}
+
+/// Removes the numbers from a notice of an earlier release, which only its text identifies.
+pub fn without_numbers(text: &str) -> String {
+    text.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', "")
 }
 
 /// Returns the resource that a notice reports as saturated or nearly saturated.
@@ -49,7 +61,16 @@ fn subject_key(subject: &NoticeSubject) -> String {
         NoticeSubject::FailuresWithoutDuration => "failures_without_duration".into(),
         NoticeSubject::Field(path) => format!("field:{path}"),
         NoticeSubject::Property { name, reasons } => format!("property:{name}:{reasons}"),
+        NoticeSubject::Gap(description) => format!("gap:{description}"),
+        NoticeSubject::Step { name, unaffected_windows } => format!("step:{name}:{}", unaffected_windows.join(",")),
+        NoticeSubject::Clients { name, unaffected_windows, missing_per_mille } => {
+            format!("clients:{name}:{missing_per_mille}:{}", unaffected_windows.join(","))
+        }
     }
+}
+
+fn parse_windows(list: &str) -> Vec<String> {
+    list.split_terminator(',').map(String::from).collect()
 }
 
 fn parse_subject(key: &str) -> Option<NoticeSubject> {
@@ -57,8 +78,21 @@ fn parse_subject(key: &str) -> Option<NoticeSubject> {
         ("busy_resource", resource) => NoticeSubject::BusyResource(resource.into()),
         ("saturated_resource", fields) => {
             let (resource, windows) = fields.split_once(':')?;
-            let windows = windows.split_terminator(',').map(String::from).collect();
-            NoticeSubject::SaturatedResource { resource: resource.into(), windows }
+            NoticeSubject::SaturatedResource { resource: resource.into(), windows: parse_windows(windows) }
+        }
+        ("gap", description) if !description.is_empty() => NoticeSubject::Gap(description.into()),
+        ("step", fields) => {
+            let (name, windows) = fields.split_once(':')?;
+            NoticeSubject::Step { name: name.into(), unaffected_windows: parse_windows(windows) }
+        }
+        ("clients", fields) => {
+            let (name, fields) = fields.split_once(':')?;
+            let (missing, windows) = fields.split_once(':')?;
+            NoticeSubject::Clients {
+                name: name.into(),
+                unaffected_windows: parse_windows(windows),
+                missing_per_mille: missing.parse().ok()?,
+            }
         }
         ("offered_load", _) => NoticeSubject::OfferedLoad,
         ("sample_size", _) => NoticeSubject::SampleSize,
@@ -71,27 +105,6 @@ fn parse_subject(key: &str) -> Option<NoticeSubject> {
         _ => return None,
     })
 }
-
-const KEYS: [(NoticeKind, &str); 18] = [
-    (NoticeKind::Unrecovered, "unrecovered"),
-    (NoticeKind::Saturated, "saturated"),
-    (NoticeKind::IneffectiveFaults, "ineffective_faults"),
-    (NoticeKind::RoughRecovery, "rough_recovery"),
-    (NoticeKind::Skipped, "skipped"),
-    (NoticeKind::PartialQuorum, "partial_quorum"),
-    (NoticeKind::Untested, "untested"),
-    (NoticeKind::FewIneffectiveFaults, "few_ineffective_faults"),
-    (NoticeKind::Gap, "gap"),
-    (NoticeKind::OfOtherSettings, "of_other_settings"),
-    (NoticeKind::Remark, "remark"),
-    (NoticeKind::DerivedDefault, "derived_default"),
-    (NoticeKind::Unguaranteed, "unguaranteed"),
-    (NoticeKind::Assumption, "assumption"),
-    (NoticeKind::IdleField, "idle_field"),
-    (NoticeKind::Unnoticed, "unnoticed"),
-    (NoticeKind::ForgottenSessions, "forgotten_sessions"),
-    (NoticeKind::FailedOperations, "failed_operations"),
-];
 
 /// The kinds and subjects of notices, keyed by message. Result files list notices as plain strings, and store this
 /// table beside those lists.
@@ -121,7 +134,7 @@ impl NoticeKinds {
 
     /// Returns the notice with this text, with its recorded kind and subject.
     pub fn notice(&self, text: &str) -> Notice {
-        let mut notice = Notice::new(self.kind_of(text), text.into());
+        let mut notice = Notice::new(self.kind_of(text), text);
         notice.subject = self.subjects.get(text).cloned();
         notice
     }
@@ -156,7 +169,8 @@ impl NoticeKinds {
 impl From<NoticeKinds> for Named<Vec<String>> {
     fn from(kinds: NoticeKinds) -> Named<Vec<String>> {
         let mut stored = Vec::new();
-        for (kind, key) in KEYS {
+        for kind in NoticeKind::all() {
+            let key = kind.name();
             let notices: Vec<String> =
                 kinds.iter().filter(|(_, other)| *other == kind).map(|(text, _)| text.into()).collect();
             if !notices.is_empty() {
@@ -176,7 +190,8 @@ impl From<NoticeKinds> for Named<Vec<String>> {
 impl From<Named<Vec<String>>> for NoticeKinds {
     fn from(stored: Named<Vec<String>>) -> NoticeKinds {
         let mut kinds = NoticeKinds::default();
-        for (kind, key) in KEYS {
+        for kind in NoticeKind::all() {
+            let key = kind.name();
             stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.record_kind(kind, text.clone()));
         }
         for (key, texts) in &stored.0 {
@@ -195,7 +210,7 @@ mod tests {
 
     #[test]
     fn dedup_key_ignores_numbers_and_fault_names() {
-        let key = |kind, text: &str| dedup_key(&Notice::new(kind, text.into()));
+        let key = |kind, text: &str| dedup_key(&Notice::new(kind, text));
         assert_eq!(key(NoticeKind::IneffectiveFaults, "a crash"), key(NoticeKind::IneffectiveFaults, "two cuts"));
         assert_eq!(key(NoticeKind::Other, "web waited 1,200.5 ms"), key(NoticeKind::Other, "web waited 7 ms"));
         assert_ne!(key(NoticeKind::Other, "web waited 7 ms"), key(NoticeKind::Other, "batch waited 7 ms"));

@@ -6,7 +6,6 @@ use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
 use dynamo_sim_core::measure::{Metric, MetricOp, RunMetrics, Scope, Stat, humanize};
 use dynamo_sim_core::protocol::{Fanout, Quorum, Storage};
 use dynamo_sim_core::workload::{Arrival, GroupConfig, KeyDistribution, OperationKind};
-use dynamo_sim_scenario::spec::Store;
 
 use super::phases::{Phase, predict_phases};
 use crate::runs::names::is_unnamed;
@@ -61,12 +60,7 @@ const DURING: &str = "during";
 /// An overload shorter than this is absorbed by queues.
 const MIN_OVERLOAD_DURATION: Span = Span::from_secs(1);
 
-/// A latency counts as a stall if it exceeds this many cycles of a closed-loop session. A cycle is the mean think time
-/// plus the median latency.
-const STALL_CYCLES: f64 = 10.0;
-
-/// Returns the notices for a finished run, such as overloaded resources, stalls that closed-loop clients hide, and idle
-/// client groups.
+/// Returns the notes on a finished run, such as those about overloaded resources.
 pub(crate) fn post_run_notices(config: &RunConfig, measured: &RunMetrics) -> Vec<Notice> {
     let disk = utilization_notice(config, measured, "disk", |scope| {
         let (node, utilization) = measured.busiest_storage(scope)?;
@@ -79,26 +73,19 @@ pub(crate) fn post_run_notices(config: &RunConfig, measured: &RunMetrics) -> Vec
     let link = utilization_notice(config, measured, "link", |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
-    let stalls = config
-        .groups
-        .iter()
-        .zip(0..)
-        .filter_map(|(group, id)| coordinated_omission_notice(group, GroupId(id), measured));
-    let waits =
-        config.groups.iter().zip(0..).filter_map(|(group, id)| trace_queueing_notice(group, GroupId(id), measured));
-    let idle: Vec<_> =
-        idle_group_notices(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)).collect();
-    let others = admission_limit_notice(config, measured)
-        .into_iter()
-        .chain(stand_in_load_notice(config, measured))
-        .chain(super::defaults::harmful_default_notices(config, measured));
-    [disk, cpu, link]
-        .into_iter()
-        .flatten()
-        .chain(others.chain(stalls).chain(waits).map(Notice::from))
-        .chain(idle)
-        .chain(Store::run_gap_notices(config, measured).into_iter().map(|text| Notice::new(NoticeKind::Gap, text)))
-        .collect()
+    let mut notices: Vec<Notice> = [disk, cpu, link].into_iter().flatten().collect();
+    let queueing =
+        |field: &str, text| Notice::new(NoticeKind::Queueing, text).with_subject(NoticeSubject::Field(field.into()));
+    notices
+        .extend(admission_limit_notice(config, measured).map(|text| queueing("cluster.coordination.admission", text)));
+    notices
+        .extend(stand_in_load_notice(config, measured).map(|text| queueing("cluster.coordination.peer_timeout", text)));
+    notices.extend(super::defaults::harmful_default_notices(config, measured));
+    for (group, id) in config.groups.iter().zip(0..) {
+        let text = trace_queueing_notice(group, GroupId(id), measured);
+        notices.extend(text.map(|text| queueing(&format!("clients.{}.trace_overlaps", group.name), text)));
+    }
+    notices
 }
 
 /// The busiest instance of a resource in a window, and its utilization.
@@ -167,7 +154,7 @@ fn utilization_notice(
             format_windows(&windows[1..])
         );
     }
-    let kind = if is_busy_overall { NoticeKind::Saturated } else { NoticeKind::Other };
+    let kind = if is_busy_overall { NoticeKind::Saturated } else { NoticeKind::SaturatedInWindow };
     Some(Notice::new(kind, text).with_subject(utilization_subject(resource, utilization, windows)))
 }
 
@@ -249,16 +236,6 @@ fn admission_limit_notice(config: &RunConfig, measured: &RunMetrics) -> Option<S
     Some(format!("{effect}: {cause}"))
 }
 
-/// Returns a notice for each client group that started no operation, since properties hold trivially for such a group.
-fn idle_group_notices(config: &RunConfig, measured: &RunMetrics) -> impl Iterator<Item = String> {
-    let is_idle = |id: u16| measured.tally(0, Some(GroupId(id))).kinds.iter().all(|kind| kind.started == 0);
-    let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
-    let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
-    idle.map(|(group, _)| {
-        format!("client group `{}` started no operations in the measured period, so it has no results", group.name)
-    })
-}
-
 /// Returns a notice if replicas that are merely busy miss the peer timeout, so that requests to stand-ins add to the
 /// load. A longer timeout is not a sure remedy: requests then wait for a slow replica until they fail.
 fn stand_in_load_notice(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
@@ -286,29 +263,6 @@ fn stand_in_load_notice(config: &RunConfig, measured: &RunMetrics) -> Option<Str
             )
         }
     })
-}
-
-/// Detects coordinated omission: a closed-loop session sends nothing while it waits, so a stall has too few samples to
-/// show in a percentile.
-fn coordinated_omission_notice(group: &GroupConfig, id: GroupId, measured: &RunMetrics) -> Option<String> {
-    let Arrival::Closed { think } = &group.arrival else { return None };
-    let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
-    let cycle = think.mean() + latency.quantile(0.5) as f64;
-    let stall = (STALL_CYCLES * cycle) as u64;
-    let stalled = latency.histogram().cells().filter(|(lower_edge, ..)| *lower_edge > stall && cycle > 0.0);
-    let omitted: f64 = stalled.map(|(lower_edge, _, count)| count as f64 * (lower_edge as f64 / cycle - 1.0)).sum();
-    let omitted_fraction = omitted / (omitted + latency.count() as f64);
-    // Warn only if the omitted operations are at least twice the fraction above the percentile (2 % for P99). With
-    // open-loop clients, the percentile would then surely show the stall.
-    let hides = |(q, _): &(f64, &str)| omitted_fraction >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
-    let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
-    Some(format!(
-        "closed-loop client group `{}` sent no requests while waiting up to {:.0} ms for a response, so its \
-         {percentile} omits about {omitted:.0} slow operations (coordinated omission); set the group's `arrival` to \
-         `open`",
-        group.name,
-        latency.max() as f64 / 1e6
-    ))
 }
 
 /// Returns a notice if operations replayed from a trace had to wait for earlier ones of the same client. Each client in

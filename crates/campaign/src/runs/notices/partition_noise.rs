@@ -3,7 +3,7 @@
 //! A policy that hashes each partition, as it would hash a key, gives a node a binomial number of them. With few
 //! partitions, that noise hides the balance that the algorithm has with many keys.
 
-use dynamo_sim_core::cluster::{Notice, RunConfig};
+use dynamo_sim_core::cluster::{Notice, NoticeKind, RunConfig};
 use dynamo_sim_core::kernel::{normal_quantile, sqrt};
 use dynamo_sim_core::measure::humanize::{round_significant, with_commas};
 use dynamo_sim_core::measure::{LoadKind, Metric, RunMetrics, Scope};
@@ -41,12 +41,15 @@ pub(crate) fn notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice
     } else {
         String::new()
     };
-    Some(Notice::from(format!(
-        "cluster.ring.equal_partitions.partitions: ring.max_over_mean is {}, but hashing only {} partitions gives {} by \
+    Some(Notice::new(
+        NoticeKind::Approximation,
+        format!(
+            "cluster.ring.equal_partitions.partitions: ring.max_over_mean is {}, but hashing only {} partitions gives {} by \
          chance; measuring the balance of a placement by key needs {} partitions{limit}",
-        round_significant(imbalance, 3),
-        with_commas(partitions as u64),
-        round_significant(1.0 + noise, 3),
-        with_commas(needed)
-    )))
+            round_significant(imbalance, 3),
+            with_commas(partitions as u64),
+            round_significant(1.0 + noise, 3),
+            with_commas(needed)
+        ),
+    ))
 }

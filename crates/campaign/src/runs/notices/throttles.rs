@@ -1,7 +1,7 @@
 //! Warns about throttles that have little effect. A sender waits after a batch rather than before it, so it finishes
 //! one batch too early.
 
-use dynamo_sim_core::cluster::RunConfig;
+use dynamo_sim_core::cluster::{Notice, NoticeKind, NoticeSubject, RunConfig};
 use dynamo_sim_core::measure::humanize::duration_ms;
 use dynamo_sim_core::measure::{Metric, RunMetrics, Scope};
 use dynamo_sim_core::protocol::Stats;
@@ -13,10 +13,11 @@ const MAX_BATCH_FRACTION: f64 = 0.25;
 /// about a second's worth at a time, so only a single large value makes a batch this long.
 const OVERSIZED_MS: f64 = 2_000.0;
 
+const TRANSFER: &str = "transfer";
 const LARGE_VALUES_CAUSE: &str = "values are";
 
 /// Returns a notice for each throttle where a single batch made up a large part of the work.
-pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &RunMetrics) -> Vec<String> {
+pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &RunMetrics) -> Vec<Notice> {
     // Skip scaled-down runs, in which each simulated key represents more real data. The simulator chose their batch
     // sizes, not the user.
     if config.bulk.is_some() || !measured.has_full_load() {
@@ -27,7 +28,7 @@ pub(crate) fn oversized_batch_notices(config: &RunConfig, measured: &RunMetrics)
         let batch_ms = max_over_nodes(measured, |stats| stats.transfer_charge_max) / 1e6;
         let is_overfull = batch_ms / 1e3 * rate > 2.0 * config.node.transfer.batch as f64;
         notice(
-            "transfer",
+            TRANSFER,
             if is_overfull { LARGE_VALUES_CAUSE } else { "`cluster.transfer.batch` is" },
             batch_ms,
             time(Metric::MovementTime),
@@ -49,13 +50,16 @@ fn max_over_nodes(measured: &RunMetrics, counter: fn(&Stats) -> u64) -> f64 {
     measured.end().nodes.iter().map(counter).max().unwrap_or(0) as f64
 }
 
-fn notice(mechanism: &str, cause: &str, batch_ms: f64, total_ms: f64) -> Option<String> {
+fn notice(mechanism: &str, cause: &str, batch_ms: f64, total_ms: f64) -> Option<Notice> {
     if batch_ms > MAX_BATCH_FRACTION * total_ms {
-        Some(format!(
+        let kind =
+            if mechanism == TRANSFER { NoticeKind::CoarseTransferThrottle } else { NoticeKind::CoarseRepairThrottle };
+        let text = format!(
             "{cause} too large for `cluster.{mechanism}.throttle` to be accurate: a node sends its first batch of \
              data unthrottled, so it finishes up to {} sooner than the throttle allows",
             duration_ms(batch_ms)
-        ))
+        );
+        Some(Notice::new(kind, text).with_subject(NoticeSubject::Field(format!("cluster.{mechanism}.throttle"))))
     } else {
         None
     }

@@ -8,6 +8,13 @@ pub(super) mod startup;
 
 use std::collections::BTreeSet;
 
+use super::config::{Action, Fault, Load, RunConfig, WipeScope};
+use super::environment::Environment;
+use super::event::Event;
+use super::outcome::FaultResult;
+use super::script::Script;
+use crate::cluster::faults::processes::{DeferredInput, ProcessState};
+use crate::cluster::notice::NoticeKind;
 use crate::cluster::observation::{Observation, Reception};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
@@ -16,13 +23,6 @@ use crate::network::FaultId;
 use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::config::{CrashVisibility, Deletes, Flush};
 use crate::protocol::disk::DiskFate;
-
-use super::config::{Action, Fault, Load, RunConfig, WipeScope};
-use super::environment::Environment;
-use super::event::Event;
-use super::outcome::FaultResult;
-use super::script::Script;
-use crate::cluster::faults::processes::{DeferredInput, ProcessState};
 
 /// The record of a fault that has begun, and may have ended.
 #[derive(Debug)]
@@ -256,7 +256,7 @@ impl Faults {
             let notice = format!(
                 "{name} shut down at {seconds:.3} s because of a disk error (`cluster.storage.stops_on_error`)"
             );
-            script.add_notice(env.config, step, &notice);
+            script.add_notice(env.config, NoticeKind::StepEvent, step, &notice);
         }
         env.end_quiescence();
         notify_peers(env, script, &[node], true);

@@ -11,6 +11,7 @@ use crate::cluster::config::Fault;
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
 use crate::cluster::membership::seed_discovery::{CASSANDRA_RETRY_INTERVAL, RING_DELAY};
+use crate::cluster::notice::NoticeKind;
 use crate::cluster::script::Script;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::SimTime;
@@ -107,7 +108,7 @@ impl Faults {
         let name = &env.config.node_names[node.index()];
         let notice =
             format!("{name} reached no peer when it restarted, so it {outcome} (`cluster.membership.commands`)");
-        script.add_notice(env.config, self.records[fault as usize].step, &notice);
+        script.add_notice(env.config, NoticeKind::StepEvent, self.records[fault as usize].step, &notice);
     }
 }
 

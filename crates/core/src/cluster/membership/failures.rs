@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use crate::cluster::environment::Environment;
+use crate::cluster::membership::commands::{is_down, is_up_to_a_member};
+use crate::cluster::notice::NoticeKind;
+use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::node::change_plan::ChangePlan;
 use crate::protocol::admin::Admin;
 use crate::protocol::membership_rules::Failure;
 use crate::ring::{ChangeKind, RingTransition};
-
-use crate::cluster::environment::Environment;
-use crate::cluster::membership::commands::{is_down, is_up_to_a_member};
-use crate::cluster::script::Script;
 
 /// The change in progress, as the node that decides on it sees it.
 #[derive(Clone, Copy)]
@@ -157,7 +157,7 @@ impl Script {
             _ => format!("add another `{action}` step to retry"),
         };
         let notice = format!("{description} failed because {reason}; {advice} (`{field}`)");
-        self.add_notice(env.config, step, &notice);
+        self.add_notice(env.config, NoticeKind::StepRefused, step, &notice);
         self.failed_changes.push(step);
         self.finish_command(env, step);
     }

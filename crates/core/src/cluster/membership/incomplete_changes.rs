@@ -2,18 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use crate::cluster::config::Action;
+use crate::cluster::environment::Environment;
+use crate::cluster::faults::processes::ProcessState;
+use crate::cluster::notice::NoticeKind;
+use crate::cluster::script::step_outcomes::StepReport;
+use crate::cluster::script::{Script, step_name};
 use crate::kernel::ids::NodeId;
 use crate::protocol::admin::Admin;
 use crate::protocol::membership_rules::Switch;
 use crate::ring::RingTransition;
 
-use crate::cluster::config::Action;
-use crate::cluster::environment::Environment;
-use crate::cluster::faults::processes::ProcessState;
-use crate::cluster::script::{Script, step_name};
-
 /// Returns a notice for each incomplete membership change, which says what the change is waiting for.
-pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
+pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<StepReport> {
     let deferred_notices =
         script.deferred.iter().filter(|pending| pending.nodes_to_drain(env.config).is_empty()).map(|pending| {
             let awaited = pending.awaited_members(env, script);
@@ -30,9 +31,9 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
                 }
                 _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
             };
-            format!("{} was not complete when the run ended: {cause}", describe_change(env, script, pending.step))
+            incomplete(env, script, pending.step, cause)
         });
-    let deferred_notices: Vec<String> = deferred_notices.collect();
+    let deferred_notices: Vec<StepReport> = deferred_notices.collect();
     if script.pending_changes.is_empty() {
         return deferred_notices;
     }
@@ -48,12 +49,14 @@ pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
             }
             _ => "gossip has not propagated the change".into(),
         };
-        format!(
-            "{} was not complete when the run ended: {cause}",
-            describe_change(env, script, script.moves[move_index].step)
-        )
+        incomplete(env, script, script.moves[move_index].step, &cause)
     };
     script.pending_changes.iter().map(notice).chain(deferred_notices).collect()
+}
+
+fn incomplete(env: &Environment<'_>, script: &Script, step: u32, cause: &str) -> StepReport {
+    let text = format!("{} was not complete when the run ended: {cause}", describe_change(env, script, step));
+    StepReport { kind: NoticeKind::StepUnfinished, step, text }
 }
 
 fn describe_change(env: &Environment<'_>, script: &Script, step: u32) -> String {

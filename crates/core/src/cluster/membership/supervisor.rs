@@ -7,6 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::cluster::environment::Environment;
+use crate::cluster::event::Event;
+use crate::cluster::membership::commands::{Request, is_connected, is_down, running_members};
+use crate::cluster::membership::failures::{Attempt, Cause};
+use crate::cluster::membership::incomplete_changes::format_node_list;
+use crate::cluster::membership::topology_log::{Barriers, TopologyLog};
+use crate::cluster::notice::NoticeKind;
+use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::change_plan::ChangePlan;
@@ -14,14 +22,6 @@ use crate::node::outputs::Input;
 use crate::protocol::admin::Admin;
 use crate::protocol::membership_rules::{Announcer, Command, DownNodes, Failure, Switch};
 use crate::ring::{ChangeKind, RingTransition, View};
-
-use crate::cluster::environment::Environment;
-use crate::cluster::event::Event;
-use crate::cluster::membership::commands::{Request, is_connected, is_down, running_members};
-use crate::cluster::membership::failures::{Attempt, Cause};
-use crate::cluster::membership::incomplete_changes::format_node_list;
-use crate::cluster::membership::topology_log::{Barriers, TopologyLog};
-use crate::cluster::script::Script;
 
 /// How often pending changes are reviewed, in addition to when a view or a connection changes.
 const REVIEW_EVERY: Span = Span::from_secs(1);
@@ -242,7 +242,7 @@ impl Script {
                 "the change completed without waiting for {} to receive ranges",
                 format_node_list(env, &skipped)
             );
-            self.add_notice(env.config, self.moves[move_index].step, &notice);
+            self.add_notice(env.config, NoticeKind::StepEvent, self.moves[move_index].step, &notice);
         }
         view.insert(env.shared.changes.announce(env.now, ChangeKind::Complete { to: step.to }, true));
         let progress = self.supervisor.changes.remove(&step.change).unwrap_or_default();

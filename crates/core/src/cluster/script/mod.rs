@@ -6,20 +6,11 @@ pub(crate) mod recovery;
 pub(super) mod repairs;
 pub(super) mod replication;
 pub(super) mod step_expectations;
+pub(crate) mod step_outcomes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::observation::Observation;
-use crate::cluster::script::deferred_steps::PendingStep;
-use crate::kernel::dist::Dist;
-use crate::kernel::ids::{NodeId, OpId};
-use crate::kernel::map::Map;
-use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::time::{SimTime, Span};
-use crate::node::outputs::Input;
-use crate::protocol::admin::{Admin, Task};
-use crate::protocol::membership_rules::Command;
-use crate::version::Siblings;
+use step_outcomes::StepReport;
 
 use super::config::{Action, AdminOptions, RunConfig, Step, StepTrigger, WindowSpan};
 use super::environment::{Environment, NodeListener};
@@ -30,9 +21,21 @@ use crate::cluster::intervals::windows::WindowTracker;
 use crate::cluster::membership::commands::{Request, classify, running_members};
 use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt, seeker};
 use crate::cluster::membership::supervisor::Supervisor;
+use crate::cluster::notice::NoticeKind;
+use crate::cluster::observation::Observation;
+use crate::cluster::script::deferred_steps::PendingStep;
 use crate::cluster::script::recovery::RecoveryTracker;
 use crate::cluster::script::repairs::Repairs;
 use crate::cluster::script::step_expectations::check_operation_result;
+use crate::kernel::dist::Dist;
+use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::map::Map;
+use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::time::{SimTime, Span};
+use crate::node::outputs::Input;
+use crate::protocol::admin::{Admin, Task};
+use crate::protocol::membership_rules::Command;
+use crate::version::Siblings;
 
 /// The progress of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,7 +88,7 @@ pub(super) struct Script {
     pub repairs: Repairs,
     /// The replication factor N and the factor of each region, if a step has changed them.
     pub replication_factors: Option<(u8, Vec<u32>)>,
-    pub notices: Vec<String>,
+    pub reports: Vec<StepReport>,
 }
 
 /// The maximum time for which a script without a `duration` keeps running after the latest known start or end of a
@@ -128,7 +131,7 @@ impl Script {
             commands: BTreeMap::new(),
             repairs: Repairs::default(),
             replication_factors: None,
-            notices: Vec::new(),
+            reports: Vec::new(),
         }
     }
 
@@ -259,8 +262,12 @@ impl Script {
     }
 
     /// Adds a notice for the user that explains why a step did not have its full effect.
-    pub(super) fn add_notice(&mut self, config: &RunConfig, step_index: u32, reason: &str) {
-        self.notices.push(format!("{}: {reason}", step_name(config, step_index)));
+    pub(super) fn add_notice(&mut self, config: &RunConfig, kind: NoticeKind, step: u32, reason: &str) {
+        self.report(kind, step, format!("{}: {reason}", step_name(config, step)));
+    }
+
+    fn report(&mut self, kind: NoticeKind, step: u32, text: String) {
+        self.reports.push(StepReport { kind, step, text });
     }
 
     /// Returns whether a node is running and so can receive the command of a step. Adds a notice if it is not.
@@ -268,7 +275,12 @@ impl Script {
         let is_up = env.processes.is_up(node);
         if !is_up {
             let name = &env.config.node_names[node.index()];
-            self.add_notice(env.config, step_index, &format!("{name} is down and did not receive the command"));
+            self.add_notice(
+                env.config,
+                NoticeKind::StepRefused,
+                step_index,
+                &format!("{name} is down and did not receive the command"),
+            );
         }
         is_up
     }
@@ -305,7 +317,12 @@ impl Script {
                 "shares no range with the given peer, or all shared ranges are already being compared"
             }
         };
-        self.add_notice(env.config, step_index, &format!("{} {reason}", env.config.node_names[node.index()]));
+        self.add_notice(
+            env.config,
+            NoticeKind::StepWithoutEffect,
+            step_index,
+            &format!("{} {reason}", env.config.node_names[node.index()]),
+        );
     }
 
     /// Issues a join, leave or replace command at the node `via`, and tracks the resulting membership change. A command
@@ -337,10 +354,7 @@ impl Script {
         let request = Request { admin: command, command: store_command, via, has_waited, skipped };
         if let Some(reason) = self.rejection_reason(env, &request) {
             let description = command.described_as(store_command == Command::Removal, &env.config.node_names);
-            self.add_notice(
-                env.config,
-                step_index,
-                &format!("{description} was rejected: {reason} (to skip this check, set `cluster.membership.commands` to \"forced\")"),
+            self.add_notice(env.config, NoticeKind::StepRefused, step_index, &format!("{description} was rejected: {reason} (to skip this check, set `cluster.membership.commands` to \"forced\")"),
             );
             self.finish_command(env, step_index);
             return;
@@ -372,8 +386,7 @@ impl Script {
             self.commands.remove(&change);
             env.shared.plans.remove(&change);
             self.moves.pop();
-            self.notices.push(format!(
-                "{step_label}: {} changes nothing in the membership view of {node_name}, which received the command",
+            self.report(NoticeKind::StepWithoutEffect, step_index, format!("{step_label}: {} changes nothing in the membership view of {node_name}, which received the command",
                 command.described(&env.config.node_names)
             ));
             self.finish_command(env, step_index);
@@ -422,7 +435,12 @@ impl Script {
         let names = &env.config.node_names;
         let cause =
             format!("{} could not reach a seed node in the ring (`cluster.membership.seeds`)", names[seeker.index()]);
-        self.add_notice(env.config, step_index, &format!("{} {result}: {cause}", command.described(names)));
+        self.add_notice(
+            env.config,
+            NoticeKind::StepRefused,
+            step_index,
+            &format!("{} {result}: {cause}", command.described(names)),
+        );
         announcer
     }
 
@@ -462,7 +480,7 @@ impl Script {
     /// Reports the steps that never began and the operations that were never answered. Such a step fails its
     /// expectation if it has one, and gets a notice otherwise.
     pub(super) fn report_unfinished_steps(&mut self, config: &RunConfig) {
-        self.notices.extend(self.repairs.unfinished_notices(config));
+        self.reports.extend(self.repairs.unfinished_notices(config));
         for (step, step_index) in config.steps.iter().zip(0..) {
             let problem = match (self.progress[step_index as usize], &step.action) {
                 (Progress::Pending | Progress::Scheduled, _) if config.first_turn(step_index) != step_index => {
@@ -479,7 +497,11 @@ impl Script {
                 let broken = Some(vec![format!("the step {problem}")]);
                 self.results.push(StepResult { step: step_index, broken, ..StepResult::default() });
             } else {
-                self.notices.push(format!("{} {problem}", step_name(config, step_index)));
+                self.report(
+                    NoticeKind::StepUnfinished,
+                    step_index,
+                    format!("{} {problem}", step_name(config, step_index)),
+                );
             }
         }
     }
@@ -490,16 +512,17 @@ impl Script {
             let Action::Operation(operation) = &step.action else { continue };
             let unused =
                 (0..operation.fates.legs.len()).filter(|rule_index| !applied.contains(&(step_index, *rule_index)));
-            self.notices.extend(unused.map(|rule_index| {
+            for rule_index in unused {
                 let (leg, node, _) = operation.fates.legs[rule_index];
                 let node_suffix =
                     node.map_or(String::new(), |node| format!(" to or from {}", config.node_names[node.index()]));
                 let step = step_name(config, step_index);
-                format!(
+                let text = format!(
                     "{step} specifies a delay or loss for the `{}` message{node_suffix}, but no such message was sent",
                     leg.name()
-                )
-            }));
+                );
+                self.report(NoticeKind::StepWithoutEffect, step_index, text);
+            }
         }
     }
 }
@@ -573,8 +596,9 @@ impl NodeListener for Script {
                 && !placement.in_force.contains(&change)
                 && let Some(move_index) = self.pending_changes.remove(&change)
             {
-                let step = step_name(env.config, self.moves[move_index].step);
-                self.notices.push(format!(
+                let step_index = self.moves[move_index].step;
+                let step = step_name(env.config, step_index);
+                self.report(NoticeKind::StepRefused, step_index, format!(
                     "{step} was cancelled: a node left before its join was complete, or no member would have remained"
                 ));
                 self.finish_move(env, move_index);

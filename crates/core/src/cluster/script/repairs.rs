@@ -4,16 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use crate::kernel::ids::NodeId;
-use crate::kernel::time::{SimTime, Span};
-use crate::node::anti_entropy::RepairRequest;
-use crate::node::outputs::Input;
-
+use super::step_outcomes::StepReport;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
 use crate::cluster::membership::incomplete_changes::format_node_list;
+use crate::cluster::notice::NoticeKind;
 use crate::cluster::script::{Script, step_name};
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::{SimTime, Span};
+use crate::node::anti_entropy::RepairRequest;
+use crate::node::outputs::Input;
 
 /// One pass of a `repair` step over its nodes. A repeated step has several rounds.
 struct RepairRound {
@@ -58,11 +59,13 @@ impl Repairs {
         }
     }
 
-    pub(crate) fn unfinished_notices<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = String> + 'a {
+    pub(crate) fn unfinished_notices<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = StepReport> + 'a {
         let steps: BTreeSet<u32> = self.rounds.values().map(|round| round.step).collect();
-        steps
-            .into_iter()
-            .map(|step| format!("{}: the repair was not complete when the run ended", step_name(config, step)))
+        steps.into_iter().map(|step| StepReport {
+            kind: NoticeKind::StepUnfinished,
+            step,
+            text: format!("{}: the repair was not complete when the run ended", step_name(config, step)),
+        })
     }
 }
 
@@ -117,7 +120,7 @@ impl Script {
                 "the repair round that started at {start_time} skipped nodes that had crashed: {}",
                 format_node_list(env, &round.down)
             );
-            self.add_notice(env.config, round.step, &reason);
+            self.add_notice(env.config, NoticeKind::StepEvent, round.step, &reason);
         }
         if !round.incomplete.is_empty() {
             let has_failed = env.config.node.membership.commands.safeguards().repair_needs_all_replicas.rule;
@@ -128,7 +131,7 @@ impl Script {
                 "in the round that started at {start_time}, the repair on {nodes} {verdict} because {missed} did \
                  not respond"
             );
-            self.add_notice(env.config, round.step, &reason);
+            self.add_notice(env.config, NoticeKind::StepEvent, round.step, &reason);
         }
     }
 }

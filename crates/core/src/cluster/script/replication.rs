@@ -1,13 +1,13 @@
 //! Runs the script's `replicate` steps. A new replication factor takes effect on all nodes at the same instant, and
 //! moves no data.
 
+use crate::cluster::environment::Environment;
 use crate::cluster::membership::commands::missing_majority_reason;
+use crate::cluster::notice::NoticeKind;
+use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::BackgroundTimer;
 use crate::ring::{ChangeKind, MemberStatus};
-
-use crate::cluster::environment::Environment;
-use crate::cluster::script::Script;
 
 impl Script {
     /// Changes the replication factor on all nodes. Returns false, and adds a notice, if the store refuses the change.
@@ -21,6 +21,7 @@ impl Script {
         if !self.pending_changes.is_empty() {
             self.add_notice(
                 env.config,
+                NoticeKind::StepRefused,
                 step,
                 "the replication factor change was rejected because a node is joining or leaving",
             );
@@ -33,6 +34,7 @@ impl Script {
             {
                 self.add_notice(
                     env.config,
+                    NoticeKind::StepRefused,
                     step,
                     "the replication factor change was rejected because a majority of the members is not reachable",
                 );

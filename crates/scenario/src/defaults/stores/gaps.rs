@@ -5,7 +5,7 @@ mod changes;
 
 use std::collections::BTreeSet;
 
-use dynamo_sim_core::cluster::{Action as RunAction, Fault, RunConfig};
+use dynamo_sim_core::cluster::{Action as RunAction, Fault, Notice, NoticeKind, NoticeSubject, RunConfig};
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::{FailureReason, Metric, MetricOp, RunMetrics, Scope, Stat};
 use dynamo_sim_core::network::PartitionSpec;
@@ -33,6 +33,8 @@ struct Gap {
     /// What the store does, and what the model does instead.
     description: &'static str,
     trigger: Trigger,
+    /// The kind of its notice, which says what the gap can move towards a pass.
+    kind: NoticeKind,
 }
 
 const CASSANDRA: &[Store] = &[Cassandra41, Cassandra50];
@@ -41,7 +43,14 @@ const CASSANDRA_AND_SCYLLADB: &[Store] = &[Cassandra41, Cassandra50, ScyllaDb6];
 const RIAK: &[Store] = &[Riak3];
 
 const fn gap(stores: &'static [Store], sign: Trigger, what: &'static str) -> Gap {
-    Gap { stores, description: what, trigger: sign }
+    Gap { stores, description: what, trigger: sign, kind: NoticeKind::Gap }
+}
+
+impl Gap {
+    /// Declares that the model is more favourable than the store.
+    const fn doubting(self, kind: NoticeKind) -> Gap {
+        Gap { kind, ..self }
+    }
 }
 
 const GAPS: &[Gap] = &[
@@ -49,7 +58,8 @@ const GAPS: &[Gap] = &[
         CASSANDRA,
         Trigger::Run(|_, run| run.stats(&Scope::default()).hints_unflushed_at_crash > 0),
         "a killed node loses the hints that it stored in the last 10 s; the model keeps them",
-    ),
+    )
+    .doubting(NoticeKind::RecoveryGap),
     gap(
         CASSANDRA,
         Trigger::Run(|_, run| {
@@ -63,19 +73,22 @@ const GAPS: &[Gap] = &[
         Trigger::Scenario(restarts_without_disk),
         "a member that has lost its disk cannot restart and must be replaced; in the model, it restarts empty and \
          serves requests",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         CASSANDRA,
         Trigger::Scenario(seed_joins),
         "a seed node joins without streaming any data; in the model, it streams data unless `transfer.joins` is \
          `empty`",
-    ),
+    )
+    .doubting(NoticeKind::ConsistencyGap),
     gap(
         CASSANDRA,
         Trigger::Scenario(allocates_in_two_racks),
         "token allocation fails with three replicas in two racks, so a new node does not start; in the model, the \
          node joins",
-    ),
+    )
+    .doubting(NoticeKind::MovementGap),
     gap(
         CASSANDRA,
         Trigger::Run(|_, run| !run.end().failed_changes.is_empty()),
@@ -92,7 +105,8 @@ const GAPS: &[Gap] = &[
         CASSANDRA,
         Trigger::Run(changes::outlasts_stream_timeout),
         "a stream fails after 300 s without a response; in the model, it resumes when the fault ends",
-    ),
+    )
+    .doubting(NoticeKind::MovementGap),
     gap(
         CASSANDRA,
         Trigger::Run(changes::overlap),
@@ -103,13 +117,15 @@ const GAPS: &[Gap] = &[
         Trigger::Run(changes::dead_node_runs),
         "a node that a command removes, replaces or ignores is banned at once; in the model, it can return and serve \
          requests, unless its replacement is complete",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         SCYLLADB,
         Trigger::Run(changes::meet_new_outage),
         "electing a topology coordinator takes time, and if a member is down when streaming ends, reads switch 30 s \
          before writes; in the model, elections are instant, and both switch after the 30 s",
-    ),
+    )
+    .doubting(NoticeKind::MovementGap),
     gap(
         SCYLLADB,
         Trigger::Run(|_, run| !run.end().changes.is_empty() && metric_value(run, Metric::StaleReads) > 0.0),
@@ -136,10 +152,11 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA_AND_SCYLLADB,
-        Trigger::Scenario(has_repairs),
+        Trigger::Run(|_, run| run.stats(&Scope::default()).exchanges > 0),
         "a repair reads all data in its ranges, and Cassandra streams whole Merkle tree leaves; in the model, only \
          the data that differs has a cost",
-    ),
+    )
+    .doubting(NoticeKind::RepairGap),
     gap(
         &Store::ALL,
         Trigger::None,
@@ -165,13 +182,15 @@ const GAPS: &[Gap] = &[
         Trigger::Run(relays_through_queues),
         "a write from another data centre waits in the receiving node's queue before that node relays it to the other \
          local replicas; the model relays it immediately",
-    ),
+    )
+    .doubting(NoticeKind::LatencyGap),
     gap(
         CASSANDRA,
         Trigger::Scenario(|spec| spec.cluster.coordination.propagates_deadline && skews_past_timeout(spec)),
         "a replica checks deadlines against its own clock, so it drops all requests from a node whose clock lags by \
          a full timeout; in the model, deadlines ignore `skew`",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         SCYLLADB,
         Trigger::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
@@ -182,7 +201,8 @@ const GAPS: &[Gap] = &[
         SCYLLADB,
         Trigger::Run(|_, run| timeout_count(run, MetricOp::Put) > 0.0),
         "a write that times out stores no hints for unresponsive replicas; the model stores hints for them",
-    ),
+    )
+    .doubting(NoticeKind::RecoveryGap),
     gap(
         RIAK,
         Trigger::Run(|_, run| {
@@ -190,7 +210,8 @@ const GAPS: &[Gap] = &[
         }),
         "gets and puts are each limited to 50,000 concurrent requests, and a vnode refuses requests beyond 10,000; \
          in the model, gets and puts share one limit and vnodes have no limit",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         CASSANDRA,
         Trigger::Run(|_, run| {
@@ -198,7 +219,8 @@ const GAPS: &[Gap] = &[
         }),
         "a coordinator queues its local write again if it expires; the model does not, and fewer writes fail under \
          overload (at 110 % load, 41 % in the model and 48 % in a real cluster)",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         CASSANDRA,
         Trigger::Run(|config, run| {
@@ -208,13 +230,15 @@ const GAPS: &[Gap] = &[
         }),
         "at 80 % storage utilisation, speculative retries make the simulated queues unstable, so latencies vary \
          widely between seeds; in one test, the simulated P99 was about half that of a real cluster",
-    ),
+    )
+    .doubting(NoticeKind::LatencyGap),
     gap(
         CASSANDRA_AND_SCYLLADB,
         Trigger::Run(saturates_connections),
         "Java drivers allow at most 1,024 requests in flight per node, and driver 3.x queues 256 more for up to 5 s; \
          the model has no such queue, and applies the limit only to unresponsive replicas when `driver` is `java-3`",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         SCYLLADB,
         Trigger::Scenario(|spec| {
@@ -224,20 +248,23 @@ const GAPS: &[Gap] = &[
                 .any(|read| read.has_scope(LevelScope::EachRegion))
         }),
         "reads at `each_quorum` are rejected; the model serves them",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         RIAK,
         Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
         "without dotted version vectors, siblings that one put has replaced reappear if another put runs \
          concurrently; in the model they do not, so a contended key may have only a fifth as many siblings",
-    ),
+    )
+    .doubting(NoticeKind::SiblingsGap),
     gap(
         RIAK,
         Trigger::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
         "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer \
          value; in the model, the highest timestamp wins, so clock skew loses writes instead. To model `allow_mult: \
          false`, set `versioning` to `newest_sibling`",
-    ),
+    )
+    .doubting(NoticeKind::ConsistencyGap),
     gap(
         RIAK,
         Trigger::Run(|_, run| {
@@ -246,18 +273,21 @@ const GAPS: &[Gap] = &[
         }),
         "a forwarded put waits for its timeout if its coordinator is killed; in the model, it ends as soon as the \
          coordinator crashes",
-    ),
+    )
+    .doubting(NoticeKind::LatencyGap),
     gap(
         RIAK,
         Trigger::Run(late_replicas_fill_slots),
         "a get counts against the concurrency limit until all replicas have responded, so a slow replica makes \
          nodes refuse requests; in the model, it stops counting once the client has a response",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         RIAK,
         Trigger::Run(|config, _| has_disk_error(config)),
         "a vnode error counts as a failed response to the request; the model asks a fallback node instead",
-    ),
+    )
+    .doubting(NoticeKind::AvailabilityGap),
     gap(
         RIAK,
         Trigger::Scenario(has_blind_deletes),
@@ -284,13 +314,15 @@ const GAPS: &[Gap] = &[
         }),
         "requests use CPU time, but no measurement is available; in the model, they use no CPU time unless you set \
          `cluster.cpu`",
-    ),
+    )
+    .doubting(NoticeKind::LatencyGap),
     gap(
         RIAK,
         Trigger::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
         "a node runs at most two handoffs at a time, and they delay its requests; in the model, any number of \
          handoffs run alongside requests",
-    ),
+    )
+    .doubting(NoticeKind::RecoveryGap),
     gap(
         RIAK,
         Trigger::Run(|config, run| {
@@ -299,7 +331,8 @@ const GAPS: &[Gap] = &[
         }),
         "only the leaving node hands off its partitions, so the leave stalls while that node is down; in the model, \
          other replicas complete the handoff",
-    ),
+    )
+    .doubting(NoticeKind::MovementGap),
     gap(
         RIAK,
         Trigger::Run(changes::overlap),
@@ -311,7 +344,8 @@ const GAPS: &[Gap] = &[
         Trigger::Run(|config, _| config.retransmits_lost_packets()),
         "TCP slows down after packet loss, and a large message spans many packets; the model omits both effects, so \
          it underestimates tail latency (in a test at 1 % loss, the real P99 was twice the simulated one)",
-    ),
+    )
+    .doubting(NoticeKind::LatencyGap),
     gap(
         &Store::ALL,
         Trigger::Run(cuts_off_clients),
@@ -526,7 +560,7 @@ fn restarts_after(spec: &Spec, predicate: impl Fn(DiskFate) -> bool) -> bool {
     let timeline = Timeline::new(spec, &name_table);
     let mut steps = spec.script.iter().enumerate();
     steps.any(
-        |(i, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk) && timeline.may_restart(i)),
+        |(i, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk()) && timeline.may_restart(i)),
     )
 }
 
@@ -574,18 +608,22 @@ impl Store {
         }
     }
 
-    fn notices(self, applies: impl Fn(&Trigger) -> bool) -> Vec<String> {
+    fn notices(self, applies: impl Fn(&Trigger) -> bool) -> Vec<Notice> {
         let gaps = GAPS.iter().filter(|gap| gap.stores.contains(&self) && applies(&gap.trigger));
-        gaps.map(|gap| format!("differs from {}: {}", self.title(), gap.description)).collect()
+        let notice = |gap: &Gap| {
+            Notice::new(gap.kind, format!("differs from {}: {}", self.title(), gap.description))
+                .with_subject(NoticeSubject::Gap(gap.description.into()))
+        };
+        gaps.map(notice).collect()
     }
 
     /// Returns a notice for each gap that affects a scenario.
-    pub(crate) fn scenario_gap_notices(self, spec: &Spec) -> Vec<String> {
+    pub(crate) fn scenario_gap_notices(self, spec: &Spec) -> Vec<Notice> {
         self.notices(|trigger| matches!(trigger, Trigger::Scenario(applies) if applies(spec)))
     }
 
     /// Returns a notice for each gap that affects a run, or none if the run models no store.
-    pub fn run_gap_notices(config: &RunConfig, run: &RunMetrics) -> Vec<String> {
+    pub fn run_gap_notices(config: &RunConfig, run: &RunMetrics) -> Vec<Notice> {
         let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
         let applies = |trigger: &Trigger| matches!(trigger, Trigger::Run(applies) if applies(config, run));
         store.map_or_else(Vec::new, |store| store.notices(applies))
@@ -602,8 +640,12 @@ impl Store {
                 Trigger::Scenario(_) => "scenario",
                 Trigger::Run(_) => "run",
             };
-            format!("| {} | {} | {notice} |\n", names.join(", "), gap.description)
+            let doubt = gap.kind.doubt().map_or(String::new(), |_| format!("`{}`", gap.kind.name()));
+            format!("| {} | {} | {notice} | {doubt} |\n", names.join(", "), gap.description)
         };
-        format!("| store | not modelled | notice |\n|---|---|---|\n{}", GAPS.iter().map(row).collect::<String>())
+        format!(
+            "| store | not modelled | notice | doubt |\n|---|---|---|---|\n{}",
+            GAPS.iter().map(row).collect::<String>()
+        )
     }
 }

@@ -14,7 +14,8 @@ use crate::spec::{Digest, Spec};
 pub const FIELD: &str = "regression";
 
 /// The fields that describe the system under test. All others describe the base's own experiment.
-pub(crate) const INHERITED_FIELDS: [&str; 6] = ["version", "store", "cluster", "network", "addresses", "untested"];
+pub(crate) const INHERITED_FIELDS: [&str; 7] =
+    ["version", "store", "cluster", "network", "addresses", "untested", "accept"];
 
 /// The `network` fields that a test with its own `within_region` does not inherit, since they would change its timing.
 pub(crate) const DELAY_FIELDS: [&str; 6] =

@@ -1,7 +1,7 @@
 //! Drills that depend on the real size of the data. Those that last for hours set the scenario's `sample`, so that each
 //! simulated key and operation represents many real ones.
 
-use dynamo_sim_core::cluster::StreamingConfig;
+use dynamo_sim_core::cluster::{NoticeKind, StreamingConfig};
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::round_significant;
 use serde_json::{Value as Json, json};
@@ -132,6 +132,9 @@ pub(super) fn streaming(subject: &DrillContext<'_>, length: Option<Span>) -> Res
     let mut overrides = join_overrides(subject)?;
     let duration = from + length.unwrap_or(Span::from_secs(30));
     overrides["sample"] = json!(1);
+    // The join is meant to outlast the drill.
+    let accepted = subject.spec.accept.as_slice().iter().map(|doubt| doubt.0).chain([NoticeKind::StepUnfinished]);
+    overrides["accept"] = accepted.map(NoticeKind::name).collect();
     overrides["duration"] = duration_json(duration);
     overrides["windows"] = json!({ "streaming": { "from": duration_json(from), "to": duration_json(duration) } });
     Ok(DrillCase { overrides, duration, sample: 1 })

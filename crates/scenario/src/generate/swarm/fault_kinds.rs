@@ -223,7 +223,11 @@ impl Swarm<'_> {
             Slow => chaos.slow.as_on().is_some(),
             Cut => chaos.cut.as_on().is_some(),
             Link => chaos.link.as_on().is_some(),
-            LostDisk => chaos.wipe.as_on().is_some() || disk.is_some_and(|disk| disk.lost > 0.0),
+            LostDisk => {
+                !self.lost_disk_expectations.is_empty()
+                    || chaos.wipe.as_on().is_some()
+                    || disk.is_some_and(|disk| disk.lost > 0.0)
+            }
             Skew => chaos.skew.as_on().is_some(),
             MembershipChange => {
                 chaos.join.as_on().is_some() && self.has_spares || chaos.leave.as_on().is_some() && self.may_shrink

@@ -8,6 +8,7 @@
 
 mod chaos;
 mod fault_kinds;
+mod lost_disk;
 mod pinned;
 mod profile;
 mod rare_settings;
@@ -58,6 +59,8 @@ pub enum Generator {
     FirstEpisodes,
     /// In 0.16, the wipes of a run may hit every node.
     UnlimitedWipes,
+    /// In 0.17, no disk is lost unless the file says so, and `failures` turn the random faults off.
+    NoAddedLostDisks,
     Current,
 }
 
@@ -94,6 +97,8 @@ pub struct Swarm<'a> {
     /// `None` selects the faults of the releases before 0.15, so that their stored runs can be repeated.
     search: Option<FaultSearch>,
     own_seed: u64,
+    /// The indices of the expectations for which some runs lose a disk.
+    lost_disk_expectations: Vec<usize>,
 }
 
 /// Loads a scenario with the faults and settings that `check` samples for `seed`, which defaults to the scenario's own.
@@ -132,13 +137,19 @@ impl<'a> Swarm<'a> {
         if properties_added {
             draft.append("expect", &Expectation::of_property("all", None));
         }
-        let is_fault_free = is_fault_free(&base);
+        let is_fault_free = is_fault_free(&base) && (generator == Generator::Current || base.failures.is_none());
         let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_fault_free;
+        let has_chaos = additions == Additions::Chaos && (chaos_added || base.chaos.is_some());
+        let may_lose_disk = has_chaos
+            && generator == Generator::Current
+            && source.name() != BUILT_IN
+            && !lost_disk::is_ruled_out(&draft, &base);
+        let lost_disk_expectations = if may_lose_disk { lost_disk::asking_expectations(&base) } else { Vec::new() };
         if chaos_added {
             draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
         }
         let needs_cool_down = match generator {
-            Generator::UnlimitedWipes | Generator::Current => !base.clients.is_empty(),
+            Generator::UnlimitedWipes | Generator::NoAddedLostDisks | Generator::Current => !base.clients.is_empty(),
             Generator::IndependentFaults | Generator::FirstEpisodes => {
                 chaos_added || is_fault_free && !Draft::read(source, &[])?.says("chaos")
             }
@@ -159,7 +170,7 @@ impl<'a> Swarm<'a> {
             fixed: chaos::fixed_fields(&draft, is_built_in, sweeps_chaos),
             cuts_off_clients: generator >= Generator::UnlimitedWipes && (is_built_in || has_regions),
             // The built-in profile asserts only what holds however much data is lost.
-            wipes_one_node: generator == Generator::Current
+            wipes_one_node: generator >= Generator::NoAddedLostDisks
                 && !is_built_in
                 && settings.iter().any(|setting| chaos::has_wipes(&setting.spec))
                 && !chaos::specifies_wipes(&draft, sweeps_chaos),
@@ -186,13 +197,15 @@ impl<'a> Swarm<'a> {
             sweeps_chaos,
             search,
             own_seed: base.seed.0,
+            lost_disk_expectations,
         })
     }
 
     /// Implements [`load`].
     pub fn load_seed(&self, seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
         let seed = seed.unwrap_or(self.own_seed);
-        let mut loaded = self.loaded(seed)?;
+        let mut loaded =
+            if self.loses_disk(seed) { self.draft_with_lost_disk(seed)?.understand()? } else { self.loaded(seed)? };
         loaded.has_chaos_flag = true;
         Ok((loaded, seed))
     }
@@ -210,6 +223,12 @@ impl<'a> Swarm<'a> {
     /// Returns whether the scenario has clients, but no random faults because it has faults of its own.
     pub fn has_only_own_faults(&self) -> bool {
         self.additions == Additions::Chaos && self.has_clients && self.chaos.is_none()
+    }
+
+    /// Returns whether a check is pointless unless some fault has an effect.
+    pub fn expects_faults(&self) -> bool {
+        let is_turned_off = self.chaos.as_ref().is_some_and(|chaos| chaos.enabled_class_names().is_empty());
+        self.additions == Additions::Chaos && self.has_clients && !is_turned_off
     }
 
     /// Returns the notice that fault classes which the file does not mention are on by default. It must be computed
@@ -245,6 +264,15 @@ impl<'a> Swarm<'a> {
 
     /// Returns the values sampled for `seed`, as paths and values like those of `--set`.
     pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
+        let mut values = self.sample_fields(seed);
+        if self.loses_disk(seed) {
+            values.retain(|(path, _)| path != SEARCH_PATH);
+            values.extend(self.lost_disk_fields(seed));
+        }
+        values
+    }
+
+    fn sample_fields(&self, seed: u64) -> Vec<(String, Node)> {
         let mut sampler = FieldSampler::new(seed, self.chaos_duration);
         if self.additions == Additions::Chaos {
             if self.is_built_in {
@@ -327,6 +355,9 @@ impl<'a> Swarm<'a> {
                 value.apply(chaos);
             }
         }
+        if self.loses_disk(seed) {
+            self.add_lost_disk(spec.to_mut(), seed);
+        }
         spec
     }
 
@@ -339,13 +370,14 @@ impl<'a> Swarm<'a> {
         Ok(draft)
     }
 
-    /// Returns the scenario with the values sampled for `seed`, before decoding and validation.
+    /// Returns the scenario with the values sampled for `seed`, before decoding and validation. It lacks the added
+    /// lost disk, which must withdraw no guarantee; [`Swarm::resample`] adds that.
     ///
     /// # Errors
     /// Fails if a sampled path cannot be resolved.
     pub fn draft(&self, seed: u64) -> Result<Draft<'a>, Errors> {
         let mut draft = self.draft.clone();
-        for (path, value) in self.drawn(seed) {
+        for (path, value) in self.sample_fields(seed) {
             draft.set_encoded(&path, &value, &format!("seed {seed}"))?;
         }
         Ok(draft)
@@ -410,9 +442,9 @@ fn sweeps_prefix(base: &Spec, prefix: &str) -> bool {
     })
 }
 
-/// Returns whether a file has clients, and no faults other than those of `chaos`.
+/// Returns whether a file has clients, and no faults in its script.
 fn is_fault_free(base: &Spec) -> bool {
-    let has_faults = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
+    let has_faults = base.script.iter().any(|step| step.action.is_fault());
     !base.clients.is_empty() && !has_faults
 }
 

@@ -2,11 +2,14 @@
 //!
 //! The run itself reports faults that have no effect and commands that no node executes.
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::protocol::{Command, Deliver, DiskFate, Fanout, Flush, Task};
 
 use crate::rules::RuleChecker;
 use crate::spec::*;
+
+const SLOW_STORAGE: &str = "slow.storage";
 
 pub(super) fn check(rules: &mut RuleChecker<'_>) {
     let spec = rules.spec;
@@ -14,15 +17,18 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
         for (field, reason) in
             ineffective_fields(&spec.cluster, &step.action).into_iter().chain(ineffective_picks(&spec.cluster, step))
         {
-            rules.cx.notice_of_kind(
-                dynamo_sim_core::cluster::NoticeKind::Untested,
-                &format!("{}.{field}: {reason}", rules.step_paths[index]),
-            );
+            // The other fields would be idle in a real cluster too.
+            let kind = if field == SLOW_STORAGE { NoticeKind::InstantDisk } else { NoticeKind::IdleField };
+            rules.notice(kind, &format!("{}.{field}", rules.step_paths[index]), reason);
         }
         if step.ignore_dead_nodes.is_some() && !spec.cluster.membership.rules.rules(Command::Removal).can_ignore_nodes()
         {
             let path = format!("{}.ignore_dead_nodes", rules.step_paths[index]);
-            rules.notice(&path, "has no effect unless `cluster.membership.rules` is \"scylladb\"");
+            rules.notice(
+                NoticeKind::IdleField,
+                &path,
+                "has no effect unless `cluster.membership.rules` is \"scylladb\"",
+            );
         }
         let mut terms = fault_selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
         if step.repeat.as_ref().is_some_and(|repeat| repeat.times > 1)
@@ -32,7 +38,7 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
                 "the random selection `{random_term}` is made once per run and reused in every repetition; use \
                  `in_turn` or `chaos` to vary the nodes"
             );
-            rules.notice(&format!("{}.repeat", rules.step_paths[index]), reason);
+            rules.notice(NoticeKind::FieldEffect, &format!("{}.repeat", rules.step_paths[index]), reason);
         }
     }
 }
@@ -59,7 +65,7 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
                 "is the node that runs the task, so nothing is exchanged; choose another node",
             )]
         }
-        Action::Crash(crash) if crash.disk == DiskFate::TailLost => vec![(
+        Action::Crash(crash) if crash.written_disk == Some(DiskFate::TailLost) => vec![(
             storage.flush == Flush::BeforeAck,
             "crash.disk",
             "has the same effect as \"kept\" because writes are flushed before they are acknowledged \
@@ -70,7 +76,7 @@ fn ineffective_fields(cluster: &Cluster, action: &Action) -> Vec<(&'static str, 
                 && [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Span::ZERO));
             vec![(
                 slow.storage != 1.0 && is_instant,
-                "slow.storage",
+                SLOW_STORAGE,
                 "has no effect because disk latency is not modelled; set `cluster.storage.read` and `write`",
             )]
         }

@@ -127,12 +127,15 @@ pub(crate) fn warn_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Er
     let text = format!("{path}: `max` defaults to {}, twice the highest percentile", percentiles.max.encode());
     let clamped_fraction = percentiles.clamped_fraction();
     if clamped_fraction > 0.001 {
-        cx.notice(format!(
-            "{text}. The extrapolated tail puts {} of values above that, so they are capped; set `max` or `p99.9`",
-            precise_percent(clamped_fraction)
-        ));
+        cx.notice(
+            NoticeKind::Approximation,
+            format!(
+                "{text}. The extrapolated tail puts {} of values above that, so they are capped; set `max` or `p99.9`",
+                precise_percent(clamped_fraction)
+            ),
+        );
     } else {
-        cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
+        cx.notice(NoticeKind::DerivedDefault, text);
     }
 }
 

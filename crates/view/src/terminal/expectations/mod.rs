@@ -8,6 +8,7 @@ use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
 use dynamo_sim_campaign::advice::{Answer, Fit};
+use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, PropertyGuarantee};
 use dynamo_sim_campaign::statistics::MIN_SEEDS;
 use dynamo_sim_campaign::verdicts::Decision;
 use dynamo_sim_core::check::{Query, Verdict};
@@ -56,6 +57,7 @@ pub(super) fn write_for_run(
         if !reason.is_empty() {
             write_paragraph(&mut details, &" ".repeat(6), 6, &reason, width, "");
         }
+
         if let Some((_, explanation)) = can_fail
             && expectation.held == Verdict::Broken
         {
@@ -72,6 +74,31 @@ pub(super) fn write_for_run(
         entries.extend(not_violated_row(&unguaranteed));
     }
     write_rows(out, &entries, width);
+}
+
+/// Says which client-visible properties a pass of `"all"` does not cover. `guarantees` has a list for each setting.
+fn write_unasserted(
+    out: &mut String,
+    subject: Option<&ExpectationSubject>,
+    guarantees: &[&[PropertyGuarantee]],
+    width: usize,
+) {
+    if !matches!(ExpectationKind::from_subject(subject), ExpectationKind::ALL_HOLD) {
+        return;
+    }
+    let mut names = Vec::new();
+    for property in CLIENT_VISIBLE {
+        let is_unasserted =
+            |guarantee: &PropertyGuarantee| guarantee.property == property.name() && !guarantee.is_asserted();
+        match guarantees.iter().filter(|setting| setting.iter().any(is_unasserted)).count() {
+            0 => {}
+            count if count == guarantees.len() => names.push(property.name().to_string()),
+            count => names.push(format!("{} (in {})", property.name(), pluralize(count, "setting"))),
+        }
+    }
+    if !names.is_empty() {
+        write_paragraph(out, &" ".repeat(6), 6, &format!("not asserted: {}", names.join(", ")), width, DIM);
+    }
 }
 
 /// Returns the property that an expectation asserts.
@@ -138,6 +165,10 @@ pub(super) fn write_for_sweep(
         entries.extend(rows.into_iter().map(|row| (row, String::new())));
         if let Some((_, details)) = entries.last_mut() {
             write_reasons(details, verdicts, sweep, verbosity, width);
+            let passed = verdicts.iter().filter(|verdict| verdict.held == Verdict::Held);
+            let settings = passed.filter_map(|verdict| sweep.settings.get(verdict.setting));
+            let guarantees: Vec<_> = settings.map(|setting| &setting.guarantees[..]).collect();
+            write_unasserted(details, verdicts[0].subject.as_ref(), &guarantees, width);
             if let Some((_, explanation)) = &violated.and(can_fail) {
                 write_paragraph(details, &" ".repeat(6), 6, explanation, width, DIM);
             }

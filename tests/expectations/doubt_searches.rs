@@ -1,5 +1,7 @@
 //! Searches random scenarios for passes that hide a doubt, a void step, a missed fault or a violation.
 
+#![expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was checked")]
+
 use dynamo_sim_core::cluster::NoticeKind;
 use serde_json::{Value as Json, json};
 

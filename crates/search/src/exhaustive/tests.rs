@@ -18,6 +18,7 @@ use dynamo_sim_scenario::generate::{Additions, Swarm};
 use dynamo_sim_scenario::source::Memory;
 use rng::TestRng;
 
+use super::scope::GoalSelection;
 use super::{Choice, Execution, GoalOutcome, Limits, Onset, OutageKind, Phase, Scope, Search};
 
 /// Returns the scope of a file's first setting; `None` if the file is invalid.
@@ -27,7 +28,7 @@ fn scope_of(file: &str) -> Option<Scope> {
     let draft = swarm.base_draft().unwrap();
     let campaign = Campaign::without_nines(draft.understand().ok()?, None).ok()?;
     let (_, draft) = draft.combinations().next().unwrap();
-    Some(Scope::new(&campaign, &swarm, (&campaign.loaded.settings[0], draft), &source).unwrap())
+    Some(Scope::new(&campaign, &swarm, (&campaign.loaded.settings[0], draft), &source, GoalSelection::All).unwrap())
 }
 
 /// Returns the outcome of the first goal and the number of executions; `None` if the file is invalid.

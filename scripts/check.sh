@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 cargo fmt --check
 cargo clippy --workspace --all-targets -- -D warnings
 scripts/lint.sh
-RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --quiet --workspace --exclude dynamo-sim-python --exclude dynamo-sim-wasm
+scripts/rustdoc.sh
 cargo rustc --quiet --profile check -p dynamo-sim --lib --no-default-features -- -D warnings
 cargo test
 scripts/slow-tests.sh --unit

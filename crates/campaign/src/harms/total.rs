@@ -82,7 +82,7 @@ pub trait HarmExt {
     /// operations.
     fn cell(&self, is_ruled_out: bool) -> Cell;
 
-    /// Like [`Self::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
+    /// Like [`Harm::text`], but for a count of zero inserts `qualifier` after the number of runs. For example, ` each`
     /// gives `0 in 20 runs each; up to …`.
     fn qualified_text(&self, qualifier: &str) -> String;
 }

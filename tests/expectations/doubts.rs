@@ -1,5 +1,6 @@
 //! Tests that a pass accounts for everything that the file asked: its steps, its fields and the faults of `check`.
 
+use dynamo_sim::{Scenario, Status, UserMetric, UserValue};
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, copy_fixtures};
@@ -141,6 +142,26 @@ fn coordinated_omission_doubts_only_the_percentiles_that_it_can_move() {
         r#"closed-stall.json --set script.0.for=500ms --set expect=["get.latency.p99<10ms","get.latency.p50<10ms"]"#;
     assert_eq!(decisions(&folder, short, 3), ["inconclusive", "passed"]);
     assert_eq!(decisions(&folder, &format!("{short} --set accept=coordinated_omission"), 0), ["passed"; 2]);
+}
+
+#[test]
+fn coordinated_omission_doubts_the_fraction_over_a_deadline() {
+    // Only 4 of about 3,500 operations meet the pause, although it lasts for half of the run.
+    let deadline = r#"closed-stall.json --set expect=["get.slower_than(100ms)<1%"]"#;
+    assert_eq!(decisions(&inputs(), deadline, 3), ["inconclusive"]);
+    assert_eq!(decisions(&inputs(), &format!("{deadline} --set accept=coordinated_omission"), 0), ["passed"]);
+}
+
+#[test]
+fn user_metric_is_in_doubt_whichever_side_is_limited() {
+    let file = inputs();
+    for limit in ["user.one<2", "user.one>0"] {
+        let one = UserMetric::new("one", "1", |_| UserValue::Number(1.0)).unwrap();
+        let scenario = Scenario::load(file.join("closed-stall.json")).unwrap().metric(one);
+        let scenario = scenario.set("expect", format!("[{limit:?}]")).unwrap();
+        assert_eq!(scenario.clone().run().unwrap().status(), Status::Inconclusive, "{limit}");
+        assert_eq!(scenario.set("accept", "coordinated_omission").unwrap().run().unwrap().status(), Status::Passed);
+    }
 }
 
 #[test]

@@ -95,13 +95,27 @@ fn concerns(notice: &Notice, query: &Query) -> bool {
 fn covers(doubt: Doubt, Query { metric, narrow }: &Query) -> bool {
     use Metric::*;
     let window = narrow.window.as_deref().unwrap_or("all");
-    let is_latency = metric.distribution().is_some_and(|distribution| distribution.op_class().is_some());
-    let is_availability = counts_outcomes(metric) || matches!(metric, SuccessWorst(_));
+    // A deadline counts both slow and failed operations.
+    let is_deadline = matches!(metric, SlowerThan(..));
+    let is_latency = is_deadline || metric.distribution().is_some_and(|distribution| distribution.op_class().is_some());
+    let is_availability = is_deadline || counts_outcomes(metric) || matches!(metric, SuccessWorst(_));
     let is_recovery = matches!(metric, RecoveryTime | RecoveredAfter | SyncTime);
     match doubt {
         // Nines are computed from failure rates, not measured in a run.
         _ if matches!(metric, Nines(_)) => false,
         Doubt::Unexercised | Doubt::Everything => true,
+        // A user's function may measure anything that the table of operations shows.
+        Doubt::MeasuredPeriod
+        | Doubt::Latency
+        | Doubt::Availability
+        | Doubt::Performance
+        | Doubt::Repair
+        | Doubt::Siblings
+        | Doubt::Consistency
+            if metric.is_user_defined() =>
+        {
+            true
+        }
         Doubt::MeasuredPeriod => window == "all" && metric.has_windows() && !metric.is_of_the_whole_run(),
         Doubt::Latency => is_latency,
         Doubt::Availability => is_availability,

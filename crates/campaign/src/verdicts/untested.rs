@@ -83,7 +83,8 @@ fn demands_harm(expectation: &Expectation) -> bool {
         BoundKind::Equals => query.metric.measures_harm() && limited_query(expectation).is_none(),
         BoundKind::CloseTo => false,
     };
-    bounds.iter().all(is_from_good_side)
+    // The program does not know which side of a user's metric is good.
+    !query.metric.is_user_defined() && bounds.iter().all(is_from_good_side)
 }
 
 /// Returns the fact that says whether a run could have violated the expectation, or `None` if any run could.

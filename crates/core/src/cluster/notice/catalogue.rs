@@ -63,7 +63,6 @@ impl Doubt {
 
 /// How a notice is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NoticeSeverity {
     /// Puts expectations in doubt. Marked with `!`.
     Critical,
@@ -81,7 +80,6 @@ macro_rules! catalogue {
     ) => {
         /// The kind of a notice.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-        #[non_exhaustive]
         pub enum NoticeKind {
             $( #[doc = $cause] $doubting, )+
             $( #[doc = $about] $note, )+

@@ -77,7 +77,7 @@ pub(super) fn run_figure(run: &RunFiles) -> Option<Figure> {
         name: NAME.into(),
         title: TITLE.into(),
         about: run_subtitle(run, &describe_band(run.staleness.rows(), "Band")),
-        x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, NumberFormat::Plain),
+        x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, NumberFormat::Milliseconds),
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Line, points)] }],
         shades: Vec::new(),
         notes: Vec::new(),
@@ -164,7 +164,7 @@ pub(super) fn sweep_figure(settings: &Settings) -> Option<Facets> {
     }
 
     let band = describe_band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
-    let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, NumberFormat::Plain);
+    let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, NumberFormat::Milliseconds);
     let highest = lines(&rows).flat_map(|line| &line.dots).map(|dot| dot.point.y).fold(0.0, f64::max);
     Some(Facets {
         name: NAME.into(),

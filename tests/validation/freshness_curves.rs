@@ -166,3 +166,19 @@ fn advice_for_single_points_gives_a_curve() {
     let first_series = points.iter().filter(|(series, ms, _)| *series == points[0].0 && *ms < 450.0);
     assert!(first_series.count() >= 10, "{points:?}");
 }
+
+#[test]
+fn write_read_pairs_show_the_fall_after_a_wipe() {
+    // All three replicas acknowledge each write. Reads after a second find one of them empty.
+    let file = r#"{ "version": 2, "duration": "2s", "settle": "1s", "network": { "within_region": "1ms" },
+      "cluster": { "nodes": 3, "replication": { "r": 1, "w": 3, "quorum": "strict" }, "read_repair": "off",
+        "hints": "off", "anti_entropy": "off", "storage": { "read": "0s", "write": "0s" } },
+      "clients": [
+        { "name": "a", "rate": "300/s", "keys": "new", "key_prefix": "a", "mix": { "write_then_read": 1 },
+          "read_after": "10ms", "stop": "900ms" },
+        { "name": "b", "rate": "300/s", "keys": "new", "key_prefix": "b", "mix": { "write_then_read": 1 },
+          "read_after": "1s", "stop": "900ms" } ],
+      "script": [ { "at": "950ms", "wipe": "n1" } ],
+      "expect": [ "fresh_at(10ms) = 1", "fresh_at(1s) > 55%", "fresh_at(1s) < 78%" ] }"#;
+    crate::common::folder(&[("wipe.json", file)]).run_ok("run wipe.json");
+}

@@ -457,7 +457,7 @@ fn to_number(value: MetricValue, query: &Query) -> Result<f64, String> {
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
             Err("not measured: the value would omit a client group with stale reads, because none of its reads \
-                 started this long after a write; use a shorter `fresh_at` delay"
+                 started this long after a write; use a shorter `fresh_at` delay, or add `of GROUP`"
                 .into())
         }
         MetricValue::NotJudged if query.metric.is_user_defined() => {

@@ -13,12 +13,13 @@ use std::collections::BTreeMap;
 use smallvec::SmallVec;
 
 use super::freshness::Threshold;
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::FinishedOperation;
 use crate::kernel::ids::SessionId;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Config;
+use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
 use crate::workload::config::{GroupConfig, KeyDistribution, OperationKind};
@@ -80,6 +81,15 @@ impl Trial {
     }
 }
 
+/// Returns whether a read after this step may miss a write that an earlier read saw. No threshold describes that.
+fn may_make_reads_stale_again(action: &Action) -> bool {
+    match action {
+        Action::Fault(Fault::Crash { disk, .. }) => *disk != DiskFate::Kept,
+        Action::Fault(fault) => fault.facts().loses_data,
+        _ => matches!(action, Action::Admin { .. } | Action::Replicate { .. }),
+    }
+}
+
 /// A pair whose threshold is known.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct TrialOutcome {
@@ -101,7 +111,8 @@ pub(crate) struct FreshnessTrials {
 
 impl FreshnessTrials {
     /// Returns `None` unless some group makes pairs whose thresholds depend on message delays alone. That rules out
-    /// read repair (reads propagate writes) and queues (requests wait for each other).
+    /// read repair (reads propagate writes), queues (requests wait for each other), and steps that take a stored write
+    /// away from a replica.
     pub(crate) fn new(config: &RunConfig) -> Option<FreshnessTrials> {
         let Config { read_repair, storage, .. } = &config.node;
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();
@@ -111,6 +122,7 @@ impl FreshnessTrials {
             || storage.throughput.is_some()
             || storage.cache.is_some()
             || storage.buffer.is_some()
+            || config.steps.iter().any(|step| may_make_reads_stale_again(&step.action))
         {
             return None;
         }

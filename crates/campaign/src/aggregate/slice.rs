@@ -179,7 +179,7 @@ impl MetricSlice {
     /// setting with the most. Ignores settings in which they amount to at most a quarter of the reported count.
     pub fn omitted_settle_count(&self) -> Option<f64> {
         let total = |setting: &SettingSlice| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
-        let large = self.settings.iter().filter(|setting| setting.settle_events > 0.25 * total(setting));
+        let large = self.settings.iter().filter(|setting| setting.settle_events > 0.25 * total(setting).abs());
         large.map(|setting| setting.settle_events / setting.runs.len().max(1) as f64).reduce(f64::max)
     }
 }

@@ -44,11 +44,13 @@ pub(super) fn grid_cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
     if let (Ok(value), Some((low, high))) = (cell.value, interval)
         && low < high
     {
+        // A dash would merge with a minus sign.
+        let separator = if low < 0.0 { " to " } else { "–" };
         // With one event in a few runs, the interval's lower end is tiny and would print with a dozen zeros, so show 0.
-        let low = format_value(if low < value / 1e3 { 0.0 } else { low });
+        let low = format_value(if (0.0..value / 1e3).contains(&low) { 0.0 } else { low });
         let low = if high.is_finite() { low.trim_end_matches('%') } else { &low };
         let mark = if is_approximate { APPROXIMATE_MARK } else { "" };
-        detail = format!("{mark}{low}–{}", format_value(displayed_high(value, high, unit)));
+        detail = format!("{mark}{low}{separator}{}", format_value(displayed_high(value, high, unit)));
     }
     GridCell {
         value,

@@ -3,7 +3,7 @@
 use dynamo_sim::{Scenario, Status, UserMetric, UserValue};
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, copy_fixtures};
+use crate::common::{Folder, copy_fixtures, folder};
 
 fn inputs() -> Folder {
     copy_fixtures(&["doubts"])
@@ -247,4 +247,27 @@ fn recommendation_says_when_no_run_had_a_fault() {
     assert!(folder.json_output(choose, 0)["notice_kinds"]["fault_free"].is_array());
     let with_fault = format!(r#"{choose} --set script=[{{"at":"1s","for":"100ms","pause":"n1"}}]"#);
     assert!(folder.json_output(&with_fault, 0)["notice_kinds"]["fault_free"].is_null());
+}
+
+#[test]
+fn check_loses_a_disk_for_a_limit_on_lost_items() {
+    let file = r#"{ "version": 2, "duration": "3s", "settle": "30s",
+      "cluster": { "nodes": 4, "replication": { "quorum": "strict", "r": 1, "w": 1 } },
+      "clients": [ { "count": 4, "rate": "100/s", "keys": 50, "mix": { "get": 3, "update": 2 }, "data": "set" } ],
+      "expect": [ "lost.items = 0" ] }"#;
+    let folder = folder(&[("sets.json", file)]);
+    folder.run_expecting("check sets.json --seeds 12", 1);
+    folder.run_ok("check sets.json --seeds 12 --set w=2");
+}
+
+#[test]
+fn control_needs_an_effective_fault_in_a_setting_of_the_same_expectation() {
+    let file = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "spares": 1 },
+      "clients": [ { "rate": "100/s", "keys": 20 } ],
+      "script": [ { "name": "down", "at": "200ms", "for": "500ms", "crash": "n2" } ],
+      "sweep": { "axes": [ { "name": "victim", "path": "script.down.crash", "values": ["n2", "n5"] } ] },
+      "expect": [ { "metric": "ops.success", "where": { "victim": "n5" }, "at_least": 0.5 } ] }"#;
+    let folder = folder(&[("spare.json", file)]);
+    folder.run_expecting("sweep spare.json", 3);
+    folder.run_ok("sweep spare.json --force --set expect.0.where=null");
 }

@@ -298,20 +298,23 @@ impl OpportunityCheck<'_> {
         let expectation = self.expectations.get(judgement.expectation as usize)?;
         let rule =
             OpportunityRule::new(self.loaded, expectation, self.loaded.settings.get(judgement.setting as usize)?)?;
-        rule.untested(&|fact| self.fact_without_controls(judgement.setting, fact))
+        rule.untested(&|fact| self.fact_without_controls(expectation, judgement.setting, fact))
     }
 
-    /// Returns a setting's fact. A fault may have no effect in one setting of a sweep if it has one in another: the
-    /// first is then a control.
-    fn fact_without_controls(&self, setting: u32, fact: &Fact) -> Option<FactValue> {
+    /// Returns a setting's fact. A fault may have no effect in one setting of a sweep if it has one in another that
+    /// the expectation covers: the first is then a control.
+    fn fact_without_controls(&self, expectation: &Expectation, setting: u32, fact: &Fact) -> Option<FactValue> {
         const VOID: NoticeKind = NoticeKind::StepWithoutEffect;
         let value = (self.merged_fact)(setting, fact)?;
-        let has_effect = |other: &Setting| matches!((self.merged_fact)(other.number, fact), Some(FactValue::Doubts(doubts)) if !doubts.contains(VOID));
+        let has_effect = |other: &u32| match (self.merged_fact)(*other, fact) {
+            Some(FactValue::Doubts(doubts)) => !doubts.contains(VOID),
+            _ => false,
+        };
         match value {
             FactValue::Doubts(doubts)
                 if doubts.contains(VOID)
                     && !self.loaded.base.has_cases()
-                    && self.loaded.settings.iter().any(has_effect) =>
+                    && expectation.settings.iter().any(has_effect) =>
             {
                 Some(FactValue::Doubts(doubts.iter().filter(|kind| *kind != VOID).collect()))
             }

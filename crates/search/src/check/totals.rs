@@ -399,8 +399,8 @@ impl VerdictScope<'_> {
 
     /// Returns the doubts about a metric, or else about properties.
     fn doubts_about(&self, query: Option<&Query>) -> DoubtSet {
-        let may_need_lost_disk =
-            query.is_none_or(|query| matches!(query.metric, Metric::LostWrites | Metric::LostFraction));
+        let may_need_lost_disk = query
+            .is_none_or(|query| matches!(query.metric, Metric::LostWrites | Metric::LostFraction | Metric::LostItems));
         self.doubts.iter().filter(|kind| *kind != NoticeKind::NoLostDisk || may_need_lost_disk).collect()
     }
 }

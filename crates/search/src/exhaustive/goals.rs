@@ -133,8 +133,10 @@ impl Goal {
 
     /// Returns whether the goal is to lose no acknowledged write, for which `check` may add a lost disk.
     pub(super) fn is_about_lost_disks(&self) -> bool {
-        let counts_all_losses =
-            self.metric.as_ref().is_none_or(|query| matches!(query.metric, Metric::LostWrites | Metric::LostFraction));
+        let counts_all_losses = self
+            .metric
+            .as_ref()
+            .is_none_or(|query| matches!(query.metric, Metric::LostWrites | Metric::LostFraction | Metric::LostItems));
         self.assertion == Assertion::Named && self.property.is_about_lost_disks() && counts_all_losses
     }
 

@@ -381,7 +381,10 @@ fn describe_harm(harm: &CheckHarm) -> String {
 
 fn is_about_lost_writes(expectation: &Expectation) -> bool {
     match &expectation.subject {
-        Subject::Metric { query, .. } => CheckHarmKind::from_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
+        Subject::Metric { query, .. } => matches!(
+            CheckHarmKind::from_metric(&query.metric),
+            Some(CheckHarmKind::LostWrites | CheckHarmKind::LostItems)
+        ),
         Subject::Property { properties, must_break, .. } => {
             !must_break && properties.iter().flatten().any(|property| *property == Property::NoLostAcknowledgedWrites)
         }

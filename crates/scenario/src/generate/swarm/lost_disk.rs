@@ -48,7 +48,7 @@ fn asks_for_lost_disk(expectation: &Expectation) -> bool {
     }
 
     let Ok(Some(resolved)) = resolve(expectation) else { return false };
-    let is_count = resolved.metric == Metric::LostWrites;
+    let is_count = matches!(resolved.metric, Metric::LostWrites | Metric::LostItems);
     let means_zero = |bound: &ResolvedBound| {
         bound.values.as_slice().iter().flatten().all(|limit| match bound.kind {
             BoundKind::Equals | BoundKind::AtMost => *limit == 0.0 || is_count && *limit < 1.0,

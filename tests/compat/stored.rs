@@ -156,7 +156,7 @@ fn version_and_manifest_identify_build_and_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.assert_exit(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(17), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(18), &json!(BUILD), &data]);
     }
 }
 

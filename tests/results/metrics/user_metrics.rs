@@ -87,6 +87,11 @@ fn numbers_get_a_mean_and_a_t_interval() {
     let found = estimates(&place, "user.surplus")[0];
     assert!(mean < 0.0 && found.iter().zip(expected).all(|(a, b)| (a - b).abs() < 0.01), "{found:?} {expected:?}");
     assert!((plotted_values(&place, "--y user.surplus --x w", &[])[0] - mean).abs() < 0.01);
+    place.run_ok("plot out --kind table --y user.surplus -o table.md");
+    let table = place.read("table.md").replace('−', "-");
+    let interval = table.lines().find(|line| line.starts_with("| 1")).unwrap().split(['(', ')']).nth(1).unwrap();
+    let ends: Vec<f64> = interval.split(" to ").map(|end| end.parse().unwrap()).collect();
+    assert!((ends[0] - expected[1]).abs() < 1.0 && (ends[1] - expected[2]).abs() < 1.0, "{table}");
     assert_output(&place, "choose out --require user.surplus>=0", 1, &[]);
     assert_output(&place, "choose out --require user.surplus<=0", 0, &[]);
 }

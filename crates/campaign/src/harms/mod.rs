@@ -191,7 +191,7 @@ impl CheckHarmKind {
 }
 
 /// The methods of [`CheckHarmKind`] that the root crate does not export.
-pub trait CheckHarmKindExt {
+pub trait CheckHarmKindExt: Copy {
     /// Returns this kind's row of the catalogue.
     fn declaration(self) -> &'static Declaration;
 

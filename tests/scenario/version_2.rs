@@ -183,6 +183,7 @@ fn version_2_digests_match_version_1_with_explicit_defaults() {
         (version_1["version"], version_1["cluster"]["versioning"]) = (json!(1), json!("dotted"));
         version_1["cluster"]["coordination"]["peer_timeout"] =
             json!(format!("{}ms", (p99 * 4.0 / 50.0).ceil().max(2.0) * 50.0));
+        version_1["cluster"]["read_repair"]["wait"] = version_1["cluster"]["coordination"]["peer_timeout"].clone();
         for set in [&[][..], &[("w", "3"), ("cluster.versioning.vector_clock.max_entries", "2")]] {
             assert_eq!(scenario_digest(&version_1, set), scenario_digest(&version_2, set), "{version_2}");
         }

@@ -79,7 +79,7 @@ fn in_memory_results_match_cli_output_files() {
 #[test]
 fn in_memory_sweep_matches_saved_when_expected_metric_is_shown() {
     let dir = folder(&[]);
-    let text = r#"{"version": 1, "duration": "1s", "cluster": {"nodes": 3},
+    let text = r#"{"version": 2, "duration": "1s", "cluster": {"nodes": 3},
         "clients": [{"name": "app", "arrival": {"open": {"rate": "50/s"}}}],
         "show": {"metrics": ["read_repair.writes"]}, "expect": [{"metric": "read_repair.writes", "at_least": 0}],
         "sweep": {"axes": [{"name": "repair", "points": [

@@ -17,7 +17,7 @@ use crate::common::{
 
 /// Returns a scenario that runs `steps` on one key with three owners and no repair mechanism.
 fn scenario_with_steps(steps: &str) -> String {
-    r#"{ "version": 1, "settle": "1s",
+    r#"{ "version": 2, "settle": "1s",
       "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "dotted",
         "hints": "off", "read_repair": "off", "anti_entropy": "off" },
       "network": { "within_region": "1ms" },
@@ -255,7 +255,7 @@ fn lww_scenario(steps: &str) -> String {
 /// All owners are across a partition, so ann's update is stored as hints. They are delivered after ben's newer update.
 #[test]
 fn hinted_write_is_lost_to_newer_write_under_lww() {
-    let scenario = r#"{ "version": 1, "settle": "20s",
+    let scenario = r#"{ "version": 2, "settle": "20s",
       "cluster": { "nodes": ["A", "B", "C", "D", "E"], "ring": { "owners": ["A", "B", "C", "D", "E"] }, "detector": "perfect",
         "versioning": "last_write_wins", "hints": { "deliver": "recovery" }, "anti_entropy": "off" },
       "network": { "within_region": "1ms", "client": "1ms" }, "keys": { "K": { "first": "A" } },

@@ -132,7 +132,7 @@ fn shadowed_and_lost_write_is_printed_once() {
 
 #[test]
 fn wiped_write_is_reported_after_being_replaced() {
-    let scenario = r#"{ "version": 1, "cluster": { "nodes": 3, "versioning": "last_write_wins" }, "script": [
+    let scenario = r#"{ "version": 2, "cluster": { "nodes": 3, "versioning": "last_write_wins" }, "script": [
         { "at": "1s", "client": "ann", "put": { "key": "a", "value": "1" } }, { "name": "wipe", "at": "2s", "wipe": { "nodes": "all" } },
         { "at": "3s", "client": "ann", "put": { "key": "a", "value": "2" } } ], "expect": [ { "property": "no_lost_acknowledged_writes" } ] }"#;
     let folder = folder(&[("s.json", scenario)]);

@@ -9,7 +9,7 @@ use super::bounded_memory::run_checker;
 /// A, B and C own K, D is the stand-in, and messages take 1 ms.
 fn recovery_times(cluster: &str, fault: &str) -> Vec<Option<Span>> {
     let (_, last, metrics) = run_checker(&format!(
-        r#"{{ "version": 1, "settle": "20s",
+        r#"{{ "version": 2, "settle": "20s",
           "cluster": {{ "nodes": ["A", "B", "C", "D"], "ring": {{ "owners": ["A", "B", "C", "D"] }},
             "versioning": "dotted", "detector": "perfect", "read_repair": "off", {cluster} }},
           "network": {{ "within_region": "1ms" }},

@@ -13,7 +13,7 @@ use crate::common::{build_run_config, config, load_source};
 
 /// Four sessions on three keys, with message loss, retries and a crash.
 const LOAD: &str = r#"{
-  "version": 1, "duration": "4s", "cluster": { "nodes": 5, "versioning": "dotted" },
+  "version": 2, "duration": "4s", "cluster": { "nodes": 5, "versioning": "dotted" },
   "network": { "within_region": { "exponential": { "mean": "3ms" } }, "loss": 0.02 },
   "clients": [ { "name": "users", "count": 4, "arrival": { "closed": { "think": "20ms" } },
     "keys": { "uniform": { "count": 3 } }, "mix": { "get": 2, "put": 1, "update": 1 },
@@ -88,7 +88,7 @@ fn lww_history_is_checked_as_single_value_register() {
 /// Each client of a trace runs its operations sequentially, and its writes supersede the versions that it knows.
 #[test]
 fn trace_client_runs_operations_sequentially() {
-    let text = r#"{ "version": 1, "duration": "2s", "cluster": { "nodes": 3, "versioning": "dotted" },
+    let text = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "versioning": "dotted" },
         "network": { "within_region": "10ms" },
         "clients": [ { "name": "users", "arrival": { "trace": { "file": "t.csv" } }, "preload": false } ] }"#;
     let trace = "at_ms,op,key,client\n0,write,K,ann\n1,write,K,ann\n2,write,K,bob\n500,read,K,ann\n";

@@ -3,7 +3,7 @@
 use crate::common::{combined_output, folder};
 
 /// A sweep with labels that need escaping. Its expectation fails in every setting.
-const LABELLED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 },
+const LABELLED: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 3 },
     "clients": [{ "name": "u", "arrival": { "open": { "rate": "100/s" } } }],
     "expect": [{ "metric": "ops.success", "below": 0 }],
     "sweep": { "axes": [{ "name": "case", "points": [{ "label": "-hints", "set": { "cluster.hints": "off" } },
@@ -40,7 +40,7 @@ fn suggested_command_handles_file_name_with_leading_dash() {
 
 #[test]
 fn unusual_file_names_get_own_output_directories() {
-    const SMALL: &str = r#"{ "version": 1, "cluster": { "nodes": 3 } }"#;
+    const SMALL: &str = r#"{ "version": 2, "cluster": { "nodes": 3 } }"#;
     let folder = folder(&[]);
     for (file, directory) in [("Über.json", "Über"), ("2026-05 run.json", "2026-05 run"), ("...json", "scenario")] {
         folder.write(file, SMALL);

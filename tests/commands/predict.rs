@@ -424,7 +424,7 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
 
 #[test]
 fn slow_link_delays_only_its_replica_and_direction() {
-    let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": ["a", "b", "c", { "name": "x", "capacity": 0 }] },
+    let text = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": ["a", "b", "c", { "name": "x", "capacity": 0 }] },
         "network": { "within_region": "1ms", "links": [ { "from": "x", "to": "b", "delay": "9ms" } ] },
         "clients": [ { "name": "users", "arrival": { "open": { "rate": "10/s" } }, "routing": { "load_balancer": { "among": "x" } } } ] }"#;
     let outcome = simulate(&scenario_deployment(&Memory::new("link.json", text), &[]), &all_pairs(3), 1_000, 1);
@@ -434,7 +434,7 @@ fn slow_link_delays_only_its_replica_and_direction() {
 
 #[test]
 fn writing_group_is_predicted_from_its_own_writes() {
-    let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3, "regions": ["e", "w"] },
+    let text = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "regions": ["e", "w"] },
         "network": { "within_region": "1ms", "between_regions": "20ms" },
         "clients": [
           { "name": "both", "location": "region:e", "w": 2, "mix": { "update": 1 }, "arrival": { "open": { "rate": "10/s" } } },
@@ -447,7 +447,7 @@ fn writing_group_is_predicted_from_its_own_writes() {
 
 #[test]
 fn client_groups_with_different_quorums_are_predicted_separately() {
-    let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 5, "regions": ["e", "w"] },
+    let text = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 5, "regions": ["e", "w"] },
         "network": { "within_region": "1ms", "between_regions": "20ms" },
         "clients": [
           { "name": "looks", "location": "region:e", "r": 1, "mix": { "get": 1 }, "arrival": { "open": { "rate": "10/s" } } },
@@ -571,7 +571,7 @@ fn unsupported_scenarios_are_rejected_with_reason() {
         ),
     ];
     for (rest, expected) in cases {
-        let (status, message) = predict(&format!(r#"{{ "version": 1, {rest} }}"#), &[]).expect_err("it cannot be");
+        let (status, message) = predict(&format!(r#"{{ "version": 2, {rest} }}"#), &[]).expect_err("it cannot be");
         assert!(status == 2 && message.contains(expected), "{status}: {message}");
     }
     let (status, message) = predict(SMALL, &["--after", "5"]).expect_err("a time has a unit");

@@ -142,7 +142,7 @@ fn rounded_fractions_may_repeat_in_tail() {
 /// At 100 MB/s a megabyte takes 10 ms, and nothing else takes time.
 #[test]
 fn first_recorded_size_sets_initial_value_size() {
-    let scenario = r#"{ "version": 1, "duration": "1s", "network": { "within_region": "0s" },
+    let scenario = r#"{ "version": 2, "duration": "1s", "network": { "within_region": "0s" },
         "cluster": { "nodes": 3, "storage": { "throughput": "100MB/s" } },
         "clients": [{ "name": "t", "value_size": "100kB", "arrival": { "trace": { "file": "data" } } }] }"#;
     for (sizes, ms) in [(["1000000", "5"], 10.0), (["0", "2000000"], 20.0), (["", ""], 1.0)] {

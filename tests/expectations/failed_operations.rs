@@ -11,7 +11,7 @@ use crate::common::{Folder, assert_has_all, assert_line, folder};
 /// The others have a uniform latency of 1 to 11 ms. A bound counts the failures as slowest, which gives a median of 1 +
 /// 10 · 0.5/0.8 = 7.25 ms. The stored metric counts them as fastest, which gives 1 + 10 · 0.3/0.8 = 4.75 ms.
 fn fast_failure_fixture(expectation: &str) -> Folder {
-    let scenario = r#"{ "version": 1, "duration": "1s",
+    let scenario = r#"{ "version": 2, "duration": "1s",
       "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 },
         "storage": { "read": { "uniform": { "min": "1ms", "max": "11ms" } }, "workers": "unlimited" } },
       "network": { "client": "0s" },

@@ -29,7 +29,7 @@ fn assert_contracts_hold(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
 /// Builds a scenario in which A, B and C own the key, D and E are its stand-ins, and a message takes 1 ms.
 fn scripted_scenario(cluster: &str, steps: &str) -> String {
     format!(
-        r#"{{ "version": 1, "settle": "5s",
+        r#"{{ "version": 2, "settle": "5s",
           "cluster": {{ "nodes": ["A", "B", "C", "D", "E"], "ring": {{ "owners": ["A", "B", "C", "D", "E"] }}, {cluster} }},
           "network": {{ "within_region": "1ms" }}, "keys": {{ "K": {{ "first": "A", "value": "v0" }} }}, "script": [{steps}] }}"#
     )
@@ -37,7 +37,7 @@ fn scripted_scenario(cluster: &str, steps: &str) -> String {
 
 #[test]
 fn concurrent_join_and_leave_both_take_effect() {
-    let scenario = r#"{ "version": 1, "settle": "60s",
+    let scenario = r#"{ "version": 2, "settle": "60s",
       "cluster": { "nodes": [
           { "name": "n1", "rack": "r1", "capacity": 0.5 }, { "name": "n2", "rack": "r2", "capacity": 0.5 },
           { "name": "n3", "rack": "r1", "capacity": 0.5 }, { "name": "n4", "rack": "r2", "capacity": 0.5 },
@@ -85,7 +85,7 @@ fn gossip_rounds_stay_synchronized_after_pause() {
 
 #[test]
 fn node_learns_of_own_join_through_pull_gossip() {
-    let scenario = r#"{ "version": 1, "settle": "90s",
+    let scenario = r#"{ "version": 2, "settle": "90s",
       "cluster": { "nodes": 4, "spares": 1, "membership": { "mode": "pull" } }, "keys": { "K": { "value": "v0" } },
       "script": [
         { "at": "0s", "for": "2s", "cut": { "from": "n1", "to": "n5" } },

@@ -263,7 +263,7 @@ fn arrivals(config: &RunConfig) -> Vec<(u64, u32)> {
 fn small_cluster_config(cluster: &str, extra_clients: &str, extra_fields: &str) -> RunConfig {
     config_from_text(&format!(
         r#"{{
-          "version": 1, "duration": "5s",
+          "version": 2, "duration": "5s",
           "cluster": {{ "nodes": 6{cluster} }},
           "clients": [
             {{ "name": "users", "count": 20, "arrival": {{ "open": {{ "rate": "300/s" }} }},

@@ -84,7 +84,7 @@ fn section_4_4_concurrent_versions_survive_until_a_client_reconciles_them() {
 #[test]
 fn section_4_5_a_read_quorum_overlaps_a_write_quorum() {
     let scenario = r#"{
-      "version": 1,
+      "version": 2,
       "cluster": {
         "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] },
         "coordination": { "write_coordinator": "first" }, "hints": "off", "read_repair": "off", "anti_entropy": "off"
@@ -113,7 +113,7 @@ fn section_4_5_a_read_quorum_overlaps_a_write_quorum() {
 fn section_4_6_a_stand_in_keeps_a_write_until_its_owner_returns() {
     // W = 3, so the write succeeds only if D's acknowledgement counts.
     let scenario = r#"{
-      "version": 1,
+      "version": 2,
       "cluster": {
         "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "detector": "perfect",
         "hints": { "scan_every": "1s" }, "read_repair": "off", "anti_entropy": "off"
@@ -147,7 +147,7 @@ fn section_4_6_a_stand_in_keeps_a_write_until_its_owner_returns() {
 fn section_4_7_merkle_trees_find_the_one_key_that_differs() {
     // The path to one of 2^10 leaves costs two hashes on each of the ten levels below the root.
     let scenario = r#"{
-      "version": 1,
+      "version": 2,
       "cluster": {
         "nodes": ["A", "B"], "ring": { "owners": ["A", "B"] }, "replication": { "n": 2, "r": 1, "w": 1 },
         "hints": "off", "read_repair": "off", "anti_entropy": { "every": "never", "depth": 10 }
@@ -182,7 +182,7 @@ fn section_4_7_merkle_trees_find_the_one_key_that_differs() {
 fn section_4_8_gossip_spreads_a_membership_change() {
     // D owns no range, so no transfer of keys notifies D of the join.
     let scenario = r#"{
-      "version": 1,
+      "version": 2,
       "cluster": {
         "nodes": ["A", "B", "C", { "name": "D", "capacity": 0 }, { "name": "X", "member": false }],
         "membership": { "gossip_every": "1s" }, "anti_entropy": "off"
@@ -208,7 +208,7 @@ fn section_4_8_gossip_spreads_a_membership_change() {
 #[test]
 fn section_4_8_failure_detection_is_local() {
     let scenario = r#"{
-      "version": 1,
+      "version": 2,
       "cluster": {
         "nodes": ["A", "B", "C"], "anti_entropy": "off",
         "detector": { "local": { "failures": 1, "retry_every": "1s" } }
@@ -234,7 +234,7 @@ fn section_4_8_failure_detection_is_local() {
 #[test]
 fn section_4_9_a_new_node_takes_one_range_from_each_of_n_successors() {
     let scenario = r#"{
-      "version": 1,
+      "version": 2,
       "cluster": {
         "nodes": ["A", "B", "C", "D", "E", "F", "G", { "name": "X", "member": false }],
         "ring": { "tokens": {

@@ -5,7 +5,7 @@ use crate::common::{assert_terms, run_text, three_owner_scenario};
 /// Each read takes 150 ms, which exceeds the peer timeout, so another replica is queried.
 #[test]
 fn partial_read_counts_replicas_queried_after_timeout() {
-    let file = r#"{ "version": 1, "duration": "10s", "clients": [{ "rate": "30/s", "mix": { "get": 1 } }],
+    let file = r#"{ "version": 2, "duration": "10s", "clients": [{ "rate": "30/s", "mix": { "get": 1 } }],
       "cluster": { "nodes": 6, "reads": { "ask": "needed" }, "storage": { "read": "150ms" }, "detector": "perfect" } }"#;
     run_text(file, &[]).assert_success().assert_warns(&["missed the peer timeout", "stand-ins", "load"]);
 }

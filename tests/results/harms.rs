@@ -160,7 +160,7 @@ fn keys_behind_storage_backlog_are_not_permanently_divergent() {
 
 #[test]
 fn merge_loses_each_item_of_other_sibling_once() {
-    let scenario = r#"{ "version": 1, "settle": "2s", "cluster": { "nodes": 3, "versioning": "dotted" }, "script": [
+    let scenario = r#"{ "version": 2, "settle": "2s", "cluster": { "nodes": 3, "versioning": "dotted" }, "script": [
       { "at": "0s", "client": "ann", "put": { "key": "K", "value": ["book", "pen"] } },
       { "at": "1s", "client": "bob", "put": { "key": "K", "value": ["dvd"] } },
       { "at": "2s", "client": "eve", "update": { "key": "K", "add": "cup", "merge": "newest" } },
@@ -174,7 +174,7 @@ fn merge_loses_each_item_of_other_sibling_once() {
 
 #[test]
 fn lockstep_sessions_lose_all_but_one_increment_per_round() {
-    let text = r#"{ "version": 1, "duration": "5s", "warmup": "0s", "network": { "within_region": "1ms", "client": "1ms" },
+    let text = r#"{ "version": 2, "duration": "5s", "warmup": "0s", "network": { "within_region": "1ms", "client": "1ms" },
       "cluster": { "nodes": 1, "versioning": "dotted", "replication": { "n": 1, "r": 1, "w": 1 } },
       "clients": [ { "name": "app", "count": 3, "arrival": { "closed": { "think": "0s" } }, "operations": 10,
         "keys": { "uniform": { "count": 1 } }, "mix": { "update": 1 }, "data": { "counter": { "merge": "newest" } } } ] }"#;

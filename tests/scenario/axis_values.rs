@@ -2,7 +2,7 @@
 
 use crate::common::{Folder, combined_output, folder};
 
-const SCENARIO: &str = r#"{ "version": 1, "duration": "300ms",
+const SCENARIO: &str = r#"{ "version": 2, "duration": "300ms",
     "cluster": { "nodes": 3, "storage": { "workers": "unlimited" } },
     "clients": [{ "name": "u", "arrival": { "open": { "rate": "200/s" } } }],
     "sweep": { "seeds": 1, "axes": [

@@ -47,7 +47,7 @@ fn alternative_spellings_load_as_canonical_scenario() {
 
 #[test]
 fn bound_accepts_percentage() {
-    let scenario = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "name": "u",
+    let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "name": "u",
         "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1 } }], "expect": [{ "metric": "Get.Success", "at_least": "99.9%" }] }"#;
     let folder = folder(&[("x.json", scenario)]);
     folder.assert_exit("run x.json", 0, &[]);
@@ -107,7 +107,7 @@ fn schema_accepts_null_exactly_for_optional_fields() {
     let fields = &schema["$defs"]["Spec"]["properties"];
     assert!(takes_null(&fields["script"]["anyOf"][0]["items"]) && fields["seed"]["default"] == 1);
     for (name, field) in fields.as_object().expect("it has fields") {
-        let mut scenario = json!({ "version": 1, "cluster": { "nodes": 3 } });
+        let mut scenario = json!({ "version": 2, "cluster": { "nodes": 3 } });
         scenario[name] = Json::Null;
         assert_eq!(takes_null(field), load(&Memory::new("x.json", &scenario.to_string()), &[]).is_ok(), "{name}");
     }

@@ -160,7 +160,7 @@ fn signs_and_infinities_are_rejected() {
         let errors = errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "loss": {value} }}"#)));
         assert_only_error(&errors, "x.json:4:22: network.loss", &[keyword, value, "0", "1"]);
     }
-    assert_first_error(&errors(r#"{ "version": 1, "network": { "loss": .nan } }"#), "x.json:1:38", &[]);
+    assert_first_error(&errors(r#"{ "version": 2, "network": { "loss": .nan } }"#), "x.json:1:38", &[]);
     assert_only_error(
         &client_errors(r#", "mix": { "get": -1 }"#),
         "x.json:6:79: clients.users.mix.get",

@@ -25,9 +25,9 @@ fn table_and_scenario_limits_match_manual() {
     assert_rejected(ROUND_TRIPS, format!("ms,{}\nr0{}\n", names.join(","), ",1".repeat(2_000)), &["1024 regions"]);
     assert_rejected(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), &["1024 regions"]);
     assert_rejected(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), &["4096 columns"]);
-    assert_rejected(&json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(), "", &["256"]);
+    assert_rejected(&json!({ "version": 2, "cluster": { "nodes": 3, "regions": names } }).to_string(), "", &["256"]);
     assert_rejected(&format!("[{}0]", "0,".repeat(1 << 22)), "", &["4194304", "JSON values"]);
-    let nested = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": [{ "at": "0s", "crash": { "nodes": "1 of ".repeat(50_000) + "all" } }] });
+    let nested = json!({ "version": 2, "cluster": { "nodes": 3 }, "script": [{ "at": "0s", "crash": { "nodes": "1 of ".repeat(50_000) + "all" } }] });
     assert_rejected(&nested.to_string(), "", &["16 times"]);
     let page = read("docs/reference/limits.md");
     assert!(["1 024", "4 096", "256", "2^22", "| 16 |", "1 GiB"].iter().all(|limit| page.contains(limit)));
@@ -48,7 +48,7 @@ fn five_hundred_dependent_steps_all_run() {
             json!({ "name": format!("s{number}"), "after": format!("s{}", number / 2), "client": format!("c{number}"), "get": { "key": "K" } })
         }
     };
-    let scenario = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": (0..500).map(step).collect::<Vec<_>>() })
+    let scenario = json!({ "version": 2, "cluster": { "nodes": 3 }, "script": (0..500).map(step).collect::<Vec<_>>() })
         .to_string();
     assert!(load(&Memory::new("x.json", &scenario), &[]).is_ok());
     let end = dynamo_sim_core::cluster::run(&config(&scenario, &[], 1), &mut []);

@@ -188,7 +188,7 @@ fn ten_kilobyte_script_loads() {
         format!(r#"{{ "name": "s{number}", "at": "{number}ms", "client": "ann", "get": {{ "key": "K" }} }}"#)
     };
     let steps: Vec<String> = (0..150).map(step).collect();
-    let text = format!(r#"{{ "version": 1, "cluster": {{ "nodes": 5 }}, "script": [{}] }}"#, steps.join(",\n"));
+    let text = format!(r#"{{ "version": 2, "cluster": {{ "nodes": 5 }}, "script": [{}] }}"#, steps.join(",\n"));
     assert!(text.len() > 10_000, "{} bytes", text.len());
     let loaded = load(&Memory::new("a.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(loaded.base.script.len(), 150);

@@ -20,7 +20,7 @@ fn fault_window_is_shown_whether_or_not_settings_differ() {
 /// The few clients in the west wait 2 · 40 ms for a second replica, while those in the east have one nearby.
 #[test]
 fn small_client_group_is_shown_if_settings_differ_for_it() {
-    let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "regions": ["east", "west"] },
+    let scenario = r#"{ "version": 2, "duration": "10s", "cluster": { "nodes": 3, "regions": ["east", "west"] },
       "network": { "within_region": "1ms", "between_regions": "40ms" }, "clients": [
         { "name": "many", "location": "region:east", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } },
         { "name": "few", "location": "region:west", "arrival": { "open": { "rate": "5/s" } }, "mix": { "get": 1 } } ],
@@ -61,7 +61,7 @@ fn sweep_of_sampled_runs_mentions_sampling() {
 /// Every write at ALL needs the node that is down, and half of the clients write at ALL.
 #[test]
 fn outage_of_single_step_or_group_is_reported() {
-    let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } }, "clients": [
+    let scenario = r#"{ "version": 2, "duration": "10s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } }, "clients": [
         { "name": "web", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } },
         { "name": "billing", "w": "all", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } } ],
       "script": [{ "name": "blip", "at": "1s", "for": "100ms", "pause": { "nodes": "n1" } },

@@ -154,7 +154,7 @@ fn many_faults_are_summarized_and_listed_in_details() {
 
 #[test]
 fn sweep_with_only_step_expectations_prints_verdict() {
-    let scenario = r#"{ "version": 1, "cluster": { "nodes": 3 }, "script": [
+    let scenario = r#"{ "version": 2, "cluster": { "nodes": 3 }, "script": [
         { "name": "w", "at": "0s", "client": "a", "put": { "key": "K", "value": "v1" } },
         { "name": "r", "at": "1s", "client": "a", "get": { "key": "K" }, "expect": { "values": ["v1"] } } ] }"#;
     let place = folder(&[("s.json", scenario)]);

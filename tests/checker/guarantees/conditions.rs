@@ -40,7 +40,7 @@ fn linearizability_is_asserted_only_without_late_writes() {
 fn read_may_observe_unacknowledged_delete() {
     let dir = folder(&[(
         "a.json",
-        r#"{ "version": 1, "cluster": { "nodes": 3, "deletes": "remove" }, "keys": { "K": { "value": "v" } },
+        r#"{ "version": 2, "cluster": { "nodes": 3, "deletes": "remove" }, "keys": { "K": { "value": "v" } },
       "script": [ { "at": "0s", "client": "ann", "delete": { "key": "K", "legs": { "client_response": "1s" } } },
         { "at": "500ms", "client": "bob", "get": { "key": "K" }, "expect": { "values": [], "stale": false } } ],
       "expect": [ { "property": "all" } ] }"#,
@@ -52,7 +52,7 @@ fn read_may_observe_unacknowledged_delete() {
 #[test]
 fn late_put_by_second_coordinator_violates_linearizability() {
     // D times out on A after 100 ms and forwards the first put to B. A coordinates it after the second put.
-    folder(&[("a.json", r#"{ "version": 1, "keys": { "K": { "first": "A" } },
+    folder(&[("a.json", r#"{ "version": 2, "keys": { "K": { "first": "A" } },
       "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "last_write_wins",
         "replication": { "quorum": "strict" }, "coordination": { "write_coordinator": "first" } },
       "network": { "links": [ { "from": "D", "to": "A", "delay": "2s" } ] },

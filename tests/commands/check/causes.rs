@@ -72,7 +72,7 @@ fn names_joint_causes_but_no_unrelated_setting() {
 
 #[test]
 fn single_anomaly_gets_no_fix_and_clean_run_no_experiments() {
-    let once = r#"{ "version": 1, "cluster": { "nodes": ["A", "B"], "replication": { "n": 2, "r": 1, "w": 1 } }, "script": [
+    let once = r#"{ "version": 2, "cluster": { "nodes": ["A", "B"], "replication": { "n": 2, "r": 1, "w": 1 } }, "script": [
       { "at": "0s", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A"] } },
       { "at": "50ms", "client": "y", "get": { "key": "K", "via": "B", "reaches": ["B"] } } ] }"#;
     let directory = folder(&[("once.json", once), ("slow.json", OVERLOADED)]);

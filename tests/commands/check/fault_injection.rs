@@ -75,7 +75,7 @@ fn down_at_once_counts_only_ring_members() {
 #[test]
 fn reports_untried_rack_failures() {
     // With three replicas in two racks, one rack holds two replicas of each key, and no quorum survives its failure.
-    let racks = r#"{ "version": 1, "duration": "4s", "settle": "2s",
+    let racks = r#"{ "version": 2, "duration": "4s", "settle": "2s",
       "cluster": { "nodes": [ { "name": "a", "count": 4, "rack": "a" }, { "name": "b", "count": 2, "rack": "b" } ],
         "detector": "perfect", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "50/s" } }, "retries": 2, "mix": { "get": 1 } } ],
@@ -96,7 +96,7 @@ fn reports_untried_rack_failures() {
 fn suggests_options_for_client_group_that_faults_missed() {
     // The `import` clients write to all three owners, so they fail while any owner is down. But they run for only 0.5 s
     // of the 60 s, before the random faults begin.
-    let job = r#"{ "version": 1, "duration": "60s", "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
+    let job = r#"{ "version": 2, "duration": "60s", "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "2/s" } }, "mix": { "get": 1 } },
         { "name": "import", "w": "all", "stop": "500ms", "arrival": { "open": { "rate": "100/s" } }, "mix": { "put": 1 } } ],
       "chaos": { "faults": ["cut"], "from": "1s" },

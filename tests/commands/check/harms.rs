@@ -81,7 +81,7 @@ fn blames_lost_and_missed_writes_on_vector_clocks() {
 
 #[test]
 fn reports_stale_reads_without_client_writes() {
-    let wiped = r#"{ "version": 1, "duration": "2s", "cluster": { "nodes": 3, "replication": { "r": 1 }, "read_repair": "off" },
+    let wiped = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "r": 1 }, "read_repair": "off" },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "100/s" } }, "mix": { "get": 1 } } ],
       "script": [ { "at": "1s", "wipe": { "nodes": "n1" } } ] }"#;
     let directory = folder(&[("wiped.json", wiped)]);

@@ -260,7 +260,7 @@ fn compares_every_release_and_reports_missing_histograms() {
 fn drill_comparison_is_independent_of_run_duration() {
     let drill = |duration: &str| {
         let scenario = Scenario::from_text(
-            r#"{ "version": 1, "warmup": "0s", "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },
+            r#"{ "version": 2, "warmup": "0s", "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },
               "clients": [ { "name": "users", "arrival": { "open": { "rate": "50/s" } }, "mix": { "get": 1 }, "timeout": "500ms" } ],
               "sweep": { "seeds": 5, "axes": [ { "name": "drill", "cases": true, "points": [
                 { "label": "pause", "set": { "script": [ { "at": "1s", "for": "1s", "pause": { "nodes": "n1" } } ] } } ] } ] } }"#,

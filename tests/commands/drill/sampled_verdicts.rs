@@ -116,7 +116,7 @@ fn sampled_zero_stale_reads_pass_only_with_overlapping_quorums() {
     let group = |name: &str, level: u32| json!({ "name": name, "key_prefix": name, "r": level, "w": level, "arrival": { "open": { "rate": "100/s" } } });
     for (client, status) in [("orders", 0), ("logs", 3)] {
         let scenario = json!({
-            "version": 1, "duration": "10s", "sample": 20, "clients": [group("orders", 2), group("logs", 1)],
+            "version": 2, "duration": "10s", "sample": 20, "clients": [group("orders", 2), group("logs", 1)],
             "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
             "expect": [{ "metric": "stale.reads", "client": client, "equals": 0 }],
         });
@@ -154,7 +154,7 @@ fn sampled_comparison_is_inconclusive_for_latency_or_load_changes() {
 /// Each bottleneck is too slow for 200 operations per second, but fast enough for 10.
 #[test]
 fn sampled_run_is_inconclusive_if_full_load_may_overload() {
-    let file = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 }, "network": { "client": "20ms" },
+    let file = r#"{ "version": 2, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 }, "network": { "client": "20ms" },
       "clients": [ { "name": "app", "count": 1, "arrival": { "open": { "rate": "200/s" } }, "mix": { "get": 1 } } ] }"#;
     let folder = crate::common::folder(&[("x.json", file)]);
     let (success, throughput) = (r#""ops.success","at_least":0.8"#, r#""ops.throughput","at_least":"100/s""#);

@@ -183,7 +183,7 @@ fn superseded_hints_do_not_prolong_long_outage_recovery() {
 
 #[test]
 fn scrambled_zipf_key_count_estimate_matches_full_run() {
-    let text = r#"{ "version": 1, "warmup": "0s", "duration": "4s", "settle": "1s",
+    let text = r#"{ "version": 2, "warmup": "0s", "duration": "4s", "settle": "1s",
       "cluster": { "nodes": 3, "versioning": "last_write_wins", "anti_entropy": "off", "replication": { "quorum": "strict" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "2000/s" } }, "mix": { "put": 1 },
         "keys": { "zipf": { "count": 8000 } }, "scrambled": true } ],

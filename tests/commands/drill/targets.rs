@@ -22,7 +22,7 @@ fn group(name: &str, region: &str, rate: u32) -> Json {
 }
 
 fn cassandra(places: &[(&str, &str)], replication: Json, clients: Json) -> Json {
-    json!({ "version": 1, "store": "cassandra-4.1", "duration": "1s", "network": { "between_regions": "30ms" },
+    json!({ "version": 2, "store": "cassandra-4.1", "duration": "1s", "network": { "between_regions": "30ms" },
         "cluster": { "nodes": nodes(places), "replication": replication }, "clients": clients })
 }
 

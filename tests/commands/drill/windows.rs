@@ -9,7 +9,7 @@ const CRASH: &str = r#"{ "at": "10s", "for": "3s", "crash": { "nodes": "n1" } }"
 fn window_seconds(duration: &str, script: &[&str]) -> [f64; 2] {
     let script = script.join(",");
     let text = format!(
-        r#"{{ "version": 1, "duration": {duration}, "cluster": {{ "nodes": 5, "spares": 1 }}, "script": [{script}],
+        r#"{{ "version": 2, "duration": {duration}, "cluster": {{ "nodes": 5, "spares": 1 }}, "script": [{script}],
         "clients": [ {{ "name": "a", "arrival": {{ "open": {{ "rate": "1000/s" }} }}, "keys": {{ "uniform": {{ "count": 200 }} }} }} ] }}"#
     );
     let dir = folder(&[("x.json", &text)]);

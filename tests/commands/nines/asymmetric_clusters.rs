@@ -73,7 +73,7 @@ fn unavailability_includes_disk_queued_behind_rack_rebuild() {
 /// single copy, and the lag makes that time 1 + 2 × 4.8 times as long.
 #[test]
 fn hint_backlog_makes_write_loss_bound_inconclusive() {
-    let text = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "10ms", "cluster": { "nodes": 3, "replication": { "w": "one" } },
+    let text = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "10ms", "cluster": { "nodes": 3, "replication": { "w": "one" } },
       "clients": [ { "name": "uploads", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 }, "value_size": "100kB" } ],
       "failures": { "disk": { "afr": 0.02, "replaced_after": "1h" }, "machine": { "mtbf": "999h", "back_after": "1h" } } }"#;
     let dir = crate::common::folder(&[("busy.json", text)]);

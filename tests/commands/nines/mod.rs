@@ -184,7 +184,7 @@ fn bursts_overlap_with_outages_and_count_once() {
 #[test]
 fn local_and_each_quorum_availability_is_computed_per_region() {
     let text = r#"{
-      "version": 1, "store": "cassandra-4.1", "network": { "between_regions": "20ms" },
+      "version": 2, "store": "cassandra-4.1", "network": { "between_regions": "20ms" },
       "cluster": { "nodes": 6, "regions": ["east", "west"], "ring": { "random_tokens": { "per_node": 1 } },
         "replication": { "r": "local_quorum", "w": "each_quorum" } },
       "failures": { "machine": { "mtbf": "1000h", "back_after": "1h" } }

@@ -275,7 +275,7 @@ fn timeline_has_gaps_for_missing_values_and_shades_faults() {
 
 #[test]
 fn timeline_omits_idle_end_of_run() {
-    let scenario = r#"{ "version": 1, "duration": "3s", "settle": "20s", "cluster": { "nodes": 3 },
+    let scenario = r#"{ "version": 2, "duration": "3s", "settle": "20s", "cluster": { "nodes": 3 },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } } } ], "measure": { "bucket": "1s" } }"#;
     let directory = folder(&[("s.json", scenario)]);
     directory.run_ok("run s.json --out out");
@@ -542,7 +542,7 @@ fn invalid_results_are_refused_with_their_location() {
 #[test]
 fn plot_draws_timeline_from_run_results() {
     let directory = folder(&[]);
-    let scenario = r#"{ "version": 1, "duration": "3s", "settle": "1s", "cluster": { "nodes": 5 },
+    let scenario = r#"{ "version": 2, "duration": "3s", "settle": "1s", "cluster": { "nodes": 5 },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } }, "mix": { "get": 0.5, "put": 0.5 } } ],
       "script": [ { "name": "down", "at": "1s", "for": "1s", "crash": { "nodes": "n1" } } ] }"#;
     fs::write(directory.path().join("small.json"), scenario).expect("it can be written");

@@ -155,7 +155,7 @@ fn extra_axis_gives_one_figure_file_per_value() {
 
 #[test]
 fn latency_distribution_matches_exponential_delay() {
-    let folder = run_sweep(&json!({ "version": 1, "duration": "10s", "network": { "client": "0s" },
+    let folder = run_sweep(&json!({ "version": 2, "duration": "10s", "network": { "client": "0s" },
         "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 },
             "storage": { "read": { "exponential": { "mean": "1ms" } }, "workers": 64 } },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } }] }));

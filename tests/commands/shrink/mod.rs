@@ -531,7 +531,7 @@ fn file_shrunk_by_old_release_is_not_reported_fixed() {
 
 #[test]
 fn invalid_shrink_usage_is_rejected() {
-    let passing = json!({ "version": 1, "cluster": { "nodes": 3 },
+    let passing = json!({ "version": 2, "cluster": { "nodes": 3 },
         "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "outcome": "ok" } } ],
         "expect": [ { "metric": "get.count", "equals": 1 }, { "property": "minimal_movement", "must": "break" } ] });
     let directory = folder("held.json", &passing);

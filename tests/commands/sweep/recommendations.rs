@@ -167,7 +167,7 @@ fn settings_at_different_loads_do_not_dominate_each_other() {
 
 #[test]
 fn large_sweep_caps_list_of_dominating_settings() {
-    let tiny = r#"{ "version": 1, "duration": "100ms",
+    let tiny = r#"{ "version": 2, "duration": "100ms",
       "cluster": { "nodes": 3, "versioning": "dotted", "storage": { "workers": "unlimited" } },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "500/s" } }, "mix": { "get": 1 } } ] }"#;
     let delays = (1..=14).map(|step| format!("{step}ms"));

@@ -9,7 +9,7 @@ const LOST_WRITE: &str = "tests/data/traces/lost-write-diagram.json";
 const HIGHLIGHT: &str = "rect rgba(";
 
 /// A write to a cluster in which only the script's own steps repair anything. `D` is not a replica of `K`.
-const SCRIPT: &str = r#"{ "version": 1, "settle": "5s",
+const SCRIPT: &str = r#"{ "version": 2, "settle": "5s",
   "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "dotted",
     "hints": "off", "read_repair": "off", "anti_entropy": "off", "replication": { "quorum": "strict" } },
   "network": { "within_region": "1ms" },

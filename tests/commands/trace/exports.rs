@@ -261,7 +261,7 @@ fn operations_can_be_replayed_from_their_csv() {
     let rows = csv.lines().count() - 1;
     assert!(rows > 50 && csv.starts_with("at_ms,op,key,size_bytes,client,"), "{csv}");
     std::fs::write(folder.join("operations.csv"), &csv).expect("it is written");
-    let scenario = r#"{ "version": 1, "duration": "5s", "cluster": { "nodes": 3 },
+    let scenario = r#"{ "version": 2, "duration": "5s", "cluster": { "nodes": 3 },
         "clients": [ { "name": "again", "arrival": { "trace": { "file": "operations.csv" } } } ],
         "expect": [ { "metric": "ops.count", "above": 50 } ] }"#;
     let file = folder.join("again.json");

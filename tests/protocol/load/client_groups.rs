@@ -37,7 +37,7 @@ fn each_client_group_starts_at_a_different_coordinator() {
 fn paced_groups_do_not_send_simultaneously() {
     let paced = |arrival: Json| {
         json!({
-            "version": 1, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": "1ms" } },
+            "version": 2, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": "1ms" } },
             "clients": clone_group(20, &json!({ "mix": { "get": 1 }, "arrival": arrival })),
             "expect": [{ "metric": "queue.wait.mean", "below": "1ms" }]
         })
@@ -59,7 +59,7 @@ fn evenly_paced_clients_keep_start_offset() {
         clone_group(2, &json!({ "mix": { "get": 1 }, "arrival": { "open": { "rate": "10/s", "spacing": "even" } } }));
     clients[1]["start"] = json!("250us");
     run_passing(&json!({
-        "version": 1, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": "1ms" } },
+        "version": 2, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": "1ms" } },
         "network": { "within_region": "0s" }, "clients": clients,
         "expect": [{ "metric": "get.latency.mean", "client": "p1", "close_to": "1.75ms", "within": "0.1%" }]
     }));

@@ -28,7 +28,7 @@ fn value_too_large_for_throttle_produces_notice() {
     for mechanism in ["hints", "anti_entropy"] {
         for (size, bypasses_throttle) in [("100kB", true), ("100B", false)] {
             let mut scenario = json!({
-                "version": 1, "duration": "60s",
+                "version": 2, "duration": "60s",
                 "cluster": { "nodes": 4, "hints": "off", "anti_entropy": "off" },
                 "keys": { "K": { "first": "n1" } },
                 "clients": [{

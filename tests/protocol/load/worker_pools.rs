@@ -25,7 +25,7 @@ fn saturated_reads_do_not_delay_cassandra_writes() {
 fn single_node_scenario(storage: Json) -> Json {
     let group = |name: &str| json!({ "name": name, "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "mix": { name: 1 } });
     let mut scenario = json!({
-        "version": 1, "warmup": "1s", "duration": "5s",
+        "version": 2, "warmup": "1s", "duration": "5s",
         "cluster": {
             "nodes": 1, "versioning": "last_write_wins", "replication": { "n": 1, "r": 1, "w": 1 }, "storage": storage,
             "coordination": { "peer_timeout": "never" }
@@ -64,7 +64,7 @@ fn overload_notice_names_saturated_worker_pool() {
 #[test]
 fn hints_use_write_pool_and_do_not_delay_reads() {
     let scenario = json!({
-        "version": 1, "store": "cassandra-4.1", "duration": "60s", "settle": "0s",
+        "version": 2, "store": "cassandra-4.1", "duration": "60s", "settle": "0s",
         "cluster": {
             "nodes": 3, "storage": { "read": "1ms", "write": "20ms", "workers": 1 }, "membership": { "admits_clients_after": "0s" }
         },

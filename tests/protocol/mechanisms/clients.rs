@@ -135,7 +135,7 @@ fn routing_and_key_distribution_options_take_effect() {
 /// Region a is down; b is nearer to it than c.
 #[test]
 fn clients_fail_over_to_the_nearest_region() {
-    let outage = r#"{ "version": 1, "duration": "2s",
+    let outage = r#"{ "version": 2, "duration": "2s",
       "cluster": { "nodes": 6, "regions": ["a", "b", "c"], "detector": "perfect" },
       "network": { "within_region": "1ms", "between_regions": "50ms",
         "links": [ { "from": "region:a", "to": "region:b", "delay": "10ms" } ] },

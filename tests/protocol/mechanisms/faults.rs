@@ -256,7 +256,7 @@ fn write_awaiting_disk_becomes_sibling_of_next_write() {
 /// the write to the other node takes another.
 #[test]
 fn write_reaches_region_when_relay_refuses() {
-    let scenario = r#"{ "version": 1,
+    let scenario = r#"{ "version": 2,
       "cluster": { "regions": ["east", "west"], "ring": { "owners": ["A", "B", "C"] }, "hints": "off",
         "nodes": [{ "name": "A", "region": "east" }, { "name": "B", "region": "west" }, { "name": "C", "region": "west" }],
         "replication": { "w": 2, "quorum": "strict" }, "membership": { "gossip_every": "never" },

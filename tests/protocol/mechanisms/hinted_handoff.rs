@@ -66,7 +66,7 @@ fn hinted_handoff_options_take_effect() {
 #[test]
 fn hint_replay_is_disk_bound_and_sends_no_duplicates() {
     let scenario = r#"{
-      "version": 1, "duration": "120s",
+      "version": 2, "duration": "120s",
       "cluster": { "nodes": 6, "detector": "perfect", "versioning": "last_write_wins", "hints": { "deliver": "recovery" }, "read_repair": "off", "anti_entropy": "off",
         "storage": { "read": "100us", "write": { "exponential": { "mean": "5ms" } } } },
       "clients": [ { "name": "app", "count": 20, "stop": "20s", "arrival": { "open": { "rate": "100/s" } }, "keys": "new", "mix": { "put": 1 } } ],
@@ -147,7 +147,7 @@ fn write_routed_by_outdated_ring_reaches_current_owners() {
 /// Each batch needs over a second, and several stand-ins send at once.
 #[test]
 fn hints_arrive_over_a_low_bandwidth_link() {
-    let scenario = r#"{ "version": 1, "duration": "120s",
+    let scenario = r#"{ "version": 2, "duration": "120s",
       "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "hints": { "scan_every": "5s" },
         "read_repair": "off", "anti_entropy": "off" },
       "network": { "within_region": "1ms", "client": "1ms", "bandwidth": "1MB/s" },

@@ -154,7 +154,7 @@ fn placement_options_take_effect() {
     ];
     let even = [big[0], big[1], ("cluster.placement.by_capacity", "false")];
     assert_each_increases(&[("by_capacity", LOAD_SCENARIO, &even, &big, |run| run.end.stored_keys[0] as f64)]);
-    let boundary = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"], "replication": { "n": 1, "r": 1, "w": 1 },
+    let boundary = r#"{ "version": 2, "cluster": { "nodes": ["A", "B", "C"], "replication": { "n": 1, "r": 1, "w": 1 },
         "ring": { "tokens": { "A": ["0deg"], "B": ["90deg"], "C": ["180deg"] } } },
       "keys": { "K": { "at": "90deg", "value": "v" } } , "script": [ { "at": "0s", "client": "z", "get": { "key": "K", "via": "B" } } ] }"#;
     let holder = |boundary_value| {
@@ -214,7 +214,7 @@ fn repeats_extending_run_by_years_are_rejected() {
 #[test]
 fn full_fan_out_gossip_converges_in_one_round() {
     // Sampling peers with replacement would miss a third of the nodes until the next round.
-    let scenario = r#"{ "version": 1, "duration": "12s", "network": { "within_region": "1ms" },
+    let scenario = r#"{ "version": 2, "duration": "12s", "network": { "within_region": "1ms" },
       "cluster": { "nodes": 30, "membership": { "gossip_every": "1s", "mode": "push", "fan_out": 29, "rounds": "together" } },
       "script": [ { "at": "500ms", "leave": { "node": "n2" } } ] }"#;
     let run = dynamo_sim::Scenario::from_text(scenario).unwrap().run().unwrap();

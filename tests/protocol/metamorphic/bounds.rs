@@ -17,7 +17,7 @@ fn overloaded_node_serves_at_worker_capacity() {
         let (count, workers, service_ms) = (rng.in_range(4..=6), rng.in_range(1..=2), rng.in_range(80..=120));
         let (workers_per, queues) = rng.choose(&[("node", 1), ("partition", 2)]);
         let scenario = json!({
-            "version": 1, "seed": rng.seed, "duration": "4s", "script": rng.faults(3),
+            "version": 2, "seed": rng.seed, "duration": "4s", "script": rng.faults(3),
             "cluster": {
                 "nodes": rng.nodes(count), "ring": { "equal_partitions": { "per_node": 2, "assignment": "striped" } },
                 "placement": { "by_capacity": false, "spread": rng.choose(&["nodes", "partitions"]) },

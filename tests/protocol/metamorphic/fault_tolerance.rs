@@ -55,7 +55,7 @@ fn single_faulty_node_causes_no_failures_or_false_suspicions() {
         let mut cluster = if store.is_some() { json!({}) } else { random_mechanisms(&mut rng) };
         cluster["nodes"] = json!(count);
         let scenario = json!({
-            "version": 1, "seed": rng.seed, "store": store, "duration": "30s", "settle": "5s", "cluster": cluster,
+            "version": 2, "seed": rng.seed, "store": store, "duration": "30s", "settle": "5s", "cluster": cluster,
             "script": [fault], "network": { "within_region": { "uniform": { "min": "200us", "max": "2ms" } } },
             "clients": [{ "name": "app", "start": "1001ms", "arrival": { "open": { "rate": "10/s" } }, "r": "quorum", "w": "quorum",
                 "routing": { "load_balancer": { "among": healthy } }, "mix": { "get": 1, "put": 1 } }]

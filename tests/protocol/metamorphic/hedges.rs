@@ -34,7 +34,7 @@ fn delays_before(scenario: &Json, end: Span) -> Vec<(SimTime, Span)> {
 
 fn two_region_scenario(seed: u64) -> Json {
     json!({
-        "version": 1, "seed": seed, "store": "cassandra-4.1", "duration": "3s", "settle": "0s",
+        "version": 2, "seed": seed, "store": "cassandra-4.1", "duration": "3s", "settle": "0s",
         "cluster": { "nodes": 6, "regions": ["east", "west"], "storage": { "read": "2ms" } },
         "network": { "within_region": "1ms", "between_regions": "40ms" },
         "clients": [{

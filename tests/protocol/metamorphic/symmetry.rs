@@ -14,7 +14,7 @@ fn ring_scenario(size: usize, n: usize) -> Json {
     let keys: Json =
         (0..size).map(|index| (format!("of{index}"), json!({ "first": nodes[index], "value": "v" }))).collect();
     json!({
-        "version": 1, "seed": 1, "keys": keys, "script": [], "network": { "within_region": "1ms", "client": "1ms" },
+        "version": 2, "seed": 1, "keys": keys, "script": [], "network": { "within_region": "1ms", "client": "1ms" },
         "cluster": { "nodes": nodes, "ring": { "owners": nodes }, "anti_entropy": "off",
             "replication": { "n": n, "r": n, "w": n, "quorum": "strict" },
             "coordination": { "write_coordinator": "contacted", "peer_timeout": "never" } }

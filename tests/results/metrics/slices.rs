@@ -130,7 +130,7 @@ fn released_results_return_stored_metrics_and_name_missing_ones() {
 #[test]
 fn repeated_fault_window_covers_each_repetition() {
     // Puts need all three nodes. They begin at 2.5 s, so only the second crash affects them.
-    let scenario = r#"{ "version": 1, "duration": "6s", "cluster": { "nodes": 3, "replication": { "w": 3, "quorum": "strict" } },
+    let scenario = r#"{ "version": 2, "duration": "6s", "cluster": { "nodes": 3, "replication": { "w": 3, "quorum": "strict" } },
       "clients": [ { "name": "w", "start": "2500ms", "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "mix": { "put": 1 } } ],
       "script": [ { "name": "flap", "at": "1s", "for": "1s", "repeat": { "every": "2s", "times": 2 }, "crash": { "nodes": "n2" } } ] }"#;
     let folder = folder(&[("flap.json", scenario)]);
@@ -145,7 +145,7 @@ fn repeated_fault_window_covers_each_repetition() {
 
 #[test]
 fn crashed_node_has_zero_utilization() {
-    let scenario = r#"{ "version": 1, "duration": "3s", "cluster": { "nodes": 3, "storage": { "read": "1ms", "workers": 1 } },
+    let scenario = r#"{ "version": 2, "duration": "3s", "cluster": { "nodes": 3, "storage": { "read": "1ms", "workers": 1 } },
       "clients": [ { "name": "app", "mix": { "get": 1 }, "arrival": { "open": { "rate": "100/s" } } } ],
       "script": [ { "name": "down", "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ],
       "expect": [ { "metric": "storage.utilization", "window": "down", "node": "n2", "equals": 0 } ] }"#;
@@ -160,7 +160,7 @@ fn ranking_by_unknown_window_is_an_error() {
 
 #[test]
 fn expected_count_reports_part_accrued_during_settle() {
-    let scenario = r#"{ "version": 1, "duration": "3s", "settle": "15s", "cluster": { "nodes": 5 },
+    let scenario = r#"{ "version": 2, "duration": "3s", "settle": "15s", "cluster": { "nodes": 5 },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "50/s" } }, "keys": "new", "mix": { "put": 1 } } ],
       "script": [ { "at": "1s", "for": "2s", "crash": { "nodes": "n2" } } ],
       "sweep": { "seeds": 2, "axes": [ { "name": "w", "path": "cluster.replication.w", "values": [1, 2] } ] },

@@ -26,7 +26,7 @@ fn requests_late_in_long_partition_succeed_after_reconnect() {
 }
 
 fn scenario_with_spare(store: &str) -> Json {
-    json!({ "version": 1, "store": store, "settle": "40s", "cluster": { "nodes": 3, "spares": 1 },
+    json!({ "version": 2, "store": store, "settle": "40s", "cluster": { "nodes": 3, "spares": 1 },
         "network": { "within_region": "1ms", "client": "0s" }, "keys": { "K": { "value": "old" } } })
 }
 

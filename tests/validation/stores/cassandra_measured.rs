@@ -116,7 +116,7 @@ fn allocated_tokens_are_balanced_across_rack_and_region_layouts() {
     for (racks, regions) in
         [(1, json!(["east"])), (3, json!(["east"])), (6, json!(["east"])), (6, json!(["east", "west"]))]
     {
-        let mut scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 12, "racks": racks, "regions": regions } });
+        let mut scenario = json!({ "version": 2, "store": "cassandra-4.1", "cluster": { "nodes": 12, "racks": racks, "regions": regions } });
         scenario["network"] = json!({ "between_regions": "30ms" });
         let allocated = mean_metric(&scenario, "ring.max_over_mean", 6);
         scenario["cluster"]["placement"] = json!({ "tokens": "random" });

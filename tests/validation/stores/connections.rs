@@ -117,7 +117,7 @@ fn retransmission_survives_partition_but_not_crash() {
 #[test]
 fn packet_loss_costs_timeout_except_on_busy_shared_connection() {
     let p90 = |failures_known: &str, arrival: Json| {
-        let scenario = json!({ "version": 1, "duration": "60s",
+        let scenario = json!({ "version": 2, "duration": "60s",
             "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },
             "network": { "client": "1ms", "loss": 0.1, "connections": { "recovers_losses": true } },
             "clients": [{ "name": "app", "count": 1, "arrival": arrival, "mix": { "get": 1 }, "timeout": "never",

@@ -85,7 +85,7 @@ fn driver_avoids_paused_node_after_timeout() {
 /// 3.11.5 failed 3,541 requests at this rate, and 4,096 at 3,000 per second.
 #[test]
 fn java_driver_3_limits_in_flight_requests_per_node() {
-    let scenario = json!({ "version": 1, "store": "scylladb-6", "duration": "46s", "cluster": { "nodes": 3 },
+    let scenario = json!({ "version": 2, "store": "scylladb-6", "duration": "46s", "cluster": { "nodes": 3 },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "1200/s" } }, "mix": { "get": 1 } }],
         "script": [{ "at": "0s", "crash": { "nodes": "n2", "silent": true } }] });
     for scenario in [scenario.clone(), with(scenario, "sample", 16)] {
@@ -97,7 +97,7 @@ fn java_driver_3_limits_in_flight_requests_per_node() {
 
 /// Returns the send times of requests to n1 and n2, in milliseconds since both paused. All nodes are replicas.
 fn request_times_to_paused_nodes(nodes: u32, rate: &str, delay: &str, driver: &str) -> Vec<u64> {
-    let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "12s",
+    let scenario = json!({ "version": 2, "store": "cassandra-4.1", "duration": "12s",
         "cluster": { "nodes": nodes, "replication": { "n": nodes } }, "network": { "client": delay },
         "clients": [{ "rate": rate, "mix": { "put": 1 }, "timeout": "12s",
             "failures_known": { "by_effects": { "driver": driver } } }] });

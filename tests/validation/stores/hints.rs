@@ -63,7 +63,7 @@ fn hint_replay_interval(holders: usize) -> (f64, f64) {
     let among: Vec<String> = (2..2 + holders).map(|node| format!("n{node}")).collect();
     let writer = json!({ "name": "app", "start": "1s", "operations": 1024 * holders, "arrival": { "closed": {} }, "keys": "new",
         "mix": { "put": 1 }, "value_size": "100KiB", "routing": { "load_balancer": { "among": among, "pick": "in_turn" } } });
-    let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "20s", "settle": "1100s", "clients": [writer],
+    let scenario = json!({ "version": 2, "store": "cassandra-4.1", "duration": "20s", "settle": "1100s", "clients": [writer],
         "cluster": { "nodes": 11, "ring": { "random_tokens": { "per_node": 1 } }, "replication": { "n": 11 } } });
     let execution = simulate(scenario, &[with(announced_crash(&["n1"]), "for", "20s")]);
     assert_eq!(execution.stored_keys("n1"), 1024 * holders as u64);

@@ -71,7 +71,7 @@ fn leave_resurrects_deleted_value_in_cassandra_but_not_scylladb() {
 
 #[test]
 fn joining_seed_and_two_rack_join_get_notices() {
-    let scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 4, "spares": 1 }, "script": [join("1s")] });
+    let scenario = json!({ "version": 2, "store": "cassandra-4.1", "cluster": { "nodes": 4, "spares": 1 }, "script": [join("1s")] });
     let seeds = |seeds: [&str; 2]| with(scenario.clone(), "cluster.membership.seeds", seeds);
     assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|names| has_notice(&seeds(names), "seed node joins")), [true, false]);
     let racks = |count: u32| with(scenario.clone(), "cluster.racks", count);

@@ -147,7 +147,7 @@ fn lightweight_transactions_ttls_and_batches_are_rejected() {
 #[test]
 fn fault_before_speculative_retry_warm_up_gets_notice() {
     let warns = |store: &str, is_warm: bool, at: &str| {
-        let scenario = json!({ "version": 1, "store": store, "duration": "8s",
+        let scenario = json!({ "version": 2, "store": store, "duration": "8s",
             "cluster": { "nodes": 3, "reads": { "hedge": { "warm": is_warm } } },
             "clients": [{ "name": "app", "arrival": { "open": { "rate": "1/s" } }, "mix": { "get": 1 } }],
             "script": [{ "at": at, "crash": { "nodes": "n1" } }] });

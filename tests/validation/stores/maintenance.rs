@@ -16,7 +16,7 @@ fn timestamp_tie_is_won_by_delete_or_larger_value() {
 
 fn mean_detection_seconds(store: &str, steps: Json) -> f64 {
     let scenario =
-        json!({ "version": 1, "store": store, "duration": "900s", "cluster": { "nodes": 3 }, "script": steps });
+        json!({ "version": 2, "store": store, "duration": "900s", "cluster": { "nodes": 3 }, "script": steps });
     Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().metric("detection.latency.mean").unwrap() / 1e3
 }
 
@@ -49,7 +49,7 @@ fn late_ack_does_not_mark_stopped_node_up() {
 /// of lost initial values.
 fn simulate_join(transfer: Json, cleans_up: bool) -> (Vec<u64>, f64) {
     let reader = json!({ "name": "app", "operations": 1, "arrival": { "closed": {} }, "keys": { "uniform": { "count": 200 } }, "mix": { "get": 1 } });
-    let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "60s", "clients": [reader],
+    let scenario = json!({ "version": 2, "store": "cassandra-4.1", "duration": "60s", "clients": [reader],
         "cluster": { "nodes": 2, "spares": 1, "replication": { "n": 1 }, "transfer": transfer } });
     let mut steps = vec![json!({ "at": "1s", "join": { "node": "n3" } })];
     steps.extend(cleans_up.then(|| json!({ "at": "50s", "cleanup": { "nodes": "all" } })));

@@ -180,7 +180,7 @@ fn snitch_keeps_slow_replica_when_other_only_serves_retries() {
 /// latency score: the later read of key L, whose first replica is B, must still go to B.
 #[test]
 fn refusal_by_former_owner_is_not_scored_as_timeout() {
-    let scenario = json!({ "version": 1,
+    let scenario = json!({ "version": 2,
         "cluster": { "nodes": ["A", "B", "C", "X", { "name": "D", "member": false }],
             "ring": { "tokens": { "D": ["50deg"], "A": ["100deg"], "B": ["200deg"], "C": ["300deg"], "X": ["350deg"] } },
             "replication": { "n": 2 }, "reads": { "ask": "needed", "order": "latency" }, "read_repair": "off",

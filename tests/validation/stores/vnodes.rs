@@ -129,7 +129,7 @@ fn fallback_vnodes_on_primary_node_start_empty_and_keep_hints() {
 /// With three nodes, half of the preference lists contain a node twice, and every pair of nodes shares such lists.
 #[test]
 fn nines_treats_colocated_vnodes_as_failing_together() {
-    let scenario = json!({ "version": 1, "store": "riak-3", "cluster": { "nodes": 3 } });
+    let scenario = json!({ "version": 2, "store": "riak-3", "cluster": { "nodes": 3 } });
     let nines = |failures: Json| {
         Scenario::from_text(&with(scenario.clone(), "failures", failures).to_string()).unwrap().nines().unwrap()
     };
@@ -147,7 +147,7 @@ fn nines_treats_colocated_vnodes_as_failing_together() {
 
 #[test]
 fn three_nodes_keep_properties_through_long_partition_and_pause() {
-    let scenario = json!({ "version": 1, "store": "riak-3", "duration": "220s", "settle": "8min", "sweep": { "seeds": 3 },
+    let scenario = json!({ "version": 2, "store": "riak-3", "duration": "220s", "settle": "8min", "sweep": { "seeds": 3 },
         "cluster": { "nodes": 3, "storage": { "read": { "exponential": { "mean": "1ms" } }, "write": "1ms" } },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "3/s" } }, "keys": { "uniform": { "count": 30 } }, "mix": { "get": 3, "update": 2 } }],
         "script": [{ "at": "5s", "for": "100s", "cut": { "between": [["n1"], ["n2", "n3"]] } }, { "at": "120s", "for": "90s", "pause": { "nodes": "n2" } }],

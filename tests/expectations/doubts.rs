@@ -48,7 +48,8 @@ fn added_lost_disk_counts_only_for_the_expectations_that_asked() {
     let folder = inputs();
     let quorum = r#"w1-no-disk.json --set store=null --set quorum=strict --set r=quorum --set w=quorum --set duration=4s --set clients.api.arrival.closed.think=10ms --set expect=["no_lost_acknowledged_writes","no_stale_reads"]"#;
     let check = folder.json_output(&format!("check {quorum} --seeds 20"), 0);
-    assert!(check["harms"].as_array().unwrap().iter().any(|harm| harm["kind"] == "stale_reads"), "{check}");
+    assert!(check["harms"].as_array().unwrap().iter().all(|harm| harm["kind"] != "stale_reads"), "{check}");
+    folder.run_expecting(&format!("check {quorum} --seeds 20 --set chaos.wipe=on"), 1);
 
     // A single seed repeats the run of the check, and says what it does not count for.
     let single = folder.json_output(&format!("check {quorum} --seeds 2..2"), 0);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_sim_core::check::{Auditor, Checker, CheckerOptions, CoverageTracker, Property, Query, properties};
-use dynamo_sim_core::cluster::{Notice, NoticeKind, Observer, RunConfig, Simulation};
+use dynamo_sim_core::cluster::{Notice, Observer, RunConfig, Simulation};
 use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_core::measure::{Metric, MetricValue, Recorder, RunMetrics, Scope, TailRecorder};
 use dynamo_sim_data::narration::step_name;
@@ -136,8 +136,7 @@ fn measurement_doubts(config: &RunConfig, measured: &RunMetrics) -> Vec<Notice> 
     notices.extend(Store::run_gap_notices(config, measured));
     notices.extend(super::notices::checker_memory::undercount_notice(measured));
     notices.extend(throttles::oversized_batch_notices(config, measured));
-    let unrecovered = recovery::fault_outlasting_load(config, measured);
-    notices.extend(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
+    notices.extend(recovery::unrecovered_notice(config, measured));
     notices
 }
 

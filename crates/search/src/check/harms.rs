@@ -135,13 +135,22 @@ pub(super) struct HarmTotals {
 }
 
 impl HarmTotals {
-    /// Counts the harms of one run.
-    pub(super) fn from_run(setting: String, run: &MeasuredRun<'_>, faults: &TriedFaults) -> HarmTotals {
+    /// Counts the harms of one run. A run with an added lost disk counts only for losses.
+    pub(super) fn from_run(
+        setting: String,
+        run: &MeasuredRun<'_>,
+        faults: &TriedFaults,
+        has_added_lost_disk: bool,
+    ) -> HarmTotals {
         let mut harms = HarmTotals { setting, runs: 1, ..HarmTotals::default() };
         let seed = run.result.seed;
         let has_faults = run.config.steps.iter().any(|step| is_fault(&step.action));
         let mut amounts = HarmAmounts::default();
         for kind in CheckHarmKind::ALL {
+            let is_loss = kind.declaration().is_permanent && kind != CheckHarmKind::ReturningDeletes;
+            if has_added_lost_disk && !is_loss {
+                continue;
+            }
             let Some(amount) = run.amount(kind) else {
                 harms.unsettled_runs |= u64::from(kind.declaration().needs_settle && run.measured.judged().is_some());
                 continue;

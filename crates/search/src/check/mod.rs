@@ -169,16 +169,16 @@ impl<'a> Check<'a> {
         };
         let checks = if is_audited { &run_checks.with_audit } else { &run_checks.without_audit };
         let loses_disk = self.swarm.loses_disk(seed);
-        let no_guarantees = [false; Property::ALL.len()];
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
         for (setting, guaranteed) in campaign.loaded.settings.iter().zip(&run_checks.guaranteed) {
             let (config, _) =
                 campaign.config_for_spec(&self.swarm.resample(&setting.spec, seed), seed).map_err(seed_error)?;
             let mut outcome = simulate(&config, setting.number, checks);
-            let guaranteed = if loses_disk { &no_guarantees[..] } else { guaranteed };
             // Drop the measurements now, because those of all settings would not fit into memory.
-            surveys.push(outcome.as_mut().ok().and_then(|run| Survey::extract(setting, guaranteed, &config, run)));
+            surveys.push(
+                outcome.as_mut().ok().and_then(|run| Survey::extract(setting, guaranteed, &config, run, loses_disk)),
+            );
             runs.push((config, outcome));
         }
         let mut results = evaluate_seed(campaign, &self.expectations_of_seed(campaign, seed), checks, seed, runs);

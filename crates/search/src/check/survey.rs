@@ -39,7 +39,13 @@ const fn bit(property: Property) -> u128 {
 impl Survey {
     /// Surveys a run and then drops its measurements to save memory. Returns `None` if the run kept none. `guaranteed`
     /// is indexed by property.
-    pub fn extract(setting: &Setting, guaranteed: &[bool], config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
+    pub fn extract(
+        setting: &Setting,
+        guaranteed: &[bool],
+        config: &RunConfig,
+        run: &mut RunResult,
+        has_added_lost_disk: bool,
+    ) -> Option<Survey> {
         let spec = &setting.spec;
         let measured = run.measured.as_ref()?;
         let faults = TriedFaults::from_run(spec, config, &run.end, measured);
@@ -47,11 +53,12 @@ impl Survey {
             describe(&setting.values),
             &MeasuredRun { spec, config, result: run, measured },
             &faults,
+            has_added_lost_disk,
         );
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
         let has_quorum = has_quorum_at_end(config, &run.end);
         for (&property, finding) in run.findings.iter().filter(|(property, _)| has_quorum || !is_liveness(**property)) {
-            let is_guaranteed = guaranteed[property as usize];
+            let is_guaranteed = guaranteed[property as usize] && !has_added_lost_disk;
             let is_violated = matches!(finding, PropertyResult::Violated { .. });
             if is_relevant(property, config, run) || is_guaranteed && is_violated {
                 survey.relevant |= bit(property);

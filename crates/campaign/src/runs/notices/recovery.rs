@@ -1,6 +1,6 @@
 //! Checks whether a run was long enough for the cluster to recover from its faults.
 
-use dynamo_sim_core::cluster::{FaultResult, RunConfig};
+use dynamo_sim_core::cluster::{FaultResult, Notice, NoticeKind, RunConfig};
 use dynamo_sim_core::kernel::{SimTime, Span};
 use dynamo_sim_core::measure::{MIN_SETTLE, Metric, MetricValue, RunMetrics, Scope};
 use dynamo_sim_core::protocol::Flush;
@@ -8,10 +8,27 @@ use dynamo_sim_data::narration::step_name;
 
 use crate::runs::names::is_unnamed;
 
-/// Returns the name of a fault or membership change from which the cluster had not recovered when the load ended: it
+/// Returns a notice if the cluster had not recovered when the load ended. Random faults continue until then, so a longer
+/// run would not help, and only the user's own steps raise a doubt.
+pub(crate) fn unrecovered_notice(config: &RunConfig, measured: &RunMetrics) -> Option<Notice> {
+    let step = step_outlasting_load(config, measured)?;
+    let kind = if is_written(config, step) { NoticeKind::Unrecovered } else { NoticeKind::StepEvent };
+    Some(Notice::new(kind, notice(&step_name(config, step))))
+}
+
+fn is_written(config: &RunConfig, step: u32) -> bool {
+    config.first_turn(step) < config.written_steps
+}
+
+/// Returns the name of the step from which the cluster had not recovered when the load ended.
+pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
+    Some(step_name(config, step_outlasting_load(config, measured)?))
+}
+
+/// Returns a fault or membership change from which the cluster had not recovered when the load ended: it
 /// was still active, its hints or transfers were pending, or clients had barely started to read the stale copies that
 /// it left. Faults that are meant to be permanent are ignored.
-pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &RunMetrics) -> Option<String> {
+fn step_outlasting_load(config: &RunConfig, measured: &RunMetrics) -> Option<u32> {
     let end = measured.end();
     let load_ends = end.load_ended_at?;
     if config.groups.is_empty() {
@@ -23,25 +40,28 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &RunMetrics) -
     let outlasts_load = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
 
     let faults: Vec<_> = end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0).collect();
+    let mut ongoing = Vec::new();
     for fault in &faults {
         let is_meant_to_end = fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
         if is_meant_to_end && outlasts_load(fault.to) {
-            return Some(step_name(config, fault.step));
+            ongoing.push(fault.step);
         }
     }
     for change in end.moves.iter().filter(|change| !end.failed_changes.contains(&change.step)) {
         if change.from < load_ends && outlasts_load(change.to) {
-            return Some(step_name(config, change.step));
+            ongoing.push(change.step);
         }
     }
+    if let Some(step) = ongoing.iter().find(|step| is_written(config, **step)).or(ongoing.first()) {
+        return Some(*step);
+    }
 
-    let lagging = if config.after_recovery.is_some() {
+    if config.after_recovery.is_some() {
         end.recoveries.iter().find(|recovery| outlasts_load(recovery.to)).map(|recovery| recovery.step)
     } else {
         step_with_pending_hints(measured, &faults, load_ends)
             .or_else(|| step_with_unread_stale_copies(measured, load_ends))
-    };
-    lagging.map(|step| step_name(config, step))
+    }
 }
 
 fn step_with_pending_hints(measured: &RunMetrics, faults: &[&FaultResult], load_ends: SimTime) -> Option<u32> {

@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The archives in `tests/released` that contain results.
-const RELEASES: [&str; 30] = [
+const RELEASES: [&str; 31] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -43,6 +43,7 @@ const RELEASES: [&str; 30] = [
     "format-17",
     "8be3a20",
     "fd6296c",
+    "format-18",
 ];
 const OLDEST_AND_NEWEST: [&str; 2] = [RELEASES[0], RELEASES[RELEASES.len() - 1]];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";

@@ -93,7 +93,7 @@ fn workflow_passes_healthy_project_and_fails_sla_violation() {
 fn workflow_fails_pull_request_that_weakens_quorum() {
     let (statuses, summary) =
         run_pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
-    assert_eq!(statuses, [0, 0, 0, 0, 0, 1, 1], "{summary}");
+    assert_eq!(statuses, [0, 0, 1, 0, 0, 1, 1], "W=1 also loses writes with a disk: {summary}");
     assert!(summary.contains("### ❌ 2 scenarios: 2 worse."), "{summary}");
     for (row, verdict) in
         [("| stale reads |", "worse"), ("| get P50 |", "better"), ("| node-down: stale reads |", "worse")]

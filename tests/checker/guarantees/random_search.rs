@@ -272,6 +272,7 @@ const UNGENERATED_FIELDS: &[(&str, &[&str])] = &[
             "script.update.merge",
         ],
     ),
+    ("it is the default unless the crash is silent", &["script.crash.disk.kept"]),
 ];
 
 #[test]

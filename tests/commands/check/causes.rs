@@ -153,7 +153,7 @@ fn blames_resurrected_items_on_sibling_union() {
 #[ignore = "slow"]
 fn each_violation_has_cause_and_repeat_command() {
     let one = "--set cluster.replication.r=one --set cluster.replication.w=one";
-    let output = copy_fixtures(&["check"]).run(&format!("check ci.json --seeds 20 {one}"));
+    let output = copy_fixtures(&["check"]).run(&format!("check ci.json --seeds 20 --set chaos.wipe=off {one}"));
     let screen = text(&output.stdout);
     let count = |word: &str| screen.lines().filter(|line| line.trim_start().starts_with(word)).count();
     assert!(screen.lines().next().unwrap().contains("read-your-writes"), "the commonest leads: {screen}");

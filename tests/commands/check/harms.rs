@@ -47,19 +47,23 @@ pub fn find_harm<'a>(check: &'a Json, kind: &str) -> &'a Json {
 #[ignore = "slow"]
 fn power_failures_lose_unflushed_writes() {
     let directory = folder(&[("one.json", ONE_COPY)]);
-    let says = ["Lost writes in", "before flushing", "power failures", "chaos.wipe="];
+    let says = ["Lost writes in", "before flushing", "power failures"];
     directory.assert_exit("check one.json --seeds 1..12 -j 1 --details", 1, &says);
     // Power failures are also tried if the scenario has its own `chaos` section.
     directory.write("chaos.json", ONE_COPY.replace(r#""expect""#, r#""chaos": {}, "expect""#));
     directory.assert_exit("check chaos.json --seeds 1..12 -j 1 --details", 1, &says);
     let safe = ["Not seen: lost writes", "power failures"];
     directory.assert_exit(
-        "check one.json --seeds 1..12 -j 1 --details --set cluster.storage.flush=before_ack",
+        "check one.json --seeds 1..12 -j 1 --details --set cluster.storage.flush=before_ack --set chaos.wipe=off",
         0,
         &safe,
     );
     let untried = ["Not seen: lost writes", r#"power failures --set 'chaos.crash={"disk":{"tail_lost":1}}'"#];
-    directory.assert_exit("check one.json --seeds 1..12 -j 1 --details --set chaos.crash.disk.kept=1", 0, &untried);
+    directory.assert_exit(
+        "check one.json --seeds 1..12 -j 1 --details --set chaos.crash.disk.kept=1 --set chaos.wipe=off",
+        0,
+        &untried,
+    );
     // Without explicit expectations, `check` tests only the properties that the configuration guarantees. Surviving a
     // power failure is not one of them, so it reports the lost writes but passes.
     directory.assert_exit("check one.json --seeds 1..12 -j 1 --details --set expect=[]", 0, &["Lost writes in"]);

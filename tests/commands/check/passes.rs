@@ -210,7 +210,7 @@ fn pass_in_several_regions_names_outage_of_region() {
 #[ignore = "slow"]
 fn advised_wipes_spare_two_copies_but_not_one() {
     let dir = fixtures();
-    let output = first_lines(4, &dir.run_ok("check two-copies.json --seeds 2"));
+    let output = first_lines(4, &dir.run_ok(r#"check two-copies.json --seeds 2 --set chaos=["crash","cut"]"#));
     let option = between(&output, "(", ")").replace('\'', "");
     let survived = dir.json_output(&format!("check two-copies.json --seeds 20 {option}"), 0);
     assert!(survived["faults"]["tried"]["lost_disk"].as_u64() >= Some(10), "{survived}");

@@ -122,6 +122,7 @@ const NOT_GENERATED: &[(&str, &[&str])] = &[
         &["clients.routing.client_driven.among", "clients.routing.client_driven.order"],
     ),
     ("it is refused there", &["clients.hedge.of", "clients.hedge.warm"]),
+    ("it is the default unless the crash is silent", &["script.crash.disk.kept"]),
     ("it loses the messages that a cut would lose", &["script.crash.silent"]),
     ("a success is never retried", &["clients.retries.on.ok"]),
     (

@@ -82,7 +82,8 @@ fn guaranteeing_configurations() -> Vec<serde_json::Value> {
 fn guaranteeing_configurations_never_fail() {
     for file in guaranteeing_configurations() {
         let dir: Folder = folder(&[("a.json", &file.to_string())]);
-        let check = json_output(&dir, &format!("check a.json --seeds {}", search_size(3, 200)));
+        // No guarantee covers a lost disk.
+        let check = json_output(&dir, &format!("check a.json --seeds {} --set chaos.wipe=off", search_size(3, 200)));
         assert!(!check["notices"].to_string().contains("not guaranteed"), "{file}: {}", check["notices"]);
         assert_eq!((&check["status"], &check["failing"]), (&json!("held"), &json!([])), "{file}");
     }

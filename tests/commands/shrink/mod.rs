@@ -569,7 +569,7 @@ fn shrunk_scenario_has_no_redundant_fault() {
 #[ignore = "slow"]
 fn shrunk_final_state_violation_keeps_settle_time() {
     let folder = copy_fixtures(&["check"]);
-    folder.run_ok("shrink ci.json --chaos --seed 2 -o small.json");
+    folder.run_ok("shrink ci.json --chaos --seed 2 --set chaos.wipe=off -o small.json");
     assert_eq!(folder.json("small.json")["settle"], "60s");
     // With anti-entropy, the violation that the file expects is gone.
     folder.assert_exit(r#"run small.json --set cluster.anti_entropy={"every":"3s"}"#, 1, &["expected a violation"]);

@@ -30,6 +30,8 @@ fn check_exhaustively(file: &Json, faults: u32) -> ExhaustiveCheck {
 #[ignore = "slow"]
 fn cassandra_loses_write_with_three_faults_and_counterexample_replays() {
     let dir = check_fixture("power.json");
+    // The counterexample is about power failures alone.
+    dir.write("power.json", dir.read("power.json").replace(r#""chaos": {}"#, r#""chaos": { "wipe": "off" }"#));
     assert!(
         status_and_output(&dir, "check power.json --seeds 3 --set cluster.storage.flush=20ms")
             .1

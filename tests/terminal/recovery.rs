@@ -24,7 +24,7 @@ fn choose_warns_if_load_ends_before_recovery() {
     let choose = "choose shop.json --require stale.fraction<0.5% --budget 10 --set cluster.replication.n=3";
     let screen = place.run_expecting(choose, 0);
     assert_line(&screen, &[CHEAPEST]);
-    assert_line(&screen, &["! ", TOO_SOON, "recovered", "`down`"]);
+    assert_line(&screen, &["note ", TOO_SOON, "recovered", "`down`"]);
     place.run_ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
     assert!(place.read("choose-scorecard.svg").contains("recovered"));
     // The restarted node lacks half a second of writes, and R=1 reads from it.

@@ -24,14 +24,25 @@ pub(super) fn added_notices<'a>(old: &[Notice], new: &'a [Notice], has_same_mess
         // Earlier versions left many notices unclassified.
         remove_pairs(&mut removed, &mut added, |old, _| NoticeKind::LEGACY.contains(&old));
     }
-    new.iter().filter(|notice| added.contains_key(&dedup_key(notice))).collect()
+    new.iter().filter(|notice| added.contains_key(&match_key(notice))).collect()
 }
 
-/// Returns the notices that do not occur in `others`, keyed by [`dedup_key`].
+/// Several notices of one kind may lack a subject, and then only their words tell them apart.
+fn match_key(notice: &Notice) -> String {
+    use NoticeKind::{FewIneffectiveFaults, IneffectiveFaults, Unrecovered};
+    let lists_faults = matches!(notice.kind, Unrecovered | IneffectiveFaults | FewIneffectiveFaults);
+    let mut key = dedup_key(notice);
+    if notice.subject.is_none() && !lists_faults {
+        key += &without_numbers(&notice.text);
+    }
+    key
+}
+
+/// Returns the notices that do not occur in `others`, keyed by [`match_key`].
 fn unmatched<'a>(notices: &'a [Notice], others: &[Notice]) -> BTreeMap<String, &'a Notice> {
-    let mut unmatched: BTreeMap<_, _> = notices.iter().map(|notice| (dedup_key(notice), notice)).collect();
+    let mut unmatched: BTreeMap<_, _> = notices.iter().map(|notice| (match_key(notice), notice)).collect();
     for other in others {
-        unmatched.remove(&dedup_key(other));
+        unmatched.remove(&match_key(other));
     }
     unmatched
 }

@@ -94,7 +94,7 @@ impl Scenario {
         file["about"] = target["about"].clone();
         mark_as_test(&mut file);
         let mut changes = diff::diff_from_base(&regression::inherited_fields(&original, target), target);
-        changes.retain(|field, _| !["$schema", "origins", "expect"].contains(&field.as_str()));
+        changes.retain(|field, _| !["$schema", "origins", "expect", "accept"].contains(&field.as_str()));
         file.as_object_mut()?.extend(changes);
         file["expect"] = target["expect"].clone();
         dynamo_sim_scenario::extract(&mut file, &original, group_of);

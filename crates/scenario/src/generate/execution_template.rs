@@ -1,6 +1,7 @@
 //! Generates the scenario file for an execution of `check --exhaustive`: the user's cluster as written, with short
 //! delays.
 
+use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use serde_json::{Value as Json, json};
 
@@ -79,6 +80,18 @@ impl ExecutionTemplate {
             ExpectedOutcome::Violation(name) => json!([{ "property": name, "must": "break" }]),
             ExpectedOutcome::Zero(name) => json!([{ "metric": name, "equals": 0 }]),
         };
+
+        // A fix to the cluster may leave a fault nothing to hit, and the file should then pass.
+        let mut accepted = match &self.0["accept"] {
+            Json::Array(names) => names.clone(),
+            Json::Null => Vec::new(),
+            name => vec![name.clone()],
+        };
+        let void_step = json!(NoticeKind::StepWithoutEffect.name());
+        if !accepted.contains(&void_step) {
+            accepted.push(void_step);
+        }
+        file["accept"] = accepted.into();
         pretty_print::format_pretty(&file)
     }
 }

@@ -27,6 +27,7 @@ use dynamo_sim_scenario::source::Memory;
 use dynamo_sim_scenario::{Errors, Loaded, Store, load, pretty_print};
 use keyspace::Schema;
 use ownership::Ownership;
+use read::settings::StoreName;
 pub use read::{Contents, FORMATS};
 use serde_json::json;
 use topology::Topology;
@@ -211,16 +212,14 @@ fn detect_store(contents: &Contents, options: &ImportOptions, findings: &mut Fin
     let mut in_schema = schema_options.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
     let in_settings = contents.settings.iter().find_map(|settings| settings.scylladb.as_ref());
     let scylladb_clue = in_settings.or_else(|| in_schema.next().map(|(_, (location, _))| location));
-    // `scylla.yaml` has settings that `cassandra.yaml` lacks, so a complete configuration file without them indicates
-    // Cassandra.
-    let complete_settings = contents.settings.iter().find(|settings| settings.is_complete);
+    let named_store = contents.settings.iter().find_map(|settings| settings.named_store.as_ref());
     // Version 5 can be taken to mean Cassandra 5. ScyllaDB also has a version 5, but its manifests yield a
     // `scylladb_clue`, which takes precedence.
     let cassandra_5_clue = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
     let cassandra_5_clue = cassandra_5_clue
         .map(|(_, location)| location)
         .or(contents.settings.iter().find_map(|setting| setting.cassandra_5.as_ref()));
-    let (store, source, list) = match (&options.store, scylladb_clue, cassandra_5_clue, complete_settings) {
+    let (store, source, list) = match (&options.store, scylladb_clue, cassandra_5_clue, named_store) {
         (Some(name), ..) => {
             let lower = name.to_lowercase();
             let known = STORES.iter().find(|(word, store)| *word == lower || writer::to_json(store) == json!(lower));
@@ -229,7 +228,12 @@ fn detect_store(contents: &Contents, options: &ImportOptions, findings: &mut Fin
         }
         (None, Some(location), ..) => (Store::ScyllaDb6, location.to_string(), &mut findings.taken),
         (None, None, Some(location), _) => (Store::Cassandra50, location.to_string(), &mut findings.taken),
-        (None, None, None, Some(settings)) => (Store::Cassandra41, settings.location.to_string(), &mut findings.taken),
+        (None, None, None, Some((StoreName::Cassandra, location))) => {
+            (Store::Cassandra41, location.to_string(), &mut findings.taken)
+        }
+        (None, None, None, Some((StoreName::ScyllaDb, location))) => {
+            (Store::ScyllaDb6, location.to_string(), &mut findings.taken)
+        }
         (None, None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
     };
     let text = format!("behaviour and defaults of {}", writer::format_value(&writer::to_json(&store)));

@@ -1,9 +1,10 @@
 //! Tests `import` of the settings in `cassandra.yaml`.
 
+use dynamo_sim::{Import, ImportOptions, InputFile};
 use serde_json::json;
 
 use super::{YAML, finding_text, fixture, import, scenario_tree};
-use crate::common::{assert_has_all, folder};
+use crate::common::{assert_has_all, folder, read};
 
 #[test]
 fn relevant_settings_are_imported_or_listed_as_not_simulated() {
@@ -55,4 +56,25 @@ fn seeds_are_mapped_through_addresses_or_assumed() {
     assert_eq!(finding_text(import(&[&status]).assumed(), "seeds"), "the first node");
     let partly_known = import(&[&yaml.replace("192.0.2.13", "192.0.2.99"), &status]);
     assert_has_all(finding_text(partly_known.not_simulated(), "seeds"), &["1 seed"]);
+}
+
+#[test]
+fn store_is_imported_only_with_evidence() {
+    let full = read("tests/data/import/files/short-scylla.yaml");
+    let (heading, body) = full.split_once('\n').unwrap();
+    let neutral = body.replace("/scylla/", "/db/");
+    let cases = [
+        ("scylla.yaml", full.clone(), "scylladb-6", true),
+        ("cassandra.yaml", body.to_string(), "scylladb-6", true),
+        ("cassandra/scylla.yaml", neutral.clone(), "scylladb-6", true),
+        ("node.yaml", format!("{heading}\n{neutral}"), "scylladb-6", true),
+        ("cassandra.yaml", format!("{heading}\n{neutral}"), "cassandra-4.1", true),
+        ("node.yaml", neutral.replace("_in_ms: 3000", ": 3s"), "cassandra-4.1", true),
+        ("node.yaml", neutral.clone(), "cassandra-4.1", false),
+    ];
+    for (name, text, store, has_evidence) in cases {
+        let import = Import::new(&[InputFile::from_text(name, &text)], &ImportOptions::default()).unwrap();
+        let is_taken = import.taken().iter().any(|finding| finding.subject == "store");
+        assert_eq!((&scenario_tree(&import)["store"], is_taken), (&json!(store), has_evidence), "{name}: {text}");
+    }
 }

@@ -169,6 +169,7 @@ impl ManifestReader<'_> {
         // default of one. That does not apply under K8ssandra's operator, which sets 16 tokens.
         if let Some(settings) = self.contents.settings.last_mut() {
             settings.is_complete |= cluster.is_none() && datacenter.get("configSecret").is_none();
+            settings.named_store = Some((settings::StoreName::Cassandra, settings.location.clone()));
         }
         match inherited("serverType").filter(|kind| kind.as_text() != Some("cassandra")) {
             // Other server types have their own version numbers.

@@ -54,6 +54,27 @@ pub struct Settings {
     pub scylladb: Option<SourceLine>,
     /// The line of a setting that was added in Cassandra 5.0.
     pub cassandra_5: Option<SourceLine>,
+    /// The store that the file points to otherwise, and where.
+    pub named_store: Option<(StoreName, SourceLine)>,
+}
+
+/// A store, as a path or a comment names it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StoreName {
+    Cassandra,
+    ScyllaDb,
+}
+
+impl StoreName {
+    /// Returns the store that `text` names, unless it names both.
+    fn find_in(text: &str) -> Option<StoreName> {
+        let text = text.to_lowercase();
+        match (text.contains("cassandra"), text.contains("scylla")) {
+            (true, false) => Some(StoreName::Cassandra),
+            (false, true) => Some(StoreName::ScyllaDb),
+            (true, true) | (false, false) => None,
+        }
+    }
 }
 
 /// The format of a setting's value.
@@ -169,7 +190,8 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
     for (lines, documents) in yaml::find_blocks(paste, &is_setting)? {
         let locate = |line: usize| paste.location(lines.start + line);
         for document in documents {
-            let found = parse_settings(document.entries(), locate(document.line), &locate)?;
+            let mut found = parse_settings(document.entries(), locate(document.line), &locate)?;
+            found.named_store = found.named_store.or_else(|| store_in_name_or_heading(paste));
             contents.settings.push(found);
             // Cassandra would refuse a key that is misspelled, or indented by mistake.
             let is_inner = |entry: &&Entry| !entry.key.ends_with("_options");
@@ -183,6 +205,27 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
         }
     }
     Ok(())
+}
+
+/// Returns the store in the name of the file, or else in the comment on its first line.
+fn store_in_name_or_heading(paste: &Paste<'_>) -> Option<(StoreName, SourceLine)> {
+    let heading = paste.lines.first()?.text.trim_start().strip_prefix('#');
+    let location = paste.location(0);
+    let name = location.file.rsplit(['/', '\\']).next()?;
+    let store = StoreName::find_in(name).or_else(|| StoreName::find_in(heading?))?;
+    Some((store, location))
+}
+
+/// Returns the store that a setting points to: by a name that only Cassandra 4.1 and later have, or by a directory.
+fn store_in_entry(entry: &Entry) -> Option<StoreName> {
+    if KNOWN_SETTINGS.iter().any(|(name, _, old)| *name == entry.key && old.is_some()) {
+        return Some(StoreName::Cassandra);
+    }
+    if !entry.key.ends_with("_directory") && !entry.key.ends_with("_directories") {
+        return None;
+    }
+    let mut paths = entry.node.as_text().into_iter().chain(entry.node.items().iter().filter_map(|item| item.as_text()));
+    paths.find_map(StoreName::find_in)
 }
 
 /// Returns whether this YAML key shows that the text around it is `cassandra.yaml` or `scylla.yaml`.
@@ -257,6 +300,7 @@ pub(super) fn parse_settings(
         is_complete: COMPLETE_FILE_KEYS.iter().all(|key| line_of(key).is_some()),
         scylladb: SCYLLADB_ONLY.iter().find_map(|key| line_of(key)).map(locate),
         cassandra_5: CASSANDRA_5_ONLY.iter().find_map(|key| line_of(key)).map(locate),
+        named_store: entries.iter().find_map(|entry| Some((store_in_entry(entry)?, locate(entry.line)))),
     })
 }
 
